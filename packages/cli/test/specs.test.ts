@@ -25,7 +25,7 @@ test('specs are applied, listed, explained and deleted, and the audit log has it
   await prints('apply FILE --timeout 50ms', 'the loop is not done after 50 ms', 1)
 
   writeFileSync(file, 'kind: workload\nname: cart\nprogram: kv\n')
-  await prints('apply FILE --dry-run', /workload cart would be changed\nstart cart on a/)
+  await prints('apply FILE --dry-run', /workload cart would be changed\n  nodeLabels.disk: ssd → \(none\)\nstart cart on a/)
   await prints('apply FILE --wait', 'cart runs on a')
   await prints('control pause', 'the loop is paused')
   await prints('end cart', 'cart has ended')

@@ -119,6 +119,8 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
     { specs: [{ kind: 'workload', name: 'shop/huge', program: 'kv', demand: { cpu: 1000 } }], dryRun: true },
   ],
   'spec.delete': ({ name, tenant }) => [{ name }, { kind: 'tenant', name: tenant }],
+  'spec.history': ({ name, tenant }) => [{ name }, { kind: 'tenant', name: tenant }, { kind: 'node', name: 'a' }],
+  'spec.rollback': ({ name, tenant }) => [{ name }, { name, to: 1 }, { kind: 'tenant', name: tenant, to: 1 }],
   'spec.list': ({ name, tenant }) => [{}, { name }, { name: tenant }, { kind: 'tenant' }, { name: 'shop/vaul' }],
   'spec.wait': ({ name, tenant }) => [{ specs: [{ kind: 'workload', name }] }, { specs: [{ kind: 'tenant', name: tenant }] }],
   explain: ({ name, tenant }) => [{ name }, { name: tenant }, { name: 'shop/cart' }, { name: 'a' }],

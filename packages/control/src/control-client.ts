@@ -1,7 +1,8 @@
 import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString } from '@dwcp/base'
+import type { RollbackReport, SpecHistory } from './operations/history.js'
 import type { Explanation, SpecStatus } from './operations/read-status.js'
 import type { AwaitedSpec } from './operations/wait-for-specs.js'
-import type { ApplyReport } from './operations/write-specs.js'
+import type { ApplyReport, SpecChange } from './operations/write-specs.js'
 import { checkSpecs, refusal } from './specs/check-specs.js'
 import { digestOf, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
 import type { Spec } from './specs/spec.js'
@@ -45,6 +46,16 @@ export interface DeleteOptions extends WaitOptions {
   readonly kind?: string
   /** Gets a sentence about what the deletion does not reach, such as the backups of a schedule. */
   readonly onStays?: ((what: string) => void) | undefined
+  /** Gets the workloads whose state the deletion destroys, with their nodes. */
+  readonly onDestroys?: ((what: string) => void) | undefined
+}
+
+/** The options of `rollback`. */
+export interface RollbackOptions extends Omit<ApplyOptions, 'retry'> {
+  /** @defaultValue 'workload' */
+  readonly kind?: string | undefined
+  /** The number of a revision. @defaultValue the newest that differs from the current one and has not halted */
+  readonly to?: number | undefined
 }
 
 /** The typed face of the control plane's operations, over any way to call them. */
@@ -80,13 +91,40 @@ export class ControlClient {
     return report
   }
 
+  /** Says how specs differ from the stored ones. It refuses what `apply` would, and stores nothing. @throws `ERR_CONTROL_SPEC` */
+  async diff(specs: readonly Spec[]): Promise<readonly SpecChange[]> {
+    return (await this.apply(specs, { dryRun: true })).changes
+  }
+
+  /** The kept revisions of a spec. `kind` is `workload` by default. @throws `ERR_CONTROL_UNKNOWN` */
+  async history(name: string, options: { readonly kind?: string | undefined } = {}): Promise<SpecHistory> {
+    checkString('name', name)
+    checkObject('options', options)
+    return this.#call('spec.history', { kind: options.kind, name })
+  }
+
+  /** Applies a former revision again. Workloads keep their state. @throws `ERR_CONTROL_UNKNOWN`, `ERR_CONTROL_SPEC`, `ERR_CONTROL_REPLACED` */
+  async rollback(name: string, options: RollbackOptions = {}): Promise<RollbackReport> {
+    checkString('name', name)
+    checkOptions(options)
+    const { dryRun, kind, signal, to } = options
+    const report = await this.#call<RollbackReport>('spec.rollback', { kind, name, to, dryRun }, { signal })
+    if (options.wait && !dryRun) await this.wait(report.changes, options)
+    return report
+  }
+
   /** Deletes a spec. The loop then ends its workloads, and deletes their state. @throws `ERR_CONTROL_UNKNOWN` */
   async delete(name: string, options: DeleteOptions = {}): Promise<void> {
     checkString('name', name)
     checkOptions(options)
     if ('dryRun' in options && options.dryRun) throw new TypeError('delete has no option dryRun: call the operation spec.delete with it')
     const { kind = 'workload', signal } = options
-    const { stays } = await this.#call<{ readonly stays?: string }>('spec.delete', { kind, name }, { signal })
+    const { destroys, stays } = await this.#call<{ readonly stays?: string; readonly destroys?: string }>(
+      'spec.delete',
+      { kind, name },
+      { signal },
+    )
+    if (destroys !== undefined) options.onDestroys?.(destroys)
     if (stays !== undefined) options.onStays?.(stays)
     if (options.wait) await this.wait([{ kind, name, isDeleted: true }], options)
   }

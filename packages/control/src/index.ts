@@ -7,6 +7,7 @@ export {
   type CallOperation,
   ControlClient,
   type DeleteOptions,
+  type RollbackOptions,
   type SpecList,
   type WaitOptions,
 } from './control-client.js'
@@ -15,6 +16,7 @@ export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/observe.js'
 export type { StoreUse } from './loop/problems.js'
+export type { RollbackReport, SpecHistory, SpecRevision } from './operations/history.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { AwaitedSpec } from './operations/wait-for-specs.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
@@ -35,6 +37,7 @@ export type {
   WorkloadReport,
   WorkloadState,
 } from './plan/plan-types.js'
+export type { SpecDifference } from './specs/differences.js'
 export { readSpecs } from './specs/read-specs.js'
 export type {
   BackupSpec,

@@ -1,30 +1,12 @@
-import { LinkedAbort } from '@dwcp/base'
-import type { AuditRecord, ControlClient, SpecStatus } from '@dwcp/control'
-import { systemClock } from '@dwcp/interface'
+import type { AuditRecord } from '@dwcp/control'
 import type { Command } from '../command.js'
-import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
-import { cliError } from '../errors.js'
-import { listenForInterruption } from '../interruption.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
-import { formatDuration, parseDuration } from '../units.js'
+import { addDeleteCommand } from './delete-command.js'
+import { addHistoryCommands } from './history-commands.js'
 import { addControlFlags, withControl } from './reach-control.js'
-
-interface WaitFlags extends DirectoryFlags {
-  readonly wait?: boolean
-  readonly timeout?: number
-}
-
-const TIMEOUT_MS = 300_000
-const STEPS_SHOWN = 20
-
-function addWaitFlags(command: Command, until: string): Command {
-  return addControlFlags(command)
-    .option('--wait', `wait until ${until}`)
-    .parsed('--timeout <duration>', 'wait, but at most so long (default: 5min)', parseDuration)
-    .implies({ wait: true })
-}
+import { addWaitFlags, followChanges, shareOf, type WaitFlags } from './spec-changes.js'
 
 export function addSpecCommands(program: Command): void {
   addWaitFlags(program.command('apply'), 'all runs as declared; fail if the loop halts or gives up')
@@ -36,24 +18,13 @@ export function addSpecCommands(program: Command): void {
     .option('--dry-run', 'only print what would change, and what the loop would do')
     .option('--retry', 'let the loop try again where it has halted or given up')
     .action(apply)
-  addWaitFlags(program.command('delete'), 'its workloads have ended')
-    .summary('delete a spec, and end its workloads')
-    .description('Deletes a spec. The loop ends the workloads that it declares, and deletes their state.')
-    .argument('<name>', 'the name of the spec')
-    .option('--kind <kind>', 'the kind of the spec, such as node or backup', 'workload')
-    .dryRun()
-    .action((name: string, flags: WaitFlags & DryRunFlags & { readonly kind: string }) =>
-      withControl(flags, async (control, output, caller) => {
-        const { dryRun, kind, wait = false } = flags
-        if (dryRun) return printDryRun(await caller.call('spec.delete', { kind, name, dryRun }), output)
-        let stays: string | undefined
-        await control.delete(name, { kind, onStays: (what) => (stays = what) })
-        if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
-        output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
-        if (stays !== undefined) output.line(`  ${output.palette.yellow(stays)}`)
-        output.record({ kind, name, deleted: true, stays })
-      }),
-    )
+  addControlFlags(program.command('specs'))
+    .summary('list the specs, and say how each does')
+    .description('Lists the specs that were applied, and says how each does.')
+    .argument('[name]', 'only the spec of this name')
+    .action(getSpecs)
+  addHistoryCommands(program)
+  addDeleteCommand(program)
   addControlFlags(program.command('explain'))
     .summary('say why a workload is where it is')
     .description(
@@ -77,56 +48,14 @@ export function addSpecCommands(program: Command): void {
 }
 
 async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
-  const { dryRun = false, retry, wait } = flags
+  const { dryRun = false, retry } = flags
   const specs = await (await import('@dwcp/control/client')).readSpecs(file)
   await withControl(flags, async (control, output) => {
-    const { changes, plan } = await control.apply(specs, { dryRun, retry })
-    for (const { change, kind, name, note } of changes) {
-      output.line(`${kind} ${name} ${dryRun && change !== 'unchanged' ? 'would be ' : ''}${change}`)
-      if (note !== undefined) output.line(`  ${output.palette.yellow(note)}`)
-    }
-    // With --wait, the states tell the same.
-    const steps = dryRun ? plan : wait ? [] : plan.filter(({ action }) => action === 'wait').slice(0, STEPS_SHOWN)
-    for (const { action, node, subject, why } of steps)
-      output.line(
-        action === 'wait' ? `${subject} waits: ${why}` : `${action} ${subject} ${action === 'move' ? 'to' : 'on'} ${node}: ${why}`,
-      )
-    output.record({ event: dryRun ? 'planned' : 'applied', changes, plan })
-    if (wait && !dryRun) await follow(control, changes, flags, output)
+    await followChanges(control, await control.apply(specs, { dryRun, retry }), flags, output)
   })
 }
 
-async function follow(
-  control: ControlClient,
-  specs: Parameters<ControlClient['wait']>[0],
-  flags: WaitFlags,
-  output: Output,
-): Promise<void> {
-  const { timeout = TIMEOUT_MS } = flags
-  using signal = listenForInterruption()
-  const late = cliError(
-    'ERR_CLI_NO_ANSWER',
-    `the loop is not done after ${formatDuration(timeout)}, and goes on: dwcp explain says what it waits for`,
-  )
-  using ending = new LinkedAbort(signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
-  const told = new Set<string>()
-  const onProgress = (status: Omit<SpecStatus, 'spec'>): void => {
-    const { losses, name, node, state, why } = status
-    output.line(
-      state === 'running'
-        ? `${output.palette.green('✓')} ${name} runs${node === undefined ? '' : ` on ${node}`}${shareOf(status)}`
-        : `${name}: ${state}${shareOf(status)}: ${why}`,
-    )
-    if (losses !== undefined && !told.has(name + losses)) output.line(`  ${output.palette.yellow(`in its upgrade: ${losses}`)}`)
-    told.add(name + losses)
-    output.record({ event: 'state', ...status })
-  }
-  await control.wait(specs, { signal: ending.signal, onProgress }).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
-}
-
-const shareOf = ({ running, workloads = 1 }: Omit<SpecStatus, 'spec'>): string => (workloads > 1 ? ` (${running} of ${workloads})` : '')
-
-/** `dwcp get` with at most one name. */
+/** `dwcp specs`, and `dwcp get` with at most one name. */
 export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const list = await control.get({ name })

@@ -68,11 +68,9 @@ export function addTransferCommands(program: Command): void {
       else await (await import('./send-and-get.js')).sendPaths(words, flags)
     })
   addDirectoryFlag(addStoreFlags(addCopyFlags(program.command('get'))))
-    .summary('get files and directories, or list the specs')
+    .summary('get files and directories')
     .usage('[options] <source...> <directory> | [spec]')
-    .description(
-      `Gets files and directories, with names, modes, times and links. ${RESUME} Without a source it lists the specs that were applied, and says how each does.`,
-    )
+    .description(`Gets files and directories, with names, modes, times and links. ${RESUME} Without a source it is dwcp specs.`)
     .argument(
       '[source...]',
       'dwcp://host:port/path or user@host:path, all of one host, and last the local directory. A slash after a path gets its content only.',

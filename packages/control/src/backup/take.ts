@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isRecord, isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
+import { isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
@@ -9,6 +9,7 @@ import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
 import { lastOutcome, whyNotBackedUpIn } from '../store/backup-outcomes.js'
+import { revisionsOf } from '../store/revisions.js'
 import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn } from './directory.js'
@@ -223,9 +224,8 @@ class Taking {
     const handOvers = [`${LIVE}handovers/${tenant}/`, node.handOvers.holdKey(`${tenant}/`)]
     const prefixes = [`${tenant}/`, specs, ...handOvers, ...keysOfProgram(`${tenant}/`)]
     for (const { value } of (await kv.range({ prefix: specs }, { revision, signal })).entries) {
-      const stored = parseJson(value)
-      const program = isRecord(stored) && isRecord(stored['spec']) ? stored['spec']['program'] : undefined
-      if (typeof program === 'string') prefixes.push(...keysOfProgram(program))
+      for (const { spec } of revisionsOf(parseJson(value)))
+        if (typeof spec['program'] === 'string') prefixes.push(...keysOfProgram(spec['program']))
     }
     const writes: Promise<unknown>[] = []
     for await (const { key, value } of lastingEntries(kv, signal, revision)) {

@@ -1,4 +1,4 @@
-import { sleepUntilAborted } from '@dwcp/base'
+import { sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import type { ArrivalOptions } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import type { Parts } from '../loop/parts.js'
@@ -16,6 +16,7 @@ import {
   NO_RECORD,
   stepsFor,
 } from '../store/hand-over-record.js'
+import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import { checkPapers, demandOf, handOverRefusal, type Papers, papersOf, requireAbleGroup, whyNotAdmitted } from './admission.js'
@@ -157,7 +158,11 @@ export class HandOvers {
     if (former === undefined && declared.size >= WORKLOADS_MAX) throw handOverRefusal(`it has declared ${WORKLOADS_MAX} workloads already`)
     await checkTenants(this.#parts, [spec], { signal: this.#parts.store.closing })
     // Each cluster decides by itself whom it offers a workload to.
-    return [putLive(specKey(spec), { spec: { ...spec, peers: former?.spec.peers, export: former?.spec.export } })]
+    const own = withoutUndefined({ peers: former?.spec.peers, export: former?.spec.export })
+    const { peers: _peers, export: _export, ...given } = spec
+    const { contents, store } = this.#parts
+    const stamp = { time: new Date(store.clock.nowMs()).toISOString(), who: `cluster:${attempt.cluster}` }
+    return [putLive(specKey(spec), entryFor({ ...given, ...own }, contents.revisions(spec), stamp))]
   }
 
   /** @returns the record afterwards. One that the event does not change is read from the majority. */

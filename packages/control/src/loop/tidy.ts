@@ -5,8 +5,10 @@ import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
+import { entryFor } from '../store/revisions.js'
 import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
 import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
+import { FormerPrograms } from './former-programs.js'
 import type { Parts } from './parts.js'
 
 /** A transaction has at most 128 steps. */
@@ -19,6 +21,7 @@ export class Tidier {
   readonly #leads: Condition
   readonly #signal: AbortSignal
   readonly #isBusy: (workload: string) => boolean
+  readonly #formerPrograms: FormerPrograms
   /** The deletions that are known to be later than any restore. A restore ends this leader's term. */
   #trusted = new Set<string>()
 
@@ -27,6 +30,7 @@ export class Tidier {
     this.#leads = leads
     this.#signal = signal
     this.#isBusy = isBusy
+    this.#formerPrograms = new FormerPrograms(parts)
   }
 
   /**
@@ -50,7 +54,11 @@ export class Tidier {
       if (isInDoubt) continue
       if (!this.#trusted.has(id) && !(await this.#hasHistory(key, revision))) {
         const why = 'the store was restored or compacted since the deletion, which may have been meant for an earlier workload'
-        await this.#commit([{ who: 'loop', what: 'halt', subject: spec.name, why }], [putLive(key, { spec, isInDoubt: true })], unchanged)
+        await this.#commit(
+          [{ who: 'loop', what: 'halt', subject: spec.name, why }],
+          [putLive(key, { ...entryFor(spec, contents.revisions(spec)), isInDoubt: true })],
+          unchanged,
+        )
         return NO_VERSION
       }
       trusted.add(id)
@@ -75,7 +83,8 @@ export class Tidier {
       ...keysUnder('usage/', (id) => ![...incoming, ...outgoing, ...learners].includes(id)),
     ]
     if (keys.length > 0) return this.#commit([], keys.slice(0, STEPS_MAX).map(deleteLive), store.unchanged())
-    const [digest] = unusedPrograms(store, contents.programs())
+    const surplus = await this.#formerPrograms.surplus(this.#signal)
+    const digest = unusedPrograms(store, contents.programs()).find((one) => surplus.has(one) || !contents.formerPrograms().has(one))
     if (digest !== undefined) await collectProgram(this.#parts, digest, [this.#leads])
   }
 

@@ -9,6 +9,7 @@ import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
+import { historyOf, rollBack } from './history.js'
 import { recordsFor, Status } from './read-status.js'
 import { waitForSpecs } from './wait-for-specs.js'
 import { deleteSpec, previewDeletion, unknownSpec, whoIs, writeSpecs } from './write-specs.js'
@@ -19,6 +20,22 @@ const Flag = v.optional(v.boolean())
 const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const Named = { kind: v.string(), name: v.string() }
 const State = { state: v.string(), why: v.string(), node: Maybe }
+const Differences = v.array(v.object({ key: v.string(), from: Maybe, to: Maybe }))
+const Applied = {
+  changes: v.array(v.object({ ...Named, change: v.string(), digest: Maybe, note: Maybe, differences: v.optional(Differences) })),
+  plan: v.array(v.object({ action: v.string(), subject: v.string(), node: Maybe, why: v.string() })),
+}
+const Revision = v.object({
+  number: v.number(),
+  time: Maybe,
+  who: Maybe,
+  rollbackTo: v.optional(v.number()),
+  spec: SpecSchema,
+  isCurrent: v.boolean(),
+  changes: Differences,
+  halt: Maybe,
+  isProgramGone: Flag,
+})
 
 /** The operations of the control plane. Those that write record themselves, in the transaction of their change. */
 export function controlOperations(parts: Parts, election: Election): Readonly<Record<string, AddedOperation>> {
@@ -53,20 +70,37 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       summary: 'Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures.',
       ...deploying,
       args: v.object({ specs: v.array(SpecSchema), dryRun: Flag, retry: Flag }),
-      result: v.object({
-        changes: v.array(v.object({ ...Named, change: v.string(), digest: Maybe, note: Maybe })),
-        plan: v.array(v.object({ action: v.string(), subject: v.string(), node: Maybe, why: v.string() })),
-      }),
+      result: v.object(Applied),
       handle: (args, call) => writeSpecs(parts, args, call),
+    }),
+
+    'spec.history': defineOperation({
+      summary: 'Gives the kept revisions of a spec, oldest first.',
+      ...confined,
+      args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
+      result: v.object({ ...Named, revisions: v.array(Revision) }),
+      async handle(args, { signal, tenant }) {
+        await store.reach(0, signal)
+        return historyOf(parts, args, tenant)
+      },
+    }),
+
+    'spec.rollback': defineOperation({
+      summary:
+        'Applies a former revision of a spec again, as a new one. Without `to`, that is the newest which differs and has not halted. Workloads keep their state.',
+      ...deploying,
+      args: v.object({ kind: v.optional(Text, 'workload'), name: Text, to: v.optional(upTo(1, Number.MAX_SAFE_INTEGER)), dryRun: Flag }),
+      result: v.object({ ...Applied, to: v.number() }),
+      handle: (args, call) => rollBack(parts, args, call),
     }),
 
     'spec.delete': defineOperation({
       summary: 'Deletes a spec. The loop ends its workloads, and deletes their state.',
       ...deploying,
       args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
-      result: v.object({ stays: Maybe }),
+      result: v.object({ stays: Maybe, destroys: Maybe }),
       preview: (args, call) => previewDeletion(parts, args, call),
-      handle: (args, call) => deleteSpec(parts, args, call).then((stays) => ({ stays })),
+      handle: (args, call) => deleteSpec(parts, args, call).then(({ destroys, stays }) => ({ stays, destroys })),
     }),
 
     'spec.list': defineOperation({

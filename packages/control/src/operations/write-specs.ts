@@ -9,11 +9,13 @@ import type { Parts } from '../loop/parts.js'
 import { declaredBy } from '../plan/declared.js'
 import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
+import { differencesOf, type SpecDifference } from '../specs/differences.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
 import { digestOfSpec, specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
 import { leftoversOf, some, whatStays } from '../store/leftovers.js'
+import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
@@ -28,6 +30,8 @@ export interface SpecChange {
   readonly digest?: string | undefined
   /** What its user may not expect. */
   readonly note?: string | undefined
+  /** How it differs from the stored spec. Only a dry run and a rollback tell that. */
+  readonly differences?: readonly SpecDifference[] | undefined
 }
 
 /** The result of `apply`. */
@@ -42,10 +46,25 @@ export interface ApplyReport {
   }[]
 }
 
-type Order = { readonly specs: readonly unknown[]; readonly dryRun?: boolean | undefined; readonly retry?: boolean | undefined }
+/** What a deletion does not reach, the workloads that it ends, and where their state lies. */
+interface Deletion {
+  readonly stays: string | undefined
+  readonly running: readonly string[]
+  readonly destroys: string | undefined
+}
+
+interface Order {
+  readonly specs: readonly unknown[]
+  readonly dryRun?: boolean | undefined
+  readonly retry?: boolean | undefined
+  /** The revision that the one spec is a copy of, and the stored spec that it must replace. */
+  readonly rollback?: { readonly to: number; readonly from: StoredSpec }
+}
 
 /** Each spec takes two of the 128 steps of a transaction. */
 const BATCH = 60
+/** The histories of a batch take at most about this much, which leaves room for its specs in one entry of the log. */
+const BATCH_HISTORY_BYTES = 256 << 10
 /** These travel with a workload from its start on. */
 const FIXED = ['machine', 'shards', 'durable', 'replicas', 'whenFewer', 'nodeLabels', 'domain'] as const
 
@@ -55,10 +74,10 @@ export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'us
 /** Checks all specs, and then writes those that differ from the stored ones. */
 export async function writeSpecs(
   parts: Parts,
-  { specs: given, dryRun = false, retry = false }: Order,
+  { specs: given, dryRun = false, retry = false, rollback }: Order,
   call: OperationCall,
 ): Promise<ApplyReport> {
-  const { audit, store } = parts
+  const { audit, contents, store } = parts
   const { signal, tenant } = call
   const checked = checkSpecs(given)
   for (const { kind } of checked) requireRole(kind, call)
@@ -72,36 +91,50 @@ export async function writeSpecs(
   for (;;) {
     await store.sync(signal)
     const unchanged = store.unchanged()
+    const { kind = '', name = '' } = rollback?.from.spec ?? {}
+    if (rollback !== undefined && contents.spec(kind, name)?.revision !== rollback.from.revision)
+      throw controlError('ERR_CONTROL_REPLACED', `the ${kind} spec ${name} was changed meanwhile: see dwcp history ${name}`)
     await checkTenants(parts, specs, call)
     const changes = changesOf(parts, specs, { dryRun, retry, tenant })
     const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
     if (report === undefined || written.size === 0)
       report = {
-        changes: changes.map(({ spec, ...change }) => ({ kind: spec.kind, name: spec.name, ...change, digest: digestOfSpec(spec) })),
+        changes: changes.map(({ spec, ...change }) => ({
+          kind: spec.kind,
+          name: spec.name,
+          ...change,
+          digest: digestOfSpec(spec),
+          ...((dryRun || rollback) &&
+            change.change === 'changed' && { differences: differencesOf(contents.spec(spec.kind, spec.name)?.spec ?? {}, spec) }),
+        })),
         plan: preview(parts, specs, due).filter(({ subject }) => isOwnName(tenant, subject)),
       }
     if (dryRun || due.length === 0) return report
+    const stamp = { time: new Date(store.clock.nowMs()).toISOString(), who: whoIs(call).slice(0, 256), rollbackTo: rollback?.to }
+    let historyBytes = 0
     // The rules come before the workloads that they bind.
     const batch = due
       .toSorted((one, other) => Number(one.spec.kind === 'workload') - Number(other.spec.kind === 'workload'))
       .slice(0, BATCH)
+      .map((change) => ({ ...change, entry: entryFor(change.spec, contents.revisions(change.spec), stamp) }))
+      .filter(({ entry }, index) => (historyBytes += JSON.stringify(entry.history).length) <= BATCH_HISTORY_BYTES || index === 0)
     const entries = batch.map(({ change, spec }) => ({
       who: whoIs(call),
-      what: 'apply',
+      what: rollback ? 'rollback' : 'apply',
       subject: spec.name,
-      why: `the ${spec.kind} spec was ${change}`,
+      why: `the ${spec.kind} spec was ${rollback ? `rolled back to revision ${rollback.to}` : change}`,
       details: { ...spec },
     }))
-    const steps = batch.map(({ spec }) => putLive(specKey(spec), { spec }))
+    const steps = batch.map(({ entry }) => putLive(specKey(entry.spec), entry))
     if (!(await audit.apply(entries, [...steps, NEW_VERSION], { conditions: [unchanged], signal }))) continue
     for (const { spec } of batch) written.add(specKey(spec))
     if (due.length === batch.length) return report
   }
 }
 
-/** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. @returns what stays */
-export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall, isDry = false): Promise<string | undefined> {
-  const { audit, contents, store } = parts
+/** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
+export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall, isDry = false): Promise<Deletion> {
+  const { audit, contents, node, store } = parts
   const { signal, tenant } = call
   requireRole(kind, call)
   if (!isOwnName(tenant, name)) throw unknownSpec(parts, kind, name, tenant)
@@ -111,32 +144,45 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
     const { isDeleted, isInDoubt, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
     if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
-    const stays = whatStays(parts, { kind, name })
-    if (isDeleted && !isInDoubt) return stays
+    const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
+      (one) => (node.ownership.known(one) ?? { ended: '' }).ended === undefined,
+    )
+    const deletion = { stays: whatStays(parts, { kind, name }), destroys: describeState(parts, running), running }
+    if (isDeleted && !isInDoubt) return deletion
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
     if (inUse !== undefined) throw refusal([`the tenant ${name} still has ${inUse}: delete that first`])
-    if (isDry) return stays
+    if (isDry) return deletion
     const key = specKey({ kind, name })
-    const step = kind === 'workload' && spec !== undefined ? putLive(key, { spec, isDeleted: true }) : deleteLive(key)
+    const step =
+      kind === 'workload' && spec !== undefined
+        ? putLive(key, { ...entryFor(spec, contents.revisions(spec)), isDeleted: true })
+        : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
     const steps = [step, ...forgotten, ...leftoversOf({ kind, name }), NEW_VERSION]
-    if (await audit.apply([entry], steps, { conditions: [unchanged], signal })) return stays
+    if (await audit.apply([entry], steps, { conditions: [unchanged], signal })) return deletion
   }
 }
 
 /** Says what `deleteSpec` would do, and refuses what it would. */
 export async function previewDeletion(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<readonly string[]> {
-  const stays = await deleteSpec(parts, { kind, name }, call, true)
+  const { destroys, running, stays } = await deleteSpec(parts, { kind, name }, call, true)
   const spec = parts.contents.spec(kind, name)?.spec
-  const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
-    (one) => (parts.node.ownership.known(one) ?? { ended: '' }).ended === undefined,
-  )
   return [
     spec === undefined ? `the hand-over of ${name} would be forgotten` : `the ${kind} spec ${name} would be deleted`,
-    ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted`] : []),
+    ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted: ${destroys}`] : []),
     ...(stays === undefined ? [] : [stays]),
   ]
+}
+
+/** Says where the state of running workloads lies. */
+function describeState({ node }: Parts, running: readonly string[]): string | undefined {
+  const places = running.map((name) => {
+    const { keepers = [], owner } = node.ownership.known(name) ?? {}
+    const copies = keepers.filter((keeper) => keeper !== owner)
+    return `${name} on ${owner}${copies.length > 0 ? ` (copied to ${copies.join(' and ')})` : ''}`
+  })
+  return places.length === 0 ? undefined : some(places)
 }
 
 function forgetHandOver({ contents, node }: Parts, name: string): readonly TransactionStep[] {
@@ -237,13 +283,13 @@ function changesOf(
     const taken = [...names].find((name) => others.has(name))
     const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
     const stored = storedAs(store, spec)
-    // A tenant may name what it has uploaded itself, and keep what an administrator has given it.
-    const isKnown = isOwnName(tenant, stored) || (former?.kind === 'workload' && former.program === spec.program)
+    // A tenant may name what it has uploaded itself, and keep or go back to what an administrator has given it.
+    const isKnown = isOwnName(tenant, stored) || contents.revisions(spec).some((one) => one.spec['program'] === spec.program)
     const source = isKnown ? sourceOf(store, stored) : undefined
     count += names.size
     // The loop notes each decision about a workload before it acts, so a deletion without such a note can be taken back.
     const isEnding = isDeleted && former !== undefined && namesOf(former).some((name) => memos.get(name)?.revision === revision)
-    if (isEnding) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp get no longer lists it`)
+    if (isEnding) mistakes.push(`${spec.name} is being deleted: apply it again when dwcp specs no longer lists it`)
     else if (taken !== undefined) mistakes.push(`${spec.name}: the spec ${others.get(taken)?.spec.name} declares ${taken} already`)
     else if (fixed !== undefined)
       mistakes.push(`${spec.name}: "${fixed}" cannot change while the workload runs; dwcp delete ends it, and deletes its state`)

@@ -5,11 +5,14 @@ import { type Declared, declaredBy } from '../plan/declared.js'
 import type { Memo, StoredSpec } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
 import { digestOf } from '../specs/modules.js'
-import type { Spec, SpecName } from '../specs/spec.js'
+import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { Borders } from './peers.js'
+import { type Revision, revisionsIn } from './revisions.js'
 import type { LiveEntry, Store } from './store.js'
+
+const HALT_LENGTH_MAX = 1000
 
 const Ms = v.optional(v.number())
 const Reason = v.optional(v.string())
@@ -45,7 +48,13 @@ export class Contents {
   readonly borders: Borders
   readonly #store: Store
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
-  #derived: { revision?: number; declared?: Contents['declared']; handOvers?: Contents['handOvers']; rules?: Rules } = {}
+  #derived: {
+    revision?: number
+    declared?: Contents['declared']
+    handOvers?: Contents['handOvers']
+    rules?: Rules
+    formerPrograms?: ReadonlyMap<string, number>
+  } = {}
 
   constructor(store: Store) {
     this.#store = store
@@ -97,6 +106,25 @@ export class Contents {
     )
   }
 
+  /** The stored programs that only former revisions name, each with how many revisions ago that was at least. */
+  formerPrograms(): ReadonlyMap<string, number> {
+    return (this.#current().formerPrograms ??= this.#findFormerPrograms())
+  }
+
+  /** The kept revisions of a spec, oldest first. The current one has the halt that the loop's notes tell of. */
+  revisions(named: SpecName): readonly Revision[] {
+    const revisions = revisionsIn(this.#store.get(specKey(named)))
+    const [current, stored] = [revisions.at(-1), this.spec(named.kind, named.name)]
+    if (current === undefined || stored?.spec.kind !== 'workload') return revisions
+    const halts = namesOf(stored.spec).map((name) => {
+      const memo = this.#store.get(`memos/${name}`)?.value
+      if (!v.is(MemoSchema, memo) || memo.revision !== stored.revision) return undefined
+      // An upgrade by hand is not the fault of the revision.
+      return (memo.halt === memo.manualHalt ? undefined : memo.halt) ?? memo.gaveUp
+    })
+    return [...revisions.slice(0, -1), { ...current, halt: halts.find(Boolean)?.slice(0, HALT_LENGTH_MAX) }]
+  }
+
   memos(): ReadonlyMap<string, Memo> {
     return this.#store.valuesUnder('memos/', MemoSchema)
   }
@@ -104,6 +132,15 @@ export class Contents {
   /** What the workloads of a node use, where that is more than their demands. */
   usage(node: string): ReadonlyMap<string, NodeResources> {
     return new Map(Object.entries(v.parse(Usage, this.#store.get(`usage/${node}`)?.value)))
+  }
+
+  #findFormerPrograms(): ReadonlyMap<string, number> {
+    const [ages, current] = [new Map<string, number>(), this.programs()]
+    for (const [name, entry] of this.#store.under('specs/workload/'))
+      for (const [age, { spec }] of revisionsIn(entry).toReversed().entries())
+        for (const digest of [String(spec['program']), `${name.split('/', 1)[0]}/${String(spec['program'])}`])
+          if (!current.has(digest) && this.#store.get(`stored/${digest}`)) ages.set(digest, Math.min(age, ages.get(digest) ?? age))
+    return ages
   }
 
   /** What was worked out from the mirror is kept until that changes. */

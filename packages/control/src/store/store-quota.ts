@@ -80,7 +80,7 @@ export class StoreQuota {
     // Under another spec, it may have written without being counted.
     const since = this.#store.get(`specs/tenant/${tenant}`)?.revision
     const counter = counterKey(tenant)
-    let mayCollect = true
+    let collectionsLeft = this.#store.under(`uploads/${tenant}/`).length
     // Repeats until no other node has come first.
     for (;;) {
       const entry = await this.#store.use(undefined, (kv, options) => kv.get(counter, options))
@@ -88,14 +88,13 @@ export class StoreQuota {
       const atMost = Array.isArray(noted) && noted[0] === since ? Number(noted[1]) + bytes : Number.NaN
       const storeBytes = atMost <= bytesIn(quota.store) ? atMost : (await this.#count(tenant, key)) + bytes
       const why = whyOverQuota(quota, { storeBytes })
-      if (why !== undefined && mayCollect) {
-        // Its former releases would be deleted in ten minutes anyway.
-        mayCollect = false
+      if (why !== undefined && collectionsLeft-- > 0) {
+        // Its former releases make room, one at a time, so that as much of its history stays as fits.
         await this.#store.sync(undefined)
         const parts = { audit: this.#audit, contents: this.#contents, store: this.#store }
-        const next = (): string | undefined => replacedPrograms(this.#store, tenant, this.#contents.programs())[0]
-        for (let left = this.#store.under(`uploads/${tenant}/`).length, digest = next(); left > 0 && digest; left--, digest = next())
-          await collectProgram(parts, digest)
+        const [oldest] = replacedPrograms(this.#store, tenant, this.#contents.programs())
+        if (oldest === undefined) collectionsLeft = 0
+        else await collectProgram(parts, oldest)
         continue
       }
       if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${tenant} would pass ${why}`)

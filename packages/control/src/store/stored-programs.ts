@@ -63,6 +63,10 @@ export async function readProgram(store: Store, digest: string, signal: AbortSig
   )
 }
 
+/** The length of a stored program. */
+export const programBytes = async (store: Store, digest: string): Promise<number> =>
+  (await store.readAll(prefixOf(digest))).entries.reduce((sum, { value }) => sum + value.length, 0)
+
 /** The programs that no spec names, and that nobody has uploaded lately. */
 export function unusedPrograms(store: Store, used: ReadonlySet<unknown>): readonly string[] {
   return store
@@ -70,11 +74,12 @@ export function unusedPrograms(store: Store, used: ReadonlySet<unknown>): readon
     .flatMap(([digest, { value }]) => (used.has(digest) || store.clock.nowMs() - Number(value) < GRACE_MS ? [] : [digest]))
 }
 
-/** The programs that a tenant has uploaded before its last change of a spec, and that no spec names. Those are former releases. */
+/** The programs that a tenant has uploaded before its last change of a spec, and that no spec names. Those are former releases, oldest first. */
 export function replacedPrograms(store: Store, tenant: string, used: ReadonlySet<unknown>): readonly string[] {
   const changed = store.under(`specs/workload/${tenant}/`).reduce((last, [, { revision }]) => Math.max(last, revision), 0)
   return store
     .under(`uploads/${tenant}/`)
+    .toSorted(([, one], [, other]) => one.revision - other.revision)
     .flatMap(([digest, { revision }]) => (used.has(`${tenant}/${digest}`) || revision > changed ? [] : [`${tenant}/${digest}`]))
 }
 
@@ -93,8 +98,7 @@ export async function collectProgram(
 ): Promise<void> {
   const upload = `uploads/${digest}`
   const conditions = [...leads, store.unchanged(), isAtRevision(LIVE + upload, store.get(upload)?.revision)]
-  const { entries } = await store.readAll(prefixOf(digest))
-  const bytes = entries.reduce((sum, { value }) => sum + value.length, Number(store.get(COLLECTED)?.value ?? 0))
+  const bytes = (await programBytes(store, digest)) + Number(store.get(COLLECTED)?.value ?? 0)
   const { settings } = await store.use(undefined, (kv, options) => kv.status(options))
   // A deletion that waits needs the history, which shows that the store was not restored since.
   const isWaiting = contents.specs().some(({ isDeleted, isInDoubt }) => isDeleted && !isInDoubt)

@@ -125,9 +125,13 @@ export interface ApiOperations {
   /** Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. */
   'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
-  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string; differences?: ReadonlyArray<{ key: string; from?: string; to?: string }> }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  /** Gives the kept revisions of a spec, oldest first. */
+  'spec.history': { args: { kind?: string; name: string }; result: { kind: string; name: string; revisions: ReadonlyArray<{ number: number; time?: string; who?: string; rollbackTo?: number; spec: Record<string, unknown>; isCurrent: boolean; changes: ReadonlyArray<{ key: string; from?: string; to?: string }>; halt?: string; isProgramGone?: boolean }> } }
+  /** Applies a former revision of a spec again, as a new one. Without `to`, that is the newest which differs and has not halted. Workloads keep their state. */
+  'spec.rollback': { args: { kind?: string; name: string; to?: number; dryRun?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string; differences?: ReadonlyArray<{ key: string; from?: string; to?: string }> }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }>; to: number } }
   /** Deletes a spec. The loop ends its workloads, and deletes their state. */
-  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string } }
+  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string; destroys?: string } }
   /** Lists the specs, and says how each does. */
   'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; losses?: string }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */

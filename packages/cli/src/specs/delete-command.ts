@@ -1,0 +1,56 @@
+import type { DryRun } from '@dwcp/core'
+import { isDwcpError } from '@dwcp/interface'
+import type { Command } from '../command.js'
+import { confirm } from '../confirm.js'
+import { answerWith } from '../control/call.js'
+import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { harmless } from '../harmless.js'
+import { withControl } from './reach-control.js'
+import { addWaitFlags, follow, type WaitFlags } from './spec-changes.js'
+
+interface DeleteFlags extends WaitFlags, DryRunFlags {
+  readonly kind: string
+  readonly yes?: boolean
+}
+
+/** Adds `dwcp delete`. */
+export function addDeleteCommand(program: Command): void {
+  addWaitFlags(program.command('delete'), 'its workloads have ended')
+    .summary('delete a spec, and end its workloads')
+    .description(
+      'Deletes a spec and its history. The loop ends the workloads that it declares, and deletes their state. At a terminal it asks first.',
+    )
+    .argument('<name>', 'the name of the spec')
+    .option('--kind <kind>', 'the kind of the spec, such as node or backup', 'workload')
+    .option('--yes', 'do not ask')
+    .dryRun()
+    .action(deleteSpec)
+}
+
+function deleteSpec(name: string, flags: DeleteFlags): Promise<void> {
+  const { dryRun, json, kind, wait = false, yes } = flags
+  return withControl(flags, async (control, output, caller) => {
+    const preview = (): Promise<unknown> => caller.call('spec.delete', { kind, name, dryRun: true })
+    if (dryRun) return printDryRun(await preview(), output)
+    // The question goes to the standard error, so a script that has redirected that would wait without a word.
+    if (!yes && !json && process.stdin.isTTY && process.stderr.isTTY) {
+      const effects = await preview().then(
+        (answer) => answerWith<DryRun>(answer, 'effects').effects,
+        // An older node has no dry run.
+        (error: unknown) =>
+          isDwcpError(error, 'ERR_CORE_OLDER_NODE')
+            ? [`the ${kind} spec ${name} would be deleted, with all the state of its workloads`]
+            : Promise.reject(error),
+      )
+      await confirm(`${effects.map(harmless).join('\n')}\nDelete ${harmless(name)}?`, 'nothing was deleted')
+    }
+    let stays: string | undefined
+    let destroys: string | undefined
+    await control.delete(name, { kind, onStays: (what) => (stays = what), onDestroys: (what) => (destroys = what) })
+    if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
+    output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
+    if (destroys !== undefined) output.line(`  this destroys the state of ${destroys}`)
+    if (stays !== undefined) output.line(`  ${output.palette.yellow(stays)}`)
+    output.record({ kind, name, deleted: true, stays, destroys })
+  })
+}

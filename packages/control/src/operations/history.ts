@@ -1,0 +1,81 @@
+import type { OperationCall } from '@dwcp/core'
+import { controlError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { refusal } from '../specs/check-specs.js'
+import { differencesOf, type SpecDifference } from '../specs/differences.js'
+import type { SpecName } from '../specs/spec.js'
+import { isSameRelease, type Revision, releaseOf } from '../store/revisions.js'
+import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { isOwnSpec } from '../tenants/rules.js'
+import { type ApplyReport, unknownSpec, writeSpecs } from './write-specs.js'
+
+/** One version of a spec. */
+export interface SpecRevision extends Revision {
+  readonly isCurrent: boolean
+  /** What it has changed against the revision before it. The oldest one that is kept has none. */
+  readonly changes: readonly SpecDifference[]
+  /** Set if its program was deleted to make room, so that only `apply` can bring it back. */
+  readonly isProgramGone?: boolean | undefined
+}
+
+/** The kept revisions of a spec, oldest first. */
+export interface SpecHistory {
+  readonly kind: string
+  readonly name: string
+  readonly revisions: readonly SpecRevision[]
+}
+
+/** The result of `rollback`. */
+export interface RollbackReport extends ApplyReport {
+  /** The revision that was applied again. */
+  readonly to: number
+}
+
+/** Reads the history from this member's mirror. @throws `ERR_CONTROL_UNKNOWN` */
+export function historyOf(parts: Parts, { kind, name }: SpecName, tenant: string | undefined): SpecHistory {
+  const { contents, store } = parts
+  const all = isOwnSpec(tenant, { kind, name }) ? contents.revisions({ kind, name }) : []
+  if (all.length === 0) throw unknownSpec(parts, kind, name, tenant)
+  const revisions = all.map((revision, index): SpecRevision => {
+    const { program } = revision.spec
+    return {
+      ...revision,
+      isCurrent: index === all.length - 1,
+      changes: differencesOf(releaseOf((all[index - 1] ?? revision).spec), releaseOf(revision.spec)),
+      ...(typeof program === 'string' && sourceOf(store, storedAs(store, { name, program })) === undefined && { isProgramGone: true }),
+    }
+  })
+  return { kind, name, revisions }
+}
+
+/**
+ * Applies a former revision as a new one, with all the checks of `apply`. Without `to` it takes the newest that differs from the current
+ * one and has not halted, so that a second rollback does not bring a bad release back.
+ *
+ * @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_UNKNOWN`; `ERR_CONTROL_REPLACED` if another order changes the spec first.
+ */
+export async function rollBack(
+  parts: Parts,
+  { dryRun, kind, name, to }: SpecName & { readonly to?: number | undefined; readonly dryRun?: boolean | undefined },
+  call: OperationCall,
+): Promise<RollbackReport> {
+  await parts.store.sync(call.signal)
+  const { revisions } = historyOf(parts, { kind, name }, call.tenant)
+  const stored = parts.contents.spec(kind, name)
+  if (stored === undefined) throw refusal([`${name} was applied by a later version: give the order on a member that has it`])
+  if (stored.isDeleted) throw refusal([`${name} is being deleted: only dwcp apply takes that back`])
+  const target = revisions.findLast(({ halt, number, spec }) =>
+    to === undefined ? halt === undefined && !isSameRelease(spec, stored.spec) : number === to,
+  )
+  if (target === undefined) {
+    const kept = `its revisions are ${revisions.map(({ number }) => number).join(', ')}`
+    const why = to !== undefined ? `no revision ${to}; ${kept}` : 'no earlier revision'
+    const advice = to === undefined && revisions.length > 1 ? ` that differs and has not halted; ${kept}, so choose one with --to` : ''
+    throw controlError('ERR_CONTROL_UNKNOWN', `the ${kind} spec ${name} has ${why}${advice}`)
+  }
+  if (target.isProgramGone)
+    throw refusal([`${name}: the program of revision ${target.number} is no longer stored: apply a file that has that program`])
+  const spec = { ...releaseOf(target.spec), ...('stopped' in stored.spec && { stopped: stored.spec.stopped }) }
+  const rollback = { to: target.number, from: stored }
+  return { ...(await writeSpecs(parts, { specs: [spec], dryRun, rollback }, call)), to: target.number }
+}

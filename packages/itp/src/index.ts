@@ -2,6 +2,7 @@
 
 export type { ItpErrorCode } from './errors.js'
 export type { Constraint } from './fleet/constraint.js'
+export type { SelectOptions } from './placement/choose-node.js'
 export type { Objective, ObjectiveTerm, ObjectiveWeights } from './placement/objectives.js'
 export type { Placement, Unplaceable, Unschedulable } from './placement/place-tasks.js'
 export {
@@ -9,6 +10,8 @@ export {
   type Fleet,
   type Placer,
   type PlacerOptions,
+  type Selection,
+  type Selector,
   type TaskOutcome,
 } from './placement/placer.js'
 export type { Move, PlannedPlace, RebalanceOptions, RebalancePlan } from './placement/rebalancing.js'

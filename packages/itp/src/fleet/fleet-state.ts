@@ -1,5 +1,5 @@
 import { DwcpError, type FleetNode, type FleetTask, type GpuDevice, type NodeId, type Resources } from '@dwcp/interface'
-import { type GpuChoice, type GpuShape, GpuShapes, type ShapeDevice } from './gpu-shapes.js'
+import { type GpuChoice, type GpuShape, GpuShapes } from './gpu-shapes.js'
 import { type Condition, type Member, NodeState, type PlacedTask, type Site } from './node-state.js'
 import { addCount, TopologySpread } from './topology-spread.js'
 import { checkNode } from './validate.js'
@@ -22,6 +22,8 @@ export class FleetState {
   readonly sites: Map<string, Site> = new Map()
   /** Counts up each time that a node is added, updated or removed. */
   nodeVersion = 0
+  /** Counts up each time that a node may have got room: when it is added or updated, and when a task is released. */
+  freeingVersion = 0
   readonly #states = new Map<string, NodeState>()
   /** The number of placed tasks of each priority. */
   readonly #priorities = new Map<number, number>()
@@ -30,6 +32,9 @@ export class FleetState {
   /** The states that got another first node, in the order of the changes. `#forgotten` is the number of older changes that were dropped. */
   #changes: NodeState[] = []
   #forgotten = 0
+  /** The nodes that have changed or left, in that order, and the number of older such changes that were dropped. */
+  #changedMembers: Member[] = []
+  #forgottenMembers = 0
   #byName: readonly Member[] | undefined
   #order = 0
   #siteNumber = 0
@@ -65,8 +70,21 @@ export class FleetState {
     return true
   }
 
+  /** The number of changes of single nodes so far, including dropped ones. */
+  get memberChangeCount(): number {
+    return this.#forgottenMembers + this.#changedMembers.length
+  }
+
+  /** Like {@link eachChangeSince}, for single nodes. */
+  eachMemberSince(count: number, look: (member: Member) => void): boolean {
+    if (count < this.#forgottenMembers) return false
+    for (const member of this.#changedMembers.slice(count - this.#forgottenMembers)) look(member)
+    return true
+  }
+
   upsert(node: FleetNode): void {
     checkNode(node)
+    this.freeingVersion += 1
     const known = this.members.get(node.id)
     const before = known?.state.condition.site
     if (known) {
@@ -95,6 +113,7 @@ export class FleetState {
     this.#leave(member)
     this.#forgetSite(member.state.condition.site)
     this.members.delete(id)
+    this.#noteChange(member)
     this.#byName = undefined
     this.#successes.delete(id)
     this.nodeVersion += 1
@@ -103,7 +122,7 @@ export class FleetState {
 
   /** Places a task on a node. @param choice - The GPUs that it gets, chosen in the node's present state. */
   take(task: FleetTask, member: Member, choice: GpuChoice | undefined): PlacedTask {
-    const placed = { task, member, devices: choice ? numbersOf(choice.devices, member.devices) : [] }
+    const placed = { task, member, devices: devicesOf(member, choice) }
     this.restore(placed, choice?.after)
     return placed
   }
@@ -127,6 +146,7 @@ export class FleetState {
   release(id: string): PlacedTask | undefined {
     const placed = this.tasks.get(id)
     if (!placed) return undefined
+    this.freeingVersion += 1
     this.tasks.delete(id)
     placed.member.tasks.delete(id)
     this.topology.countTask(placed, -1)
@@ -190,6 +210,7 @@ export class FleetState {
     member.state = state
     member.devices = devices
     state.add(member)
+    this.#noteChange(member)
     this.#states.set(state.key, state)
     state.condition.site.states.add(state)
     if (first && first.order < member.order) return
@@ -199,6 +220,14 @@ export class FleetState {
       this.#changes = this.#changes.slice(half)
       this.#forgotten += half
     }
+  }
+
+  #noteChange(member: Member): void {
+    if (this.#changedMembers.length > MIN_CHANGES + this.members.size) {
+      this.#forgottenMembers += this.#changedMembers.length
+      this.#changedMembers = []
+    }
+    this.#changedMembers.push(member)
   }
 
   #forgetSite({ key, states }: Site): void {
@@ -229,9 +258,9 @@ export class FleetState {
 }
 
 /** Returns the indexes of the chosen GPUs in the node's list. */
-function numbersOf(chosen: readonly ShapeDevice[], devices: readonly GpuDevice[]): readonly number[] {
+export function devicesOf({ devices }: Member, choice: GpuChoice | undefined): readonly number[] {
   const numbers: number[] = []
-  for (const { freeMilli, model } of chosen) {
+  for (const { freeMilli, model } of choice?.devices ?? []) {
     const at = devices.findIndex((device, number) => device.model === model && device.freeMilli === freeMilli && !numbers.includes(number))
     if (at < 0) throw new RangeError(`no ${model} with ${freeMilli} thousandths free is left`)
     numbers.push(at)

@@ -34,6 +34,11 @@ export class TopologySpread {
     return count
   }
 
+  /** Returns the number of a service's tasks in each place that has any. */
+  placesOf(service: string | undefined, topology: Topology): ReadonlyMap<string, number> | undefined {
+    return service === undefined ? undefined : this.#tasks.get(`${topology} ${service}`)
+  }
+
   tasksOf(service: string, topology: Topology, place: string): number {
     return this.#tasks.get(`${topology} ${service}`)?.get(place) ?? 0
   }

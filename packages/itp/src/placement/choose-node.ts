@@ -1,4 +1,4 @@
-import type { Clock, FleetTask } from '@dwcp/interface'
+import type { Clock, FleetTask, NodeId } from '@dwcp/interface'
 import type { Constraint } from '../fleet/constraint.js'
 import type { FleetState } from '../fleet/fleet-state.js'
 import type { GpuChoice } from '../fleet/gpu-shapes.js'
@@ -9,8 +9,9 @@ import type { Geography } from '../scoring/network-distance.js'
 import { type UtilisationPolicy, utilisationPenalty } from '../scoring/utilisation.js'
 import { WasteForecast } from '../scoring/waste-forecast.js'
 import type { WasteNetwork } from '../scoring/waste-network.js'
-import { type Candidate, Objectives, type ObjectiveTerm, type ObjectiveWeights } from './objectives.js'
+import { type Candidate, OBJECTIVES, Objectives, type ObjectiveTerm, type ObjectiveWeights } from './objectives.js'
 import type { NodeScore } from './ranked-nodes.js'
+import { SpreadSearch } from './spread-search.js'
 import { TaskKind } from './task-kind.js'
 
 /** The most kinds of tasks that are remembered. The oldest one is dropped first. */
@@ -30,6 +31,18 @@ export interface ChoiceOptions {
   readonly workload: readonly FleetTask[]
 }
 
+/** What a caller knows about one decision besides the task and the fleet. @public */
+export interface SelectOptions {
+  /** Returns false for a node that must not get the task. @defaultValue each node that meets the constraints may */
+  readonly accepts?: (node: NodeId) => boolean
+  /** The only nodes that are looked at. @defaultValue all */
+  readonly among?: readonly NodeId[] | undefined
+  /** How long it would take to move the task to a node, which counts for the objective `latency`. @defaultValue no time */
+  readonly moveMs?: ((node: NodeId) => number) | undefined
+  /** Give the same value for tasks in a row that have one service, one demand and one filter. That shortens the search. */
+  readonly batch?: unknown
+}
+
 /** A node that can take a task, and its score. */
 export interface Chosen {
   readonly member: Member
@@ -47,11 +60,16 @@ export class NodeChooser {
   readonly #geography: Geography
   readonly #objectives: Objectives
   readonly #kinds = new Map<string, TaskKind>()
+  readonly #search: SpreadSearch
+  /** Whether all nodes have the same score, so that the first one that fits is the best. */
+  readonly #isFirstFit: boolean
   #version = 0
   #tasks = 0
 
   constructor(fleet: FleetState, { clock, geography, network, objectives, policy, workload }: ChoiceOptions) {
     this.#fleet = fleet
+    this.#search = new SpreadSearch(fleet)
+    this.#isFirstFit = policy === 'first-fit' && OBJECTIVES.every((one) => one === 'utilisation' || !objectives[one])
     this.#clock = clock
     this.#geography = geography
     this.demand = new DemandEstimate(fleet, workload)
@@ -78,6 +96,28 @@ export class NodeChooser {
     return found.slice(0, count).map(({ member }) => this.score(task, kind, member))
   }
 
+  /** Returns the best node that the caller accepts. If `spread` counts, only the nodes that are best by it compete. */
+  select(task: FleetTask, { accepts, among, batch, moveMs }: SelectOptions): Chosen | undefined {
+    const isAccepted = ({ node }: Member): boolean => accepts?.(node.id) ?? true
+    const isSpread = this.#objectives.spreadWeight > 0
+    this.demand.update()
+    // The rankings of kinds are not used, since each other demand would need one of its own.
+    const kind = new TaskKind(task, this.#fleet, this.#geography, 0)
+    const isOpen = (member: Member): boolean =>
+      kind.capacityRefusal(member.state.condition) === undefined && isAccepted(member) && this.refusal(task, kind, member) === undefined
+    const listed = among?.flatMap((id) => this.#fleet.members.get(id) ?? []).filter(isOpen)
+    let members: readonly Member[]
+    if (isSpread) members = listed ? this.#search.leastCrowded(task, listed) : this.#search.find(task, isOpen, batch)
+    else members = listed ?? (this.#isFirstFit ? firstOf(this.#fleet.members.values(), isOpen) : [...this.#fleet.members.values()].filter(isOpen))
+    let best: Member | undefined
+    let least = Number.POSITIVE_INFINITY
+    for (const member of members) {
+      const penalty = this.#objectives.penalty(this.#candidate(kind, member.state.condition, moveMs?.(member.node.id)), true)
+      if (penalty < least || (penalty === least && member.order < (best?.order ?? 0))) [best, least] = [member, penalty]
+    }
+    return best && this.score(task, kind, best, moveMs?.(best.node.id))
+  }
+
   #limitRankings(): void {
     this.#tasks += 1
     if (this.#tasks % LOOKED_AFTER !== 0) return
@@ -87,8 +127,8 @@ export class NodeChooser {
   }
 
   /** Scores a node that can take the task. */
-  score(task: FleetTask, kind: TaskKind, member: Member): Chosen {
-    const candidate = this.#candidate(kind, member.state.condition)
+  score(task: FleetTask, kind: TaskKind, member: Member, moveMs?: number): Chosen {
+    const candidate = this.#candidate(kind, member.state.condition, moveMs)
     const terms = this.#objectives.explain(candidate, this.#crowding(task, member))
     return { member, choice: candidate.choice, terms, score: terms.reduce((sum, { points }) => sum + points, 0) }
   }
@@ -149,11 +189,11 @@ export class NodeChooser {
     }
   }
 
-  #candidate(kind: TaskKind, before: Condition): Candidate {
+  #candidate(kind: TaskKind, before: Condition, moveMs: number | undefined): Candidate {
     const choices = kind.choices(before)
     if (choices.length === 0) throw new RangeError(`${kind.task.id} does not fit there`)
-    const candidate = { task: kind.task, verdict: kind.verdict(before.site), before, choice: choices[0] }
-    this.#pickDevices(candidate, choices)
+    const candidate = { task: kind.task, verdict: kind.verdict(before.site), before, choice: choices[0], moveMs }
+    if (choices.length > 1) this.#pickDevices(candidate, choices)
     return candidate
   }
 
@@ -209,6 +249,11 @@ export class NodeChooser {
     const all = this.#fleet.topology.count(service)
     return all === 0 ? 0 : this.#fleet.topology.tasksOf(service, 'zone', placeOf(node, 'zone')) / all
   }
+}
+
+function firstOf(members: Iterable<Member>, isOpen: (member: Member) => boolean): readonly Member[] {
+  for (const member of members) if (isOpen(member)) return [member]
+  return []
 }
 
 /** Returns a key of everything in a task that constraints and objectives depend on. */

@@ -8,7 +8,7 @@ import type { SiteVerdict } from './task-kind.js'
  * What makes a place good:
  * - `utilisation` keeps the fleet usable for later tasks, by the chosen policy.
  * - `packing` fills nodes, and `balance` spreads the load over them.
- * - `latency` prefers short round trips to the places that a task exchanges data with.
+ * - `latency` prefers short round trips to the places that a task exchanges data with, and short moves.
  * - `cost` and `carbon` prefer cheap and clean nodes. `cost` includes data that leaves a place.
  * - `reliability` prefers nodes on which tasks succeed.
  * - `spread` keeps the tasks of a service in different zones.
@@ -28,7 +28,7 @@ export interface ObjectiveTerm {
   /** How good the place is, from 0 to 1. Higher is better. */
   readonly value: number
   readonly points: number
-  /** The amounts that the value follows from, if they have a unit: `rttMs`, `nodeUsdPerHour` and `dataUsdPerHour`, or `gramsCo2PerHour`. */
+  /** The amounts that the value follows from, if they have a unit: `rttMs` and `moveMs`, `nodeUsdPerHour` and `dataUsdPerHour`, or `gramsCo2PerHour`. */
   readonly amounts?: Readonly<Record<string, number>>
 }
 
@@ -40,10 +40,12 @@ export interface Candidate {
   readonly verdict: SiteVerdict
   readonly before: Condition
   readonly choice: GpuChoice | undefined
+  /** How long it would take to move the task there. */
+  readonly moveMs?: number | undefined
 }
 
 /** The amounts for which an objective has the value 0.5. */
-const [HALF_RTT_MS, HALF_USD_PER_HOUR, HALF_GRAMS_PER_HOUR] = [50, 1, 200] as const
+const [HALF_RTT_MS, HALF_MOVE_MS, HALF_USD_PER_HOUR, HALF_GRAMS_PER_HOUR] = [50, 10_000, 1, 200] as const
 
 const penaltyOf = (value: number, half: number): number => value / (value + half)
 
@@ -60,7 +62,7 @@ export class Objectives {
       utilisation: ({ before, choice, task }, isExact) => utilisation(task, before, choice?.after ?? before.gpus, isExact),
       packing: (candidate) => 1 - usedAfter(candidate),
       balance: usedAfter,
-      latency: ({ verdict }) => penaltyOf(verdict.rttMs, HALF_RTT_MS),
+      latency: ({ moveMs = 0, verdict }) => Math.max(penaltyOf(verdict.rttMs, HALF_RTT_MS), penaltyOf(moveMs, HALF_MOVE_MS)),
       cost: (candidate) => penaltyOf(candidate.verdict.egressUsdPerHour + nodeUsd(candidate), HALF_USD_PER_HOUR),
       carbon: (candidate) => penaltyOf(gramsCo2(candidate), HALF_GRAMS_PER_HOUR),
       reliability: ({ before }) => 1 - before.reputation,
@@ -94,7 +96,7 @@ export class Objectives {
 export const OBJECTIVES: readonly Objective[] = ['utilisation', 'packing', 'balance', 'latency', 'cost', 'carbon', 'reliability', 'spread']
 
 const AMOUNTS: Readonly<Partial<Record<Objective, (candidate: Candidate) => Readonly<Record<string, number>>>>> = {
-  latency: ({ verdict }) => ({ rttMs: verdict.rttMs }),
+  latency: ({ moveMs, verdict }) => ({ rttMs: verdict.rttMs, ...(moveMs !== undefined && { moveMs }) }),
   cost: (candidate) => ({ nodeUsdPerHour: nodeUsd(candidate), dataUsdPerHour: candidate.verdict.egressUsdPerHour }),
   carbon: (candidate) => ({ gramsCo2PerHour: gramsCo2(candidate) }),
 }

@@ -1,7 +1,9 @@
 import {
   type Check,
+  checkArray,
   checkBoolean,
   checkFields,
+  checkFunction,
   checkInteger,
   checkNumber,
   checkObject,
@@ -11,13 +13,13 @@ import {
   withMethods,
 } from '@dwcp/base'
 import { type Clock, DwcpError, type FleetNode, type FleetTask, type NodeId, systemClock } from '@dwcp/interface'
-import { FleetState } from '../fleet/fleet-state.js'
+import { devicesOf, FleetState } from '../fleet/fleet-state.js'
 import { checkId, checkTask, checkTasks, withDemand, withDemands } from '../fleet/validate.js'
 import { autoPolicy, loadWeights } from '../scoring/load-weights.js'
 import { Geography, type GeographyOptions } from '../scoring/network-distance.js'
 import { POLICIES, type UtilisationPolicy } from '../scoring/utilisation.js'
-import { NodeChooser } from './choose-node.js'
-import { DEFAULT_OBJECTIVES, OBJECTIVES, type ObjectiveWeights } from './objectives.js'
+import { NodeChooser, type SelectOptions } from './choose-node.js'
+import { DEFAULT_OBJECTIVES, OBJECTIVES, type ObjectiveTerm, type ObjectiveWeights } from './objectives.js'
 import { fleetOf, type Placement, PlacementBatch, type Unschedulable } from './place-tasks.js'
 import { type RebalanceOptions, type RebalancePlan, Rebalancing } from './rebalancing.js'
 
@@ -77,6 +79,26 @@ export interface Placer {
   observe(placement: Placement, outcome: TaskOutcome): void
 }
 
+/** The node that {@link Selector.select} has chosen, and why. @public */
+export interface Selection {
+  readonly node: NodeId
+  /** The indexes of the GPUs that the task would get. */
+  readonly devices: readonly number[]
+  readonly explanation: readonly ObjectiveTerm[]
+}
+
+/** A placer for callers that have rules of their own, such as a scheduler. @public */
+export interface Selector extends Placer {
+  /**
+   * Chooses a node and reserves nothing: call `fleet.assign` if the task goes there. It preempts no task.
+   *
+   * If the objective `spread` has a weight, it goes before all others. Only the nodes with the fewest tasks of the service compete, and of
+   * those the ones in the zones with the fewest. Then the four emptiest of each zone are scored, however large the fleet is.
+   * @returns undefined if no node can take the task
+   */
+  select(task: FleetTask, fleet: Fleet, options?: SelectOptions): Selection | undefined
+}
+
 const checkWeights: Check = (name, weights) => {
   checkObject(name, weights)
   for (const [objective, weight] of Object.entries(weights)) {
@@ -103,7 +125,7 @@ const states = new WeakMap<Fleet, FleetState>()
  *
  * @public
  */
-export function createPlacer(options: PlacerOptions = {}): Placer {
+export function createPlacer(options: PlacerOptions = {}): Selector {
   checkFields('options', options, {}, { objectives: checkWeights, policy: oneOf(['auto', ...POLICIES]), clock: withMethods('nowMs') })
   const { clock = systemClock, objectives = DEFAULT_OBJECTIVES, policy: asked = 'auto' } = options
   const workload = withDemands(options.workload ?? [])
@@ -124,6 +146,14 @@ export function createPlacer(options: PlacerOptions = {}): Placer {
     fleet: openFleet,
     place: (task, fleet) => open(fleet).placing.place(withDemand(task)),
     placeAll: (tasks, fleet) => open(fleet).placing.placeAll(withDemands(tasks)),
+
+    select(given, fleet, wanted = {}) {
+      const task = withDemand(given)
+      checkTask(task)
+      checkFields('options', wanted, {}, { accepts: checkFunction, among: checkArray, moveMs: checkFunction })
+      const chosen = open(fleet).choice.select(task, wanted)
+      return chosen && { node: chosen.member.node.id, devices: devicesOf(chosen.member, chosen.choice), explanation: chosen.terms }
+    },
 
     rebalance(fleet, wanted) {
       const { choice, state } = open(fleet)

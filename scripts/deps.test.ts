@@ -52,6 +52,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core',
     '@dwcp/core/consensus',
     '@dwcp/core/delta',
+    '@dwcp/core/placement',
     '@dwcp/core/samples',
     '@dwcp/program',
     '@dwcp/program/wire',

@@ -25,6 +25,7 @@ export {
   type PlannedPlace,
   type RebalanceOptions,
   type RebalancePlan,
+  type Selection,
   type TaskOutcome,
   type Unplaceable,
   type Unschedulable,
@@ -47,3 +48,5 @@ export {
   replayCluster,
 } from '@dwcp/itp/trace'
 export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
+export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from './fleet/node-filter.js'
+export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './node/workload-placer.js'

@@ -35,6 +35,8 @@ export interface NodeRules {
   tenant(name: string): TenantRules | undefined
   /** Why a node may neither run a workload nor keep a copy of it. */
   whyNotOn(workload: WorkloadId, node: NodeId): string | undefined
+  /** The name of the spec that declares a workload. The workloads of one spec are kept apart. */
+  specOf?(workload: WorkloadId): string | undefined
   /** The most that a program may use. Undefined if only its node bounds it. */
   limitsOf(workload: WorkloadId): { readonly cpuMilli: number; readonly memoryBytes: number } | undefined
   /** Keeps whoever upgrades a declared workload from doing so again, until its spec changes. */
@@ -81,6 +83,7 @@ export class Rulebook implements NodeRules {
 
   readonly tenant: NodeRules['tenant'] = (name) => this.#rules?.tenant(name)
   readonly whyNotOn: NodeRules['whyNotOn'] = (workload, node) => this.#rules?.whyNotOn(workload, node)
+  readonly specOf: NonNullable<NodeRules['specOf']> = (workload) => this.#rules?.specOf?.(workload)
   readonly limitsOf: NodeRules['limitsOf'] = (workload) => this.#rules?.limitsOf(workload)
   readonly haltUpgrades: NonNullable<NodeRules['haltUpgrades']> = async (workload, why) => this.#rules?.haltUpgrades?.(workload, why)
   readonly beforeManualUpgrade: NonNullable<NodeRules['beforeManualUpgrade']> = async (workload, program) =>

@@ -7,6 +7,7 @@ export type { Objective, ObjectiveTerm, ObjectiveWeights } from './placement/obj
 export type { Placement, Unplaceable, Unschedulable } from './placement/place-tasks.js'
 export {
   createPlacer,
+  createSelector,
   type Fleet,
   type Placer,
   type PlacerOptions,

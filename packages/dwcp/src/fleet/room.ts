@@ -3,8 +3,9 @@ import * as v from 'valibot'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { setBounded } from '../links/bounded-map.js'
 import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
-import type { NodeResources } from './fleet-types.js'
+import type { FleetMember, NodeResources } from './fleet-types.js'
 import { hostCapacity } from './host-capacity.js'
+import { type FilteredNode, type NodeRequirements, whyIneligible } from './node-filter.js'
 
 export const NO_NEEDS: Needs = { demand: { cpuMilli: 0, memoryBytes: 0 }, nodeLabels: {} }
 /** How long room is kept for a workload that was admitted, and whose state has not begun to arrive. */
@@ -112,21 +113,18 @@ export function withKind({ kind: _former, ...needs }: Needs, kind: string): Need
   return kind === PROGRAM_KIND ? needs : { ...needs, kind }
 }
 
-/** Says why a node that announces these kinds cannot take a workload, whatever room it has. */
-export function whyUnable(kinds: readonly string[] | undefined, { domain, kind = PROGRAM_KIND }: Needs): string | undefined {
-  if (!(kinds ?? [PROGRAM_KIND]).includes(kind)) return `it runs no workloads of the kind ${kind}`
-  return domain === 'trusted' && kinds === undefined ? 'its version cannot keep a workload in the trusted domain' : undefined
+/** Says why a member gets no workload at all. */
+export function whyUnfit({ gossips, reputation, state }: FleetMember): string | undefined {
+  if (reputation === 0) return 'it is excluded'
+  if (state !== 'alive') return `it is ${state}`
+  return gossips ? undefined : 'its version does not report its room'
 }
 
 /** Says why a node cannot take a workload. Undefined if it can. */
-export function whyNoRoom(node: Pick<NodeMetadata, 'free' | 'labels' | 'kinds' | 'isDraining'>, needs: Needs): string | undefined {
-  const { free, labels, kinds, isDraining } = node
-  const { demand, nodeLabels } = needs
-  const unable = whyUnable(kinds, needs)
-  if (unable !== undefined) return unable
-  if (isDraining) return 'it is draining'
-  const missing = Object.entries(nodeLabels).find(([name, value]) => labels[name] !== value)
-  if (missing !== undefined) return `it lacks the label ${missing.join('=')}`
+export function whyNoRoom(node: FilteredNode & Pick<NodeMetadata, 'free'>, needs: NodeRequirements & Pick<Needs, 'demand'>): string | undefined {
+  const [{ free }, { demand }] = [node, needs]
+  const ineligible = whyIneligible(node, needs)
+  if (ineligible !== undefined) return ineligible
   if (free.cpuMilli === 0 || free.memoryBytes === 0) return 'it is full'
   if (free.cpuMilli < demand.cpuMilli) return `it has ${free.cpuMilli / 1000} of the ${demand.cpuMilli / 1000} cores needed`
   if (free.memoryBytes < demand.memoryBytes) return `it has ${mebibytes(free)} of the ${mebibytes(demand)} MiB of memory needed`

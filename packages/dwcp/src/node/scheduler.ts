@@ -2,7 +2,6 @@ import { randomUUID } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import { isRecord, messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, olderMessages, type WorkloadId } from '@dwcp/interface'
-import type { Placer } from '@dwcp/itp'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
 import * as v from 'valibot'
@@ -13,7 +12,10 @@ import type { NodeMigrationReport, PlacementChoice } from '../fleet/fleet-types.
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, type Launches, specOf } from '../fleet/launches.js'
 import type { Publisher } from '../fleet/publisher.js'
-import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnable, withKind } from '../fleet/room.js'
+import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind } from '../fleet/room.js'
+import { whyUnable } from '../fleet/node-filter.js'
+import { usesV3 } from '../flags/flags.js'
+import type { PlacementRequest } from './workload-placer.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { isOfImage, MACHINE_KIND } from '../kinds/machines.js'
@@ -24,7 +26,7 @@ import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
-import { chooseKeepers, chooseNode, whyUnfit } from './choose-node.js'
+import { chooseKeepers } from './choose-keepers.js'
 import type { FleetDisks } from './fleet-disks.js'
 import type { CarryToCluster, Overflow } from './hand-over-types.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
@@ -54,7 +56,6 @@ export class Scheduler {
   readonly #self: NodeId
   /** The nodes that were sent a workload, and have not said whether they started it. */
   readonly #inDoubt = new Map<WorkloadId, NodeId>()
-  #placer: Promise<Placer> | undefined
 
   constructor(parts: SchedulerParts) {
     this.#parts = parts
@@ -191,7 +192,7 @@ export class Scheduler {
     failed: ReadonlyMap<NodeId, string>,
     staysTrusted: boolean,
   ): Promise<NodeMigrationReport> {
-    const { domains, ownership, room, view } = this.#parts
+    const { domains, ownership, room } = this.#parts
     const workload = here.id
     const { demand, ...rest } = room.needsOf(workload)
     const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
@@ -200,14 +201,8 @@ export class Scheduler {
       if (why !== undefined) throw noRoom(workload, { [node]: why })
       return this.#migrateTo(here, node, options, true)
     }
-    const moveExcept = (refused: readonly (readonly [NodeId, string])[]): Promise<NodeMigrationReport> =>
-      this.#onBestNode({ workload, needs }, new Map([...refused, ...failed, [this.#self, 'it runs the workload now']]), moveTo)
-    const keepers = ownership.known(workload)?.keepers ?? []
-    const others = keepers.length > 1 ? view.nodes().filter(({ id }) => !keepers.includes(id)) : []
-    const report = await moveExcept(others.map(({ id }) => [id, 'it keeps no copy'])).catch((error: unknown) => {
-      if (others.length === 0 || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
-      return moveExcept([])
-    })
+    const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers }
+    const report = await this.#onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), moveTo)
     await this.awaitNews(workload, report.to)
     return report
   }
@@ -221,11 +216,8 @@ export class Scheduler {
       members.includes(node) &&
       (needs.kind === MACHINE_KIND ? view.supports(node, 'durable-machines') && !domains.isUntrusted(node) : true) &&
       (needs.domain !== 'trusted' || domains.isTrusted(node))
-    return chooseKeepers(
-      view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined),
-      needs,
-      ownership.allKnown(),
-    )
+    const nodes = view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined)
+    return chooseKeepers(nodes, needs, ownership.allKnown(), ownership.known(workload)?.keepers)
   }
 
   /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
@@ -275,27 +267,24 @@ export class Scheduler {
 
   /** Tries the nodes from the best to the worst. Each checks its room itself, since what is known of it here may be a moment old. */
   async #onBestNode<T>(
-    task: { readonly workload: WorkloadId; readonly needs: Needs },
+    task: Pick<PlacementRequest, 'from' | 'keepers' | 'workload'> & { readonly needs: Needs },
     refused: Map<NodeId, string>,
     attempt: (node: NodeId) => Promise<T>,
   ): Promise<T & { readonly placement: PlacementChoice }> {
-    const { flags, group, network, view } = this.#parts
-    this.#placer ??= import('./node-placer.js').then(({ createNodePlacer }) =>
-      createNodePlacer({
-        id: this.#self,
-        flags: () => flags.status,
-        links: (peer) => network.links.status(peer),
-        forecast: (peer, options) => network.advisor.forecast(peer, options),
-      }),
-    )
-    const placer = await this.#placer
+    const { flags, group, rules, view } = this.#parts
+    const { chooseNode } = await import('./choose-node.js')
+    const serviceOf = (workload: WorkloadId): string => rules.specOf(workload) ?? workload.replace(/~\d+$/, '')
+    const placesOf = (service: string): (readonly [WorkloadId, NodeId])[] =>
+      view.workloads().flatMap(({ id, migration, node }) => (serviceOf(id) === service ? [[id, migration?.to ?? node] as const] : []))
+    const options = { isV3: usesV3(flags.status.flags, 'placement', this.#self), links: view.links(), placesOf }
+    const request = { ...task, service: serviceOf(task.workload) }
     const ruledOut = (id: NodeId): string | undefined => {
       if (group !== undefined) return membersOf(group.group).includes(id) ? undefined : 'it is not in the group'
       return view.metadata(id)?.isInGroup ? 'it is in a group' : undefined
     }
     // Ends when `chooseNode` throws at the latest, since each turn rules out a node.
     for (;;) {
-      const placement = chooseNode(placer, task, view.nodes(), (id) => refused.get(id) ?? ruledOut(id))
+      const placement = chooseNode(options, request, view.nodes(), (id) => refused.get(id) ?? ruledOut(id))
       try {
         return { ...(await attempt(placement.node)), placement }
       } catch (error) {

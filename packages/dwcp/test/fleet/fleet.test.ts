@@ -7,7 +7,6 @@ import { connectClient, type FleetChange, type FleetMember, formatAddress, type 
 import { chooseHost } from '../../src/links/advertised-address.ts'
 import { createPeerList } from '../../src/links/peer-directory.ts'
 import { chooseNode } from '../../src/node/choose-node.ts'
-import { createPlacer } from '../../src/placement.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { createCluster } from '../cluster.ts'
 import { openRelay } from '../group/relay.ts'
@@ -250,7 +249,7 @@ describe('placement', () => {
       { ...plain, id: 'c', reputation: 0.5 },
       { ...plain, id: 'd' },
     ]
-    const choice = chooseNode(createPlacer(), { workload: 'w', needs: { demand: room, nodeLabels: {} } }, members, () => undefined)
+    const choice = chooseNode({ placesOf: () => [] }, { workload: 'w', needs: { demand: room, nodeLabels: {} } }, members, () => undefined)
     expect(choice).toMatchObject({ node: 'd', refused: { a: 'it is suspect', b: 'it is excluded' } })
   })
 })

@@ -125,7 +125,12 @@ const states = new WeakMap<Fleet, FleetState>()
  *
  * @public
  */
-export function createPlacer(options: PlacerOptions = {}): Selector {
+export function createPlacer(options: PlacerOptions = {}): Placer {
+  return createSelector(options)
+}
+
+/** Creates a placer that can also {@link Selector.select}. @public */
+export function createSelector(options: PlacerOptions = {}): Selector {
   checkFields('options', options, {}, { objectives: checkWeights, policy: oneOf(['auto', ...POLICIES]), clock: withMethods('nowMs') })
   const { clock = systemClock, objectives = DEFAULT_OBJECTIVES, policy: asked = 'auto' } = options
   const workload = withDemands(options.workload ?? [])

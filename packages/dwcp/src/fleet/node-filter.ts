@@ -1,0 +1,51 @@
+import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
+import { PROGRAM_KIND } from '../kinds/programs.js'
+
+/** What decides whether a node may get a workload, besides its room. */
+export interface FilteredNode {
+  /** @defaultValue 'alive' */
+  readonly state?: MemberState | undefined
+  readonly labels: Readonly<Record<string, string>>
+  /** Absent for a node of a version that runs only programs. */
+  readonly kinds?: readonly string[] | undefined
+  readonly isDraining?: boolean | undefined
+  readonly isUntrusted?: boolean | undefined
+}
+
+/** What a workload asks of a node, besides room. */
+export interface NodeRequirements {
+  /** The kind of its driver. @defaultValue 'wasm' */
+  readonly kind?: string | undefined
+  /** @defaultValue 'any' */
+  readonly domain?: 'trusted' | 'any' | undefined
+  readonly nodeLabels?: Readonly<Record<string, string>> | undefined
+  /** Whether it must stay off machines that a cloud may take back at any moment. */
+  readonly avoidsSpot?: boolean | undefined
+}
+
+/**
+ * Says why a node can get neither a workload nor a copy of it, whatever room it has. Undefined if it can. `auto`, drains, the control
+ * loop, pools and the node itself all ask this.
+ */
+export function whyIneligible(node: FilteredNode, needs: NodeRequirements): string | undefined {
+  const { isDraining, kinds, labels, state = 'alive' } = node
+  if (state !== 'alive') return `it is ${state}`
+  if (needs.avoidsSpot && SPOT_LABEL in labels) return 'it is a spot machine'
+  return whyUnable(kinds, needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
+}
+
+/** Says why a workload may not even stay on a node. Undefined if it may. */
+export function whyForbidden({ isUntrusted, labels }: FilteredNode, { domain, nodeLabels }: NodeRequirements): string | undefined {
+  if (isUntrusted && domain === 'trusted') return 'it is not in the trusted domain'
+  const missing = nodeLabels && Object.entries(nodeLabels).find(([name, value]) => labels[name] !== value)
+  return missing && `it lacks the label ${missing.join('=')}`
+}
+
+/** Says why a node that announces these kinds cannot run a workload. Undefined if it can. */
+export function whyUnable(kinds: readonly string[] | undefined, { domain, kind = PROGRAM_KIND }: NodeRequirements): string | undefined {
+  if (!(kinds ?? [PROGRAM_KIND]).includes(kind)) return `it runs no workloads of the kind ${kind}`
+  return domain === 'trusted' && kinds === undefined ? 'its version cannot keep a workload in the trusted domain' : undefined
+}
+
+/** Names the site of a node. Nodes with the same labels `region` and `zone` are taken to fail together. */
+export const siteOf = ({ labels: { region = '', zone = '' } }: Pick<FilteredNode, 'labels'>): string => `${region}/${zone}`

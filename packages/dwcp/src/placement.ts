@@ -47,6 +47,6 @@ export {
   type RecordedTask,
   replayCluster,
 } from '@dwcp/itp/trace'
-export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
 export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from './fleet/node-filter.js'
+export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
 export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './node/workload-placer.js'

@@ -145,6 +145,7 @@ export function nodeRules(parts: Parts): NodeRules {
     },
     tenant: (name) => contents.rules.tenant(name),
     whyNotOn: (workload, node) => contents.rules.whyNotOn(workload, node),
+    specOf: (workload) => contents.declared.get(workload)?.spec.name,
     limitsOf: (workload) => (contents.rules.tenantOf(workload) ? (contents.declared.get(workload)?.demand ?? DEFAULT_DEMAND) : undefined),
     async haltUpgrades(workload, why) {
       await store.sync(undefined)

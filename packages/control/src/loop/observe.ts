@@ -1,7 +1,7 @@
-import type { FleetMember, FleetWorkload } from '@dwcp/core'
+import { type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
+import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
-import { NOTHING } from '../plan/rooms.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { reportFor } from '../store/hand-over-record.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
@@ -50,6 +50,7 @@ export function observe(parts: Parts): Observed {
     peers: peersNow(parts),
     workloads,
     off: node.fleet.off(),
+    placement: { isV3: usesV3(node.flags().flags, 'placement', node.id), links: node.fleet.links() },
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }
 }
@@ -75,6 +76,7 @@ function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): 
   const marks = {
     isDraining: isDraining || reputation === 0,
     isUntrusted: domain === 'untrusted',
+    ...(reputation !== undefined && { reputation }),
     ...(member?.isHidden && { isHidden: true }),
   }
   return { id, state, isVoter, capacity, labels, kinds, ...marks }

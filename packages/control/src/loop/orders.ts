@@ -33,7 +33,7 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   } else if (action === 'upgrade')
     answer = await call('upgrade', { module: Buffer.from(await order.module()).toString('base64'), isDeclared: true })
   // A longer pause is better than staying on a node that is too full or about to stop.
-  else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: true })
+  else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: !order.isOptional })
   else if (action === 'end') await call('end', { reason: order.why })
   else await call(action)
   // The next plan must see the result, which another member may have written to the log.

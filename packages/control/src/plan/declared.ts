@@ -1,4 +1,5 @@
 import type { NodeResources } from '@dwcp/core'
+import type { NodeRequirements } from '@dwcp/core/placement'
 import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import type { StoredSpec } from './plan-types.js'
@@ -9,6 +10,7 @@ export interface Declared extends Omit<StoredSpec, 'spec'> {
   readonly spec: WorkloadSpec<string>
   readonly isDurable: boolean
   readonly demand: NodeResources
+  readonly requirements: NodeRequirements & { readonly kind: string }
   readonly tenant: string | undefined
   readonly rules: Rules
 }
@@ -30,7 +32,10 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
     const isDurable = spec.durable ?? spec.machine === undefined
-    for (const name of namesOf(spec)) declared.set(name, { ...stored, name, spec, isDurable, demand, rules, tenant: rules.tenantOf(name) })
+    const kind = spec.machine === undefined ? 'wasm' : 'qemu'
+    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
+    for (const name of namesOf(spec))
+      declared.set(name, { ...stored, name, spec, isDurable, demand, requirements, rules, tenant: rules.tenantOf(name) })
   }
   return declared
 }

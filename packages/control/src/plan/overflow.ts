@@ -1,8 +1,8 @@
 import type { NodeResources } from '@dwcp/core'
 import { whyOverQuota } from '../tenants/quota.js'
 import type { Rules } from '../tenants/rules.js'
+import type { Claim, NodeLoad } from './node-load.js'
 import type { Peer } from './plan-types.js'
-import type { Claim, Room } from './rooms.js'
 
 /** What the catalogue says of a peer that the spec of a workload names. */
 export interface PeerChoice {
@@ -46,10 +46,10 @@ function whyNotAt(peer: Peer | undefined, workload: string, load: NodeResources,
 }
 
 /** Says which of the workloads that wait for room could start if this one left its node. Undefined if none could. */
-export function whyMakeRoom({ load, workload }: Claim, room: Room | undefined, waiting: readonly Claim[]): string | undefined {
-  room?.add(load, workload.spec.name, -1)
-  const helped = waiting.find((other) => room?.takes(other))?.workload
-  room?.add(load, workload.spec.name)
+export function whyMakeRoom({ load, workload }: Claim, node: NodeLoad | undefined, waiting: readonly Claim[]): string | undefined {
+  node?.add(load, -1)
+  const helped = waiting.find((other) => node?.takes(other))?.workload
+  node?.add(load)
   // A tenant must not learn the names of other workloads.
-  return helped && `${helped.tenant === workload.tenant ? helped.name : 'another workload'} waits for its place on ${room?.node.id}`
+  return helped && `${helped.tenant === workload.tenant ? helped.name : 'another workload'} waits for its place on ${node?.id}`
 }

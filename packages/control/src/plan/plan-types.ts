@@ -1,4 +1,4 @@
-import type { NodeResources, OffWorkload } from '@dwcp/core'
+import type { FleetLinkStatus, NodeResources, OffWorkload } from '@dwcp/core'
 import type { PeerPrices, PeerQuota, PeerSpec, Spec } from '../specs/spec.js'
 
 /** A spec as the store has it. */
@@ -24,6 +24,8 @@ export interface ObservedNode {
   readonly isUntrusted?: boolean
   /** Whether it needs a relay. It gets a vote only if no other learner can. */
   readonly isHidden?: boolean
+  /** How far the observer trusts it, from 0 to 1. @defaultValue 1 */
+  readonly reputation?: number
 }
 
 /** A workload that the group knows, declared or not. */
@@ -83,13 +85,15 @@ export interface Observed {
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
+  /** Whether the flag `enableV3Placement` is on for the observer, which is the default, and the measured links with their forecasts. */
+  readonly placement?: { readonly isV3?: boolean; readonly links?: readonly FleetLinkStatus[] }
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }
 
 /** What the loop has done to a workload. It is kept in the store, for the next leader. */
 export interface Memo {
-  /** The revision of the spec that it is about. After a change of the spec, only `movedMs` and `use` still hold. */
+  /** The revision of the spec that it is about. After a change of the spec, only `movedMs`, `spreadMs` and `use` still hold. */
   readonly revision: number
   /** The epoch that the name had before the loop last started it. */
   readonly epoch?: number | undefined
@@ -100,6 +104,8 @@ export interface Memo {
   /** When it last moved for room, and what it used then. */
   readonly movedMs?: number | undefined
   readonly use?: NodeResources | undefined
+  /** When it last moved to a place that is only better. That needs no rest afterwards. */
+  readonly spreadMs?: number | undefined
   /** Why the upgrade to the spec's program has halted. */
   readonly halt?: string | undefined
   /** The `halt` that holds while a manual upgrade has given it another program. */
@@ -121,6 +127,8 @@ export interface Action {
   /** Where it happens: the target of a start or a move, the learner that gets the vote, or else the owner. */
   readonly node: string
   readonly why: string
+  /** Set for a move that nothing forces. It is given up if it would pause the workload for longer than usual. */
+  readonly isOptional?: boolean
   /** What to remember of the workload from now on. */
   readonly memo?: Memo
 }

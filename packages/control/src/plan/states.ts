@@ -1,5 +1,5 @@
+import type { NodeLoad } from './node-load.js'
 import type { Action, ObservedWorkload, WorkloadReport, WorkloadState } from './plan-types.js'
-import type { Room } from './rooms.js'
 
 export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
   start: 'starting',
@@ -17,8 +17,8 @@ export const IN_DOUBT =
   'its spec was deleted before the store was restored or compacted, maybe for an earlier workload: dwcp delete ends this one, and dwcp apply keeps it'
 
 /** Says what a workload waits for whose node is away. */
-export function whyWait({ keepers = [], node }: ObservedWorkload, rooms: ReadonlyMap<string, Room>): string {
-  const keeper = keepers.find((id) => rooms.get(id)?.node.state === 'alive')
+export function whyWait({ keepers = [], node }: ObservedWorkload, nodes: ReadonlyMap<string, NodeLoad>): string {
+  const keeper = keepers.find((id) => nodes.get(id)?.node.state === 'alive')
   if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
   return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
 }

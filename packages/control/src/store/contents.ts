@@ -24,6 +24,7 @@ const MemoSchema = v.object({
   attemptedMs: Ms,
   upgradedMs: Ms,
   movedMs: Ms,
+  spreadMs: Ms,
   use: v.optional(Resources),
   halt: Reason,
   manualHalt: Reason,

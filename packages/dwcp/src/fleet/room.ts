@@ -121,7 +121,10 @@ export function whyUnfit({ gossips, reputation, state }: FleetMember): string | 
 }
 
 /** Says why a node cannot take a workload. Undefined if it can. */
-export function whyNoRoom(node: FilteredNode & Pick<NodeMetadata, 'free'>, needs: NodeRequirements & Pick<Needs, 'demand'>): string | undefined {
+export function whyNoRoom(
+  node: FilteredNode & Pick<NodeMetadata, 'free'>,
+  needs: NodeRequirements & Pick<Needs, 'demand'>,
+): string | undefined {
   const [{ free }, { demand }] = [node, needs]
   const ineligible = whyIneligible(node, needs)
   if (ineligible !== undefined) return ineligible

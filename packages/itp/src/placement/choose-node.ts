@@ -108,7 +108,9 @@ export class NodeChooser {
     const listed = among?.flatMap((id) => this.#fleet.members.get(id) ?? []).filter(isOpen)
     let members: readonly Member[]
     if (isSpread) members = listed ? this.#search.leastCrowded(task, listed) : this.#search.find(task, isOpen, batch)
-    else members = listed ?? (this.#isFirstFit ? firstOf(this.#fleet.members.values(), isOpen) : [...this.#fleet.members.values()].filter(isOpen))
+    else
+      members =
+        listed ?? (this.#isFirstFit ? firstOf(this.#fleet.members.values(), isOpen) : [...this.#fleet.members.values()].filter(isOpen))
     let best: Member | undefined
     let least = Number.POSITIVE_INFINITY
     for (const member of members) {

@@ -52,6 +52,13 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
       (options: itp.PlacerOptions) => place(scene(options)),
       { objectives, policy: 'learned', workload: tasks, clock: { nowMs: Date.now }, rttMs: () => 1, egressUsdPerGigabyte: () => 1 },
     ],
+    createSelector: [
+      (options: itp.PlacerOptions, wanted: FleetTask, how: itp.SelectOptions) =>
+        itp.createSelector(options).select(wanted, scene()[1], how),
+      { objectives },
+      TASK,
+      { accepts: () => true, among: ['a'], moveMs: () => 1 },
+    ],
     allocationBound: [optimal.allocationBound, tasks, nodes],
     placeOptimally: [optimal.placeOptimally, tasks, nodes, { timeoutMs: 1000 }],
     replayOptimum: [optimal.replayOptimum, { tasks, nodes, arrivalRatio: 1, seed: 1 }],

@@ -1,6 +1,5 @@
 import {
   type Check,
-  checkArray,
   checkBoolean,
   checkFields,
   checkFunction,
@@ -8,6 +7,7 @@ import {
   checkNumber,
   checkObject,
   checkOneOf,
+  checkString,
   listOf,
   oneOf,
   withMethods,
@@ -155,7 +155,7 @@ export function createSelector(options: PlacerOptions = {}): Selector {
     select(given, fleet, wanted = {}) {
       const task = withDemand(given)
       checkTask(task)
-      checkFields('options', wanted, {}, { accepts: checkFunction, among: checkArray, moveMs: checkFunction })
+      checkFields('options', wanted, {}, { accepts: checkFunction, among: listOf(checkString), moveMs: checkFunction })
       const chosen = open(fleet).choice.select(task, wanted)
       return chosen && { node: chosen.member.node.id, devices: devicesOf(chosen.member, chosen.choice), explanation: chosen.terms }
     },

@@ -29,7 +29,7 @@ test('one node starts, revives and ends what is declared, and leaves the rest al
   await control.apply([cart()], { wait: true })
   expect(await ask(a, 'cart')).toEqual([1, 1])
   expect((await control.apply([cart()])).changes).toMatchObject([{ kind: 'workload', name: 'cart', change: 'unchanged' }])
-  await fails(control.apply([cart({ name: 'other' }), cart({ replicas: 2 })]), 'ERR_CONTROL_SPEC', '"replicas" cannot change')
+  await fails(control.apply([cart({ name: 'other' }), cart({ whenFewer: 'wait' })]), 'ERR_CONTROL_SPEC', '"whenFewer" cannot change')
   expect(await control.get()).toMatchObject({ specs: [{ name: 'cart', state: 'running', node: 'a' }], leader: 'a' })
 
   for (let failure = 1; failure <= 6; failure++) {

@@ -355,7 +355,14 @@ export type {
   RemoteOptions,
 } from './programs/program-types.js'
 export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
-export { callAsTenant, type DeclaredEnv, type DeclaredMachine, type NodeRules, type TenantRules } from './rulebook.js'
+export {
+  callAsTenant,
+  type DeclaredEnv,
+  type DeclaredMachine,
+  type DeclaredWorkload,
+  type NodeRules,
+  type TenantRules,
+} from './rulebook.js'
 export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
 export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {

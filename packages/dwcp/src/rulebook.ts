@@ -1,4 +1,4 @@
-import { checkFunction, checkObject, checkString, Deferred, unlessAborted } from '@dwcp/base'
+import { checkFunction, checkObject, checkString, Deferred, LinkedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 
 /** What a node and its gateways need to know of a tenant, who owns the workloads and keys whose names begin with `<name>/`. */
@@ -18,6 +18,13 @@ export interface DeclaredMachine {
   readonly domain: 'trusted' | 'any'
   /** As the option of `run`. Absent if the spec does not say. */
   readonly durable?: false | { readonly replicas?: number; readonly whenFewer?: 'wait' | 'go on' }
+}
+
+/** The keys of a workload's spec that hold at once, in place of the options with which it was started. */
+export interface DeclaredWorkload {
+  readonly stopped?: boolean | undefined
+  readonly replicas?: number | undefined
+  readonly nodeLabels?: Readonly<Record<string, string>> | undefined
 }
 
 /** What the specs say about the `env` of a workload. */
@@ -48,6 +55,14 @@ export interface NodeRules {
    * @returns what to tell the caller, if it has halted anything.
    */
   beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
+  /** Undefined unless a spec declares the workload. */
+  declaredOf?(workload: WorkloadId): DeclaredWorkload | undefined
+  /** The workloads that the spec of this name declares with `count`. */
+  countedBy?(spec: string): readonly WorkloadId[] | undefined
+  /** Resolves when the other methods know all that was declared before the call. It needs a majority of the group. */
+  sync?(signal: AbortSignal): Promise<void>
+  /** Yields now, and whenever the specs may have changed, until the signal aborts. */
+  changes?(signal: AbortSignal): AsyncIterable<unknown>
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if no spec concerns it. */
@@ -61,6 +76,8 @@ export class Rulebook implements NodeRules {
   readonly #opened = new Deferred()
   readonly #closing: AbortSignal
   #rules: NodeRules | undefined
+  /** Aborts when other rules are given. */
+  #given = new AbortController()
 
   constructor(closing: AbortSignal) {
     this.#closing = closing
@@ -74,6 +91,8 @@ export class Rulebook implements NodeRules {
   obey(rules: NodeRules): void {
     checkObject('rules', rules, 'refresh', 'tenant', 'whyNotOn', 'limitsOf', 'withinQuota')
     this.#rules = rules
+    this.#given.abort()
+    this.#given = new AbortController()
   }
 
   async refresh(name: string, signal?: AbortSignal): Promise<void> {
@@ -89,11 +108,27 @@ export class Rulebook implements NodeRules {
   readonly beforeManualUpgrade: NonNullable<NodeRules['beforeManualUpgrade']> = async (workload, program) =>
     this.#rules?.beforeManualUpgrade?.(workload, program)
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
+  readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
+  readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
+  readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 
   async *envOf(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined> {
     await unlessAborted(signal, this.#opened.promise)
     yield* this.#rules?.envOf?.(workload, signal) ?? [undefined]
+  }
+
+  async *changes(signal: AbortSignal): AsyncIterable<unknown> {
+    // Repeats whenever the node is given other rules, until the signal aborts.
+    for (let given = this.#given; ; given = this.#given) {
+      using until = new LinkedAbort(signal, given.signal)
+      try {
+        yield* this.#rules?.changes?.(until.signal) ?? []
+        await unlessAborted(until.signal, new Deferred().promise)
+      } catch (error) {
+        if (signal.aborted || !given.signal.aborted) throw error
+      }
+    }
   }
 
   tenantOf(workload: WorkloadId): TenantRules | undefined {

@@ -11,6 +11,7 @@ export type {
   DurableTarget,
   DurableWorkload,
   LogShipping,
+  StoppedBy,
   StoredWorkload,
   UpgradeOptions,
 } from './durable/durable-types.js'

@@ -128,6 +128,7 @@ function workloadRow({
   const notes = [
     kind,
     condition?.name,
+    durable?.stoppedBy && 'stopped',
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable && `copies ${copiesText(durable)}`,
     migration && `moving to ${migration.to}: ${migration.phase}`,

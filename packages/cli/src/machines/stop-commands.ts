@@ -7,10 +7,11 @@ import { reachFleet } from '../fleet/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { findOnlyNode } from '../node/running-node.js'
+import { nameOfAll, type Reached, reachForName } from '../node/start-stopped.js'
 import { failCheck } from '../problems.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, parseDuration } from '../units.js'
-import { explainOldNode, reachMachine } from './reach-machine.js'
+import { explainOldNode } from './reach-machine.js'
 
 interface DeleteFlags extends DirectoryFlags {
   readonly on?: string
@@ -34,21 +35,23 @@ const OUTCOMES: Readonly<Record<string, string>> = {
   'shut down': 'has shut down',
   'plug pulled': 'did not shut down, so its plug was pulled',
   'was off': 'was off already',
+  stopped: 'is stopped',
+  'was stopped': 'was stopped already',
 }
 
 /** Adds `stop` and `delete-disks`. */
 export function addStopCommands(program: Command): void {
   addDirectoryFlag(program.command('stop'))
-    .summary('shut a virtual machine down')
+    .summary('stop a durable program or a virtual machine, and keep its state')
     .description(
-      'Presses the power button of a virtual machine, and pulls the plug if its guest has not shut down in time. Its disks stay, and it stays off until dwcp start, also if it is declared. Ctrl-C ends the wait, and pulls no plug.',
+      'Stops a durable program with all its shards, or all workloads of a spec with count. Their state and copies stay. Of a virtual machine it presses the power button, and pulls the plug if the guest has not shut down in time; its disks stay. Either stays stopped until dwcp start NAME, also if it is declared. Ctrl-C ends the wait, and pulls no plug.',
     )
-    .argument('<machine>')
-    .parsed('--timeout <duration>', 'how long the guest gets to shut down (default: 90s)', parseDuration)
+    .argument('<workload>')
+    .parsed('--timeout <duration>', 'how long the guest of a machine gets to shut down (default: 90s)', parseDuration)
     .json()
     .action(async (workload: string, { dir, timeout }: DirectoryFlags & { readonly timeout?: number }, { output }: Command) => {
       using signal = listenForInterruption()
-      using taker = await reachMachine('stop', workload, dir)
+      using taker = await reachForName('stop', workload, dir)
       using display = await createProgressDisplay(output)
       display.begin(`stopping ${workload}`)
       const answer = await taker.caller
@@ -56,11 +59,13 @@ export function addStopCommands(program: Command): void {
         .catch(explainOldNode('stop', taker))
         .catch((error: unknown) => {
           if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
-          throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to shut down, and may still do so`, error)
+          throw cliError('ERR_CLI_INTERRUPTED', `${workload} was asked to stop, and may still do so`, error)
         })
-      const { node, outcome } = answerWith<{ readonly node: string; readonly outcome: string }>(answer, 'node', 'outcome')
+      const stopped = answerWith<Reached>(answer, 'node', 'outcome')
+      const { node, outcome, workloads } = stopped
       display.end()
-      output.tell(`${workload} ${OUTCOMES[outcome] ?? 'is off'}; its disks stay on ${node}`, { workload, node, outcome })
+      const kept = !outcome.endsWith('stopped') ? `its disks stay on ${node}` : `its state is kept: dwcp start ${workload} lets it go on`
+      output.tell(`${nameOfAll(workload, workloads)} ${OUTCOMES[outcome] ?? 'is off'}; ${kept}`, { workload, ...stopped })
     })
   addDirectoryFlag(program.command('delete-disks'))
     .summary('delete the disks of a virtual machine that is off')

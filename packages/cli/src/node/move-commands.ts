@@ -149,7 +149,11 @@ async function watchRemote(
 
 function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' | 'isOff'>): string {
   if (isOff) return 'is off, and its disks are on'
-  return condition === undefined ? 'runs on' : condition === 'paused' ? 'is paused on' : `stands still (${condition}) on`
+  return condition === undefined
+    ? 'runs on'
+    : ['paused', 'stopped'].includes(condition)
+      ? `is ${condition} on`
+      : `stands still (${condition}) on`
 }
 
 function printRemote(report: FleetMigrationReport, output: Output): void {

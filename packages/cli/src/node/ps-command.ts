@@ -52,8 +52,9 @@ function print(
     const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
       const what = shards === undefined ? kind : `one of ${shards} shards`
       const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : (what ?? ''))
-      const shown = state === 'running' ? (guest?.name ?? state) : state
-      const condition = durable === undefined || durable.condition === 'running' ? shown : durable.condition
+      const shown = state === 'running' ? (guest?.name ?? (durable?.stoppedBy ? 'stopped' : state)) : state
+      const condition =
+        durable === undefined || durable.condition === 'running' ? shown : `${durable.stoppedBy ? 'stopped, ' : ''}${durable.condition}`
       return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
     for (const one of resting) {

@@ -60,7 +60,7 @@ async function findWorkload(workload: string, directories: readonly string[], as
 }
 
 /** The operations that are also for a workload that is off. */
-const FOR_OFF = ['migrate', 'stop']
+const FOR_OFF = ['migrate', 'stop', 'start']
 
 /** A node that can give orders about a workload. `owner` is absent if it is that node. */
 export interface OrderTaker extends ReachedNode {

@@ -1,3 +1,4 @@
+import { statSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
@@ -16,6 +17,7 @@ import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import { addDirectoryFlag, addDurableFlags, addShardsFlag, type DirectoryFlags, type DurableFlags, readDurable } from './node-flags.js'
 import { findOnlyNode, statusOf } from './running-node.js'
+import { startStopped } from './start-stopped.js'
 
 interface StartFlags
   extends DirectoryFlags,
@@ -33,9 +35,12 @@ export function addStartCommands(program: Command): void {
   addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))))
     .summary('start a program, a virtual machine or a container image on a running node')
     .description(
-      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation.',
+      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation. Given only the name of a workload that was stopped, it lets that go on with its state.',
     )
-    .argument('[file...]', 'the program; with --image, a command in the place of the image’s own, after --')
+    .argument(
+      '[file...]',
+      'the program, or the name of a stopped workload; with --image, a command in the place of the image’s own, after --',
+    )
     .option(
       '--machine <name>',
       'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
@@ -60,6 +65,7 @@ export function addStartCommands(program: Command): void {
       const source = image === undefined ? words[0] : undefined
       if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
         throw usageError('name either a program, or a machine with --machine, or an image with --image')
+      if (source !== undefined && isOnlyName(source, flags) && (await startStopped(source, dir, output))) return
       if (shards && source === undefined) throw usageError('--shards is for classes')
       const env = await readEnv(flags)
       if (env && machine !== undefined)
@@ -92,7 +98,8 @@ export function addStartCommands(program: Command): void {
           : startImage(taker, image, { id: name, useDisks, env, on, demand, nodeLabels, domain, durable: durable ?? flags.durable })),
         'id',
       )
-      if (status.isNew === false) output.line(`${status.id} exists already, on ${status.owner}`)
+      if (status.isNew === false)
+        output.line(`${status.id} exists already, on ${status.owner}${status.durable?.stoppedBy ? ', and is stopped' : ''}`)
       else
         output.line(
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
@@ -124,4 +131,11 @@ export function addStartCommands(program: Command): void {
       await writeWholeFile(file, Readable.from([module]), { force: true, refuse: usageError })
       output.tell(`${file} has ${formatBytes(module.length)}`, { file, bytes: module.length })
     })
+}
+
+/** Whether a word can be the name of a workload: it is no file, and no flag describes a new workload. */
+function isOnlyName(word: string, flags: StartFlags): boolean {
+  const { demand, domain, durable, env, envFile, envFrom, id, nodeLabels, on, shards } = flags
+  const isNew = [demand, domain, durable, env, envFile, envFrom, id, nodeLabels, on, shards].flat().some((flag) => flag !== undefined)
+  return !isNew && !isClassFile(word) && !word.endsWith('.wasm') && statSync(word, { throwIfNoEntry: false })?.isFile() !== true
 }

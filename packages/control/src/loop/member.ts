@@ -1,6 +1,7 @@
 import { LinkedAbort, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import type { NodeResources, NodeRules } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
+import { namesOf } from '../specs/spec.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
@@ -170,6 +171,24 @@ export function nodeRules(parts: Parts): NodeRules {
       const memo = { revision, halt: why, ...(former?.revision === revision && former), manualHalt: why }
       await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [putLive(`memos/${workload}`, memo), NEW_VERSION])
       return `its spec names another program, so the loop has halted: put this one into the spec, since any other change of the spec, or dwcp apply --retry, brings that one back`
+    },
+    declaredOf(workload) {
+      const { spec } = contents.declared.get(workload) ?? {}
+      return spec && { stopped: spec.stopped, replicas: spec.replicas, nodeLabels: spec.nodeLabels ?? {} }
+    },
+    countedBy(name) {
+      const { spec } = contents.spec('workload', name) ?? {}
+      return spec?.kind === 'workload' && spec.count !== undefined ? namesOf(spec) : undefined
+    },
+    sync: async (signal) => (store.closing.aborted ? undefined : store.sync(signal)),
+    async *changes(signal) {
+      using ending = new LinkedAbort(signal, store.closing)
+      let last: number | undefined
+      for await (const _ of store.changes(ending.signal)) {
+        const [former, now] = [last, store.get('version')?.revision]
+        last = now
+        if (now !== former) yield
+      }
     },
     machineOf(workload) {
       const declared = contents.declared.get(workload)

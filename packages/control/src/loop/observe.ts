@@ -65,10 +65,17 @@ export function programOf({ contents, store }: Parts, id: string, program: strin
 }
 
 function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
-  const { condition = 'running', lastTrap, program = '', reason } = durable ?? {}
+  const { condition = 'running', lastTrap, program = '', reason, stoppedBy } = durable ?? {}
   const digest = programOf(parts, id, program)
   // One that is being ended or handed over has a reason too, which must not halt an upgrade.
-  return { condition, trap: lastTrap ?? (condition === 'failed' ? reason : undefined), program: digest, movingTo: migration?.to, demand }
+  return {
+    condition,
+    trap: lastTrap ?? (condition === 'failed' ? reason : undefined),
+    program: digest,
+    movingTo: migration?.to,
+    demand,
+    stoppedBy,
+  }
 }
 
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {

@@ -66,7 +66,7 @@ const BATCH = 60
 /** The histories of a batch take at most about this much, which leaves room for its specs in one entry of the log. */
 const BATCH_HISTORY_BYTES = 256 << 10
 /** These travel with a workload from its start on. */
-const FIXED = ['machine', 'shards', 'durable', 'replicas', 'whenFewer', 'nodeLabels', 'domain'] as const
+const FIXED = ['machine', 'shards', 'durable', 'whenFewer', 'domain'] as const
 
 export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'user'>): string =>
   user ?? (principal ? `node:${principal.nodeId}` : 'local')
@@ -282,6 +282,8 @@ function changesOf(
     const before = former === undefined ? [] : namesOf(former).filter(runs)
     const taken = [...names].find((name) => others.has(name))
     const fixed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedButFixed(former, spec) : undefined
+    const followed = former?.kind === 'workload' && before.some((name) => names.has(name)) ? changedAndFollowed(former, spec) : []
+    for (const key of followed) requireFeature(parts, 'stopped-programs', `${spec.name}: a change of "${key}"`)
     const stored = storedAs(store, spec)
     // A tenant may name what it has uploaded itself, and keep or go back to what an administrator has given it.
     const isKnown = isOwnName(tenant, stored) || contents.revisions(spec).some((one) => one.spec['program'] === spec.program)
@@ -300,6 +302,8 @@ function changesOf(
     const adopted = former === undefined ? [...names].filter(runs) : []
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
+    if (followed.includes('replicas') && spec.replicas === undefined)
+      return { spec, change, note: 'without "replicas", it gets as many as it was started with' }
     return {
       spec,
       change,
@@ -316,12 +320,13 @@ function changesOf(
 function requireSupport(parts: Parts, specs: readonly Spec[]): void {
   for (const spec of specs) {
     if (spec.kind !== 'workload') continue
+    if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }
 }
 
-function requireFeature({ node }: Parts, feature: 'env' | 'durable-machines', what: string): void {
+function requireFeature({ node }: Parts, feature: Parameters<Parts['node']['fleet']['supports']>[1], what: string): void {
   const { incoming, learners } = node.group.status().members
   const isOlder = ({ id, state, kinds }: FleetMember): boolean =>
     state === 'alive' && kinds !== undefined && [...incoming, ...learners].includes(id) && !node.fleet.supports(id, feature)
@@ -329,12 +334,17 @@ function requireFeature({ node }: Parts, feature: 'env' | 'durable-machines', wh
   if (older !== undefined) throw refusal([`${what} needs a newer version on all members: upgrade ${older.id} first`])
 }
 
+/** The owner and the keepers follow these keys while the workload runs. Those of an older version would not. */
+function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): readonly string[] {
+  const hasOtherLabels = !isDeepStrictEqual(former.nodeLabels ?? {}, next.nodeLabels ?? {})
+  return [...(former.replicas === next.replicas ? [] : ['replicas']), ...(hasOtherLabels ? ['nodeLabels'] : [])]
+}
+
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
   const [one, other] = [former, next].map((spec) => ({
     durable: spec.machine === undefined,
     shards: 1,
     whenFewer: 'go on',
-    nodeLabels: {},
     domain: 'trusted',
     ...spec,
   }))

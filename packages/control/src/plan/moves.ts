@@ -3,6 +3,7 @@ import { type Claim, type NodeLoad, ONLY_ON_SPOT } from './node-load.js'
 import { whyMakeRoom } from './overflow.js'
 import type { Placement, PlacementRound } from './placement.js'
 import type { Action, Memo, ObservedWorkload, WorkloadState } from './plan-types.js'
+import { isStopped } from './stops.js'
 
 const MOVES_MAX = 2
 /** How long a workload stays where it is after a move for room. */
@@ -108,7 +109,7 @@ export class Moves {
       if (stuck.has(one.name) && !live(one.name) && !waiting.has(one.spec.name)) waiting.set(one.spec.name, placement.claim(one))
     for (const { seen, workload } of idle.values()) {
       const [peer] = placement.peersFor(workload)
-      if (!peer?.isFit) continue
+      if (!peer?.isFit || isStopped(workload, seen)) continue
       const need = stuck.get(workload.name) ?? whyMakeRoom(placement.claim(workload), placement.nodes.get(seen.node), [...waiting.values()])
       const why = `${need}, and no other node has room; ${peer.why}`
       if (need === undefined) continue

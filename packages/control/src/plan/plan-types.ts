@@ -44,6 +44,8 @@ export interface ObservedWorkload {
         /** The last trap of its present program, also if it was revived since. */
         readonly trap?: string | undefined
         readonly program?: string | undefined
+        /** Present while its program is stopped. */
+        readonly stoppedBy?: 'order' | 'spec' | undefined
         readonly movingTo?: string | undefined
         readonly demand: NodeResources
       }
@@ -160,7 +162,7 @@ export type WorkloadState =
 /** The state of a declared workload, and its reason. */
 export interface WorkloadReport {
   readonly state: WorkloadState
-  /** Set for a machine that is `finished` because it was stopped. Lists of specs show it as `stopped`. */
+  /** Set for a workload that is `finished` because it was stopped. Lists of specs show it as `stopped`. */
   readonly isStopped?: true
   readonly why: string
   readonly node?: string | undefined

@@ -19,7 +19,8 @@ import type {
 } from './plan-types.js'
 import { Rollouts } from './rollouts.js'
 import { Spreading } from './spreading.js'
-import { IN_DOUBT, STATE_DURING, stoppedReport, whyWait } from './states.js'
+import { IN_DOUBT, STATE_DURING, whyWait } from './states.js'
+import { isStopped, offReport, stopReport } from './stops.js'
 
 const ATTEMPTS_MAX = 5
 /** The failures of a workload are forgotten when it has needed no revival for this long. */
@@ -89,7 +90,7 @@ class Planner {
     this.#placement = new Placement(specs, this.#round)
     this.#moves = new Moves(this.#round, this.#placement)
     this.#rollouts = new Rollouts({
-      declared: this.#declared,
+      declared: new Map([...this.#declared].filter(([name, one]) => !isStopped(one, this.#live(name)))),
       history,
       nowMs,
       live: (name) => this.#live(name),
@@ -147,6 +148,11 @@ class Planner {
       return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
     if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
+    if (isStopped(workload, seen)) {
+      // It can still move, once it has stopped.
+      if (report.stoppedBy !== undefined && report.condition !== 'failed') this.#idle.set(name, { workload, seen })
+      return void this.#reports.set(name, stopReport(workload, seen))
+    }
     if (this.#rollouts.haltOnTrap(workload)) return
     if (report.condition === 'failed') return void this.#failed.set(name, { workload, seen })
     this.#idle.set(name, { workload, seen })
@@ -164,8 +170,12 @@ class Planner {
     const end = epoch > (memo.epoch ?? epoch) && ended !== undefined ? decodeEnding(ended) : undefined
     const off = workload.spec.program === undefined ? (this.#off.get(name) ?? []) : []
     // The log tells of a stop before gossip does. Once the disks are deleted, a stop from before this spec no longer counts.
-    if (off.some(({ isStopped }) => isStopped) || (off.length > 0 ? decodeEnding(ended ?? '') : end)?.cause === 'stopped')
-      return void this.#reports.set(name, stoppedReport(name))
+    if (
+      workload.spec.stopped ||
+      off.some((one) => one.isStopped) ||
+      (off.length > 0 ? decodeEnding(ended ?? '') : end)?.cause === 'stopped'
+    )
+      return void this.#reports.set(name, offReport(workload))
     if (memo.isFinished) return this.#tell(name, 'finished', 'its program has finished')
     if (memo.gaveUp !== undefined) return this.#tell(name, 'failed', memo.gaveUp)
     if (end?.cause === 'finished')

@@ -1,5 +1,5 @@
 import type { NodeLoad } from './node-load.js'
-import type { Action, ObservedWorkload, WorkloadReport, WorkloadState } from './plan-types.js'
+import type { Action, ObservedWorkload, WorkloadState } from './plan-types.js'
 
 export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
   start: 'starting',
@@ -21,8 +21,4 @@ export function whyWait({ keepers = [], node }: ObservedWorkload, nodes: Readonl
   const keeper = keepers.find((id) => nodes.get(id)?.node.state === 'alive')
   if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
   return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
-}
-
-export function stoppedReport(name: string): WorkloadReport {
-  return { state: 'finished', isStopped: true, why: `it was stopped, and stays off until "dwcp start --machine ${name}"` }
 }

@@ -181,6 +181,7 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     count: v.optional(integer(1, WORKLOADS_MAX)),
     shards: v.optional(integer(1, 256)),
     durable: Flag,
+    stopped: Flag,
     replicas: v.optional(integer(0, 8)),
     whenFewer: v.optional(oneOf('go on', 'wait')),
     demand: Resources,
@@ -336,11 +337,13 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
   const onlyFor = (key: string): string => {
+    if (key === 'stopped') return 'durable programs and machines, since others would lose their state'
     if (['count', 'shards', 'env'].includes(key)) return 'programs'
     return machine !== undefined && ['replicas', 'whenFewer'].includes(key) ? 'durable machines' : 'durable programs'
   }
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
+    ...(durable || machine !== undefined ? [] : ['stopped']),
     ...(machine === undefined ? [] : ['count', 'shards', 'env', 'peers', 'upgradePause']),
   ]
   return Object.entries(spec)

@@ -20,6 +20,8 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly shards?: number | undefined
   /** @defaultValue true for a program, and false for a machine */
   readonly durable?: boolean | undefined
+  /** Keeps a durable program stopped with its state, or a machine off with its disks. Without the key, it goes on. */
+  readonly stopped?: boolean | undefined
   /** How many other members keep a copy. @defaultValue 1 in a group of three voters or more, otherwise 0 */
   readonly replicas?: number | undefined
   /** Whether answers go out while copies are missing. @defaultValue 'go on' */

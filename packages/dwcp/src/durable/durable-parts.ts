@@ -28,6 +28,8 @@ export interface DurableParts {
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   readonly peers: {
     supports(node: NodeId, feature: Feature): boolean
+    /** Undefined while nothing is known of the node. */
+    labelsOf(node: NodeId): Readonly<Record<string, string>> | undefined
     isUntrusted(node: NodeId): boolean
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void

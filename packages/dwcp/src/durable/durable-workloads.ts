@@ -12,12 +12,14 @@ import {
   Keepers,
   openDurableStore,
   programDigest,
+  type StoppedBy,
   type StoredWorkload,
 } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import { logUpgrade } from '../programs/upgrade-reports.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { ForeignArrival } from '../workloads/handed-over.js'
+import { requireNotStopped } from '../workloads/stopped.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
 import { type FormerState, FormerStates } from './former-states.js'
@@ -243,6 +245,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Lets a workload go on after a trap or from an old copy, or tries again to read it from the disk. */
   async revive(id: WorkloadId): Promise<void> {
+    requireNotStopped(this.loaded.get(id))
     if (this.kept.has(id)) return this.keepers?.retry(id)
     if (isOldCopy(this.loaded.failures.get(id))) {
       await this.#inTurn(id, () => this.#marks.accept(id, this.#closing.signal))
@@ -267,12 +270,18 @@ export class DurableWorkloads implements AsyncDisposable {
     return this.#inTurn(id, async () => {
       const [workload, program] = [this.loaded.require(id), programDigest(module)]
       if (isDeclared && workload.program === program) return {}
+      requireNotStopped(workload)
       const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
       const report = await this.formerStates.upgrade(this.loaded.require(id), module)
       table.changed(id)
       logUpgrade(logger, id, report)
       return { report, note }
     })
+  }
+
+  /** Stops or starts a program. `decide` is asked in the turn, since another order may be under way. */
+  setStopped(id: WorkloadId, decide: (now: StoppedBy | undefined) => StoppedBy | undefined): Promise<void> {
+    return this.#inTurn(id, () => this.loaded.setStopped(id, decide(this.loaded.require(id).stoppedBy)))
   }
 
   /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */
@@ -283,6 +292,7 @@ export class DurableWorkloads implements AsyncDisposable {
   async revert(id: WorkloadId): Promise<void> {
     const { logger, rules, table } = this.#parts
     await this.#inTurn(id, async () => {
+      requireNotStopped(this.loaded.get(id))
       const state = this.formerState(id)
       await rules.haltUpgrades(id, `${id} was reverted to its state from before this program`)
       await this.formerStates.revert(this.loaded.require(id), state)
@@ -333,7 +343,7 @@ export class DurableWorkloads implements AsyncDisposable {
     signal.throwIfAborted()
     this.kept.follow()
     this.keepers = new Keepers({
-      ...keeperOptions(this.#parts, group, this.loaded.failures),
+      ...keeperOptions(this.#parts, group, this.loaded),
       store: this.kept.store,
       isHere: (id) => signal.aborted || this.#busy.has(id) || (this.loaded.get(id) ?? this.kept.replica(id)) !== undefined,
       resume: (grant) =>

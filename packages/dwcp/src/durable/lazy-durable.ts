@@ -83,6 +83,7 @@ export class LazyDurable implements AsyncDisposable {
       const candidates = (workload: WorkloadId): readonly NodeId[] => this.#fleet?.candidates(workload) ?? []
       const peers: DurableParts['peers'] = {
         supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
+        labelsOf: (node) => this.#fleet?.labelsOf(node),
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         authorize: (from) => {
           if (this.#fleet === undefined) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} is starting`)

@@ -1,6 +1,6 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import type { DurableStats, DurableStore, DurableWorkload, Replica } from '@dwcp/migration/durable'
+import type { DurableStats, DurableStore, DurableWorkload, Replica, StoppedBy } from '@dwcp/migration/durable'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
@@ -51,6 +51,15 @@ export class LoadedWorkloads {
     throw this.failures.get(id) ?? new DwcpError('ERR_WORKLOAD_STATE', `${id} is recovering; try again when it runs`, { retryable: true })
   }
 
+  /** Stops a program, or starts it. Call this in its turn. */
+  async setStopped(id: WorkloadId, stoppedBy: StoppedBy | undefined): Promise<void> {
+    const { logger, table } = this.#parts
+    const workload = this.require(id)
+    const former = workload.stoppedBy
+    await workload.setStopped?.(stoppedBy).finally(() => table.changed(id))
+    if (former !== stoppedBy) logger.info({ workload: id, stoppedBy }, `the program was ${stoppedBy ? 'stopped' : 'started'}`)
+  }
+
   /** Lets requests reach a workload. */
   add(workload: DurableWorkload, grant: Grant): void {
     const { onChange, room, table } = this.#parts
@@ -91,7 +100,8 @@ export class LoadedWorkloads {
     const workload = this.get(id) ?? this.#replicaOf(id)
     const stats: Partial<DurableStats> | undefined = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
-    const wanted = 1 + ((workload ?? this.#store.list().find((each) => each.id === id))?.settings?.replicas ?? 0)
+    const { settings } = workload ?? this.#store.list().find((each) => each.id === id) ?? {}
+    const wanted = 1 + (this.#parts.rules.declaredOf(id)?.replicas ?? settings?.replicas ?? 0)
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
       if (stats.state !== 'running') return stats.state === 'failed' ? 'failed' : 'held up'
@@ -103,7 +113,7 @@ export class LoadedWorkloads {
       wanted,
       unsafeBytes,
       checkpointAgeMs,
-      ...withoutUndefined({ lastTrap: stats?.lastTrap }),
+      ...withoutUndefined({ lastTrap: stats?.lastTrap, stoppedBy: this.get(id)?.stoppedBy }),
     }
     if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
     if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }

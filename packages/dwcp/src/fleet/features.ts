@@ -45,6 +45,8 @@ const FEATURES = [
   'homes',
   // It gives the figures of a workload to other nodes.
   'figures',
+  // It stops and starts programs, and follows `stopped`, `replicas` and `nodeLabels` of a spec.
+  'stopped-programs',
 ] as const
 
 /** Something that a node understands from some version on. */

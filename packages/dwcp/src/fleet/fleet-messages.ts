@@ -110,7 +110,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'end'; readonly reason?: string }
     /** These go only to nodes that know disks. */
     | { readonly kind: 'disks' | 'rest' }
-    | { readonly kind: 'stop'; readonly timeoutMs: number }
+    | { readonly kind: 'stop' | 'start'; readonly timeoutMs?: number; readonly isDeclared?: boolean | undefined }
     | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
     | ({ readonly kind: 'env' } & EnvChange)
     /** An order to the driver of the workload, with the arguments of its operation. */
@@ -203,6 +203,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           keepers: v.array(Name),
           wanted: Amount,
           reason: v.exactOptional(v.string()),
+          stoppedBy: v.exactOptional(v.picklist(['order', 'spec'])),
           lastTrap: v.exactOptional(v.string()),
           program: v.exactOptional(Name),
         }),

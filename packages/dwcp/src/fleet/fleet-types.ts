@@ -59,7 +59,7 @@ export interface FleetWorkload {
   /** The node from which it came last. */
   readonly from?: NodeId
   /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, and `program` is a digest. */
-  readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'lastTrap' | 'wanted'> & {
+  readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'lastTrap' | 'stoppedBy' | 'wanted'> & {
     readonly reason?: string
     readonly program?: string
   }

@@ -19,6 +19,8 @@ interface RoomParts {
   readonly labels: Labels | undefined
   readonly kinds: readonly string[]
   readonly clock: Clock
+  /** The labels that a workload's spec asks for now, which replace those of its start. */
+  readonly declaredLabels?: (workload: WorkloadId) => Labels | undefined
 }
 
 /** The capacity of this node, and what its workloads have reserved of it. A reservation ends when its workload is no longer present. */
@@ -54,7 +56,9 @@ export class Room {
   }
 
   needsOf(workload: WorkloadId): Needs {
-    return this.#reserved.get(workload)?.needs ?? NO_NEEDS
+    const needs = this.#reserved.get(workload)?.needs ?? NO_NEEDS
+    const nodeLabels = this.#parts.declaredLabels?.(workload)
+    return nodeLabels === undefined ? needs : { ...needs, nodeLabels }
   }
 
   /** @throws `ERR_CORE_NO_ROOM` */
@@ -103,7 +107,8 @@ export class Room {
 
   #check(workload: WorkloadId, needs: Needs): void {
     const { labels, isDraining } = this
-    const why = whyNoRoom({ free: this.free(workload), labels, isDraining, kinds: this.#parts.kinds }, needs)
+    const nodeLabels = this.#parts.declaredLabels?.(workload) ?? needs.nodeLabels
+    const why = whyNoRoom({ free: this.free(workload), labels, isDraining, kinds: this.#parts.kinds }, { ...needs, nodeLabels })
     if (why !== undefined) throw noRoom(workload, { [this.#parts.self]: why })
   }
 }

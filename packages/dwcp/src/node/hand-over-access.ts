@@ -6,6 +6,7 @@ import { PROGRAM_KIND } from '../kinds/programs.js'
 import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
 import { nameTaken } from '../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX } from '../workloads/handed-over.js'
+import { requireNotStopped } from '../workloads/stopped.js'
 import type { ArrivalOptions, Departure, HandOverAccess } from './hand-over-types.js'
 import type { FleetParts } from './node-fleet.js'
 import { type NodeContext, type Runtime } from './runtime.js'
@@ -42,6 +43,7 @@ async function depart({ durable, ownership, table }: Runtime, id: WorkloadId): P
     throw new DwcpError('ERR_CORE_NOT_DURABLE', `${id} is not durable, and only durable programs can be handed over`)
   const { holds, loaded } = await durable.open()
   const workload = loaded.require(id)
+  requireNotStopped(workload)
   const { logBytes, replayMs, takeOverMs, whenFewer } = workload.settings
   const shipping = workload.handOver()
   let isStopped = false

@@ -228,12 +228,17 @@ function workloadsHere(
 /** Leaves out what changes with each request. */
 function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): FleetWorkload['durable'] {
   if (durable === undefined) return undefined
-  const { condition, keepers, wanted } = durable
+  const { condition, keepers, stoppedBy, wanted } = durable
   return {
     condition,
     keepers,
     wanted,
-    ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX), program }),
+    ...withoutUndefined({
+      reason: reason?.slice(0, TEXT_LENGTH_MAX),
+      lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX),
+      program,
+      stoppedBy,
+    }),
   }
 }
 

@@ -24,6 +24,7 @@ import { setBounded } from '../links/bounded-map.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
+import { stoppedByOf } from '../workloads/stopped.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { chooseKeepers } from './choose-keepers.js'
 import type { FleetDisks } from './fleet-disks.js'
@@ -181,7 +182,7 @@ export class Scheduler {
     return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#runHere(launch, true, signal), signal }, async (isOff) => {
       const here = this.localWorkload(workload)
       if (isOff) return move(here, { ...options, exceedDowntime: true })
-      const condition = here.condition?.name
+      const condition = stoppedByOf(here) ? 'stopped' : here.condition?.name
       return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
     })
   }

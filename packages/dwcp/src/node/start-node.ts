@@ -31,6 +31,7 @@ import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
+import { followDeclaredStops } from './declared-stops.js'
 import { LocalDisks } from './local-disks.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
@@ -104,7 +105,14 @@ async function openParts(
   const rules = new Rulebook(closing)
   const { hooks, open: openProgramParts } = prepareProgramParts(options, { clock, logger, own })
   const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks }, own)
-  const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
+  const room = new Room({
+    self: id,
+    capacity,
+    labels,
+    kinds: kinds.names,
+    clock,
+    declaredLabels: (one) => rules.declaredOf(one)?.nodeLabels,
+  })
 
   await mkdir(dataDirectory, { recursive: true })
   await requireOwnershipRecords(dataDirectory, options.group)
@@ -213,6 +221,7 @@ async function openParts(
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
+    labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
@@ -224,6 +233,7 @@ async function openParts(
   const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
   const effects = { restored, options, router, rules, away, closing, clock, logger }
   own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
+  followDeclaredStops(context, runtime.table, operations)
   if (options.control) own(await operations.listen(dataDirectory))
   rules.open()
   return node

@@ -27,9 +27,10 @@ export async function forwardOrHandle(
   const { fleet, node, signal } = context
   context.context.closing.throwIfAborted()
   const { workload, ...guard } = v.parse(Subject, args)
-  const owner = context.runtime.table.has(workload)
-    ? node.id
-    : await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))
+  const owner =
+    context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
+      ? node.id
+      : await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))
   let result: unknown
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {

@@ -1,11 +1,11 @@
-import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, type HostedWorkload, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { messageOf, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../fleet/disk-records.js'
 import { Name } from '../links/message-parser.js'
 import { callAsTenant } from '../rulebook.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
-import { Amount, Count, Text } from './schemas.js'
+import { Count, Text } from './schemas.js'
 
 interface Chosen {
   readonly disks: NodeDisks
@@ -15,42 +15,7 @@ interface Chosen {
 }
 
 const SILENT = 'its node does not answer'
-/** How long a workload gets to shut down. It is what systemd gives a service. */
-const STOP_TIMEOUT_MS = 90_000
-const PRESS_AGAIN_MS = 5_000
-/** A timer cannot wait much longer than three weeks. */
-const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
-const Stopped = v.object({ node: Text, outcome: v.picklist(['shut down', 'plug pulled', 'was off']) })
-const Heard = v.object({ isHeard: v.literal(true) })
-const Killed = v.object({ hasShutDown: v.literal(true) })
 const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), sizeBytes: Count }
-
-/** The operation that turns a workload off, which its owner carries out. */
-export const STOP_OPERATIONS: Operations = {
-  stop: operation({
-    summary: 'Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started.',
-    ...DEPLOY,
-    tenants: 'confined',
-    args: v.object({ workload: Text, timeoutMs: v.optional(Timeout, STOP_TIMEOUT_MS) }),
-    result: Stopped,
-    forwarding: {
-      feature: 'disks',
-      isForOff: true,
-      request: async (args) => ({ kind: 'stop', ...args }),
-      isPublished: (_result, { fleet, workload }) => fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
-    },
-    async handle({ workload, timeoutMs }, context) {
-      const { local } = context.fleet.disks
-      if (local.stopping.has(workload))
-        throw new DwcpError('ERR_CORE_DISKS', `${workload} is being stopped already: wait for that, or end it`, { retryable: true })
-      const stopping = stop(workload, timeoutMs, context)
-      local.stopping.set(workload, stopping)
-      const outcome = await stopping.finally(() => local.stopping.delete(workload))
-      await local.read(workload)
-      return { node: context.node.id, outcome }
-    },
-  }),
-}
 
 /** The operation that deletes disks, on all nodes that have some. */
 export const DISK_OPERATIONS: Operations = {
@@ -97,57 +62,6 @@ export const DISK_PEER_OPERATIONS: Operations = {
     result: v.void(),
     handle: ({ workload, ...seen }, { fleet }) => fleet.disks.local.delete(workload, seen),
   }),
-}
-
-async function stop(workload: WorkloadId, timeoutMs: number, context: OperationContext): Promise<v.InferOutput<typeof Stopped>['outcome']> {
-  const { fleet, node, runtime, signal } = context
-  const { local } = fleet.disks
-  const details = { workload }
-  await local.rest(workload)
-  const running = runtime.table.find(workload)
-  if (runtime.table.has(workload) && running?.orders?.['power-button'] === undefined && !running?.isOff)
-    throw new DwcpError('ERR_CORE_UNSUPPORTED', `"stop" is for virtual machines, and ${workload} is none: end it`, { details })
-  const requireAtRest = (): void => {
-    if (runtime.migrator.phase(workload) === undefined && !local.moving.has(workload)) return
-    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, { details, retryable: true })
-  }
-  requireAtRest()
-  // This comes first, so that the control loop knows of it when it sees the end.
-  const wasKnown = await local.setStopped(workload, true)
-  if (running === undefined && wasKnown) return 'was off'
-  if (running === undefined) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} is not on ${node.id}`, { details })
-  let isClean = false
-  await runtime.table.stop(workload, async () => {
-    try {
-      requireAtRest()
-      isClean = timeoutMs > 0 && (await shutsDown(running, timeoutMs, context))
-      if (!isClean) signal.throwIfAborted()
-      // A guest that can kill what it runs loses nothing that it has not yet written to its disk.
-      isClean ||= v.is(Killed, await running.orders?.['kill']?.({}, context.context.closing).catch(() => undefined))
-      if (!isClean) context.context.closing.throwIfAborted()
-    } catch (error) {
-      await local.setStopped(workload, false)
-      throw error
-    }
-    return encodeEnding('stopped', isClean ? 'it has shut down' : 'its plug was pulled')
-  })
-  return isClean ? 'shut down' : 'plug pulled'
-}
-
-/** Presses the power button, again and again, since a system that is still booting does not hear it. */
-async function shutsDown(workload: HostedWorkload, timeoutMs: number, { context, signal }: OperationContext): Promise<boolean> {
-  const { clock, closing } = context
-  using late = new LinkedAbort(signal, closing).abortAfter(clock, timeoutMs, () => undefined)
-  const press = async (): Promise<void> => {
-    while (v.is(Heard, await workload.orders?.['power-button']?.({}, late.signal).catch(() => ({ isHeard: true }))))
-      await sleep(clock, PRESS_AGAIN_MS, late.signal)
-    late.abort()
-  }
-  press().catch(() => undefined)
-  const end = await unlessAborted(late.signal, workload.finished).catch(() => undefined)
-  late.abort()
-  closing.throwIfAborted()
-  return end?.kind === 'exited'
 }
 
 /** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */

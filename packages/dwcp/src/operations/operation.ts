@@ -31,6 +31,8 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
     readonly feature?: Feature
     /** Whether it is also for a workload that is off. The node with the newest disks then carries it out. */
     readonly isForOff?: boolean
+    /** Whether the node that is asked carries it out itself, since the name has no owner. */
+    needsNoOwner?(workload: WorkloadId, context: OperationContext): boolean
     /** Makes the call to the owner, for which `PEER_CALLS` must name this operation. */
     request(args: Args, context: OperationContext, owner: NodeId): Promise<FleetRequest>
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */

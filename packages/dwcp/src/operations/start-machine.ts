@@ -3,6 +3,7 @@ import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { MachineSpec } from '../kinds/run-spec.js'
 import type { RunOptions, StartedWorkload } from '../node/node-options.js'
 import type { OperationContext } from './operation.js'
+import { requireNotDeclaredStopped } from './stop-program.js'
 
 type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
 
@@ -16,6 +17,7 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
   const id = given.id ?? machine
   const isConfined = role !== undefined && tenant !== undefined
   await rules.refresh(id, context.signal)
+  await requireNotDeclaredStopped(id, context)
   const { machine: declared, ...needs } = rules.machineOf(id) ?? {}
   const start = (definition: string, options: RunOptions): Promise<StartedWorkload> =>
     node.run(

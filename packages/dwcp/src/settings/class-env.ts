@@ -8,6 +8,7 @@ import type { DeclaredEnv, Rulebook } from '../rulebook.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { OwnedProgram } from '../workloads/owned-programs.js'
 import { programOfShard } from '../workloads/shard-count.js'
+import { requireNotStopped } from '../workloads/stopped.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import { envOfModule, hasNoEnv } from './module-settings.js'
 import { keyIdsIn, SECRETS_PREFIX, storedSecrets } from './secret-shelf.js'
@@ -95,6 +96,7 @@ export class ClassEnv {
   async change(workload: WorkloadId, change: EnvChange, cancel: AbortSignal): Promise<RunningEnv> {
     const { clock, table } = this.#parts
     const [found, attended] = [table.find(workload), this.#classes.get(workload)]
+    requireNotStopped(found)
     const order = found?.orders?.['env']
     if (order !== undefined) {
       const state = await order({ ...change }, cancel).catch((cause: unknown) => {

@@ -1,9 +1,21 @@
-import type { HostedWorkload } from '@dwcp/interface'
+import { withoutUndefined } from '@dwcp/base'
+import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import type { Caller } from './caller.js'
+import { stoppedByOf, stoppedError } from './stopped.js'
 
 export type Answering = Required<Pick<HostedWorkload, 'request'>> & Pick<HostedWorkload, 'module'>
 
-export const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
+const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & Answering => workload.request !== undefined
+
+/** The workload itself, or else what tells callers why it takes no requests. */
+export function answeringOf(workload: HostedWorkload, kindOf: (id: string) => string | undefined): Answering {
+  const [{ id }, stoppedBy] = [workload, stoppedByOf(workload)]
+  if (stoppedBy !== undefined)
+    return { ...withoutUndefined({ module: workload.module }), request: () => Promise.reject(stoppedError(id, stoppedBy)) }
+  if (takesRequests(workload)) return workload
+  const message = `${id} takes no requests, since it is of the kind ${kindOf(id)}`
+  return { request: () => Promise.reject(new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id } })) }
+}
 
 /** A client that is owed the result of a request, under the sequence of its own call. */
 export interface Waiter {

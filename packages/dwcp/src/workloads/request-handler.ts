@@ -130,7 +130,7 @@ export class RequestHandler {
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_BUSY')) return tell(waiters, workload, { kind: 'returned' })
       if (hasStopped(error)) return this.#interrupt(waiters, workload, local)
-      counter.endRequest(begun, true)
+      if (!isDwcpError(error, 'ERR_CORE_STOPPED')) counter.endRequest(begun, true)
       tell(waiters, workload, { kind: 'refused', ...refusalFor(error) })
     } finally {
       this.#held.delete(local, client, waiters)
@@ -171,7 +171,7 @@ export class RequestHandler {
     } catch (error) {
       if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
       if (hasStopped(error)) return this.#whereabouts.letWait(caller, workload, sequence)
-      counter.endRequest(begun, true)
+      if (!isDwcpError(error, 'ERR_CORE_STOPPED')) counter.endRequest(begun, true)
       refuse(refusalFor(error))
     }
   }

@@ -2,7 +2,6 @@ import { messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefin
 import {
   type Address,
   type Clock,
-  DwcpError,
   decodeEnding,
   type EndCause,
   encodeEnding,
@@ -19,7 +18,7 @@ import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
 import type { DurableStatus } from './durable-types.js'
 import { reasonFor } from './end-reason.js'
-import { type Answering, takesRequests } from './held-calls.js'
+import { type Answering, answeringOf } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './whereabouts.js'
 
@@ -185,11 +184,7 @@ export class WorkloadTable {
   /** Returns what answers the requests to a workload that is here, if only with the reason why it cannot. */
   answering(id: WorkloadId): Answering | undefined {
     const workload = this.find(id)
-    if (workload !== undefined && takesRequests(workload)) return workload
-    if (workload !== undefined) {
-      const message = `${id} takes no requests, since it is of the kind ${this.#parts.kind(id)}`
-      return { request: () => Promise.reject(new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id } })) }
-    }
+    if (workload !== undefined) return answeringOf(workload, this.#parts.kind)
     // No keeper will take over a workload whose only copy cannot be loaded, or that waits for a keeper.
     const error = this.#durable?.loaded.failures.get(id)
     const copies = error === undefined ? undefined : this.#durable?.owned(id)?.keepers?.length

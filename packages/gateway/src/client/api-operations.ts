@@ -60,8 +60,10 @@ export interface ApiOperations {
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */
   'console.type': { args: { workload: string; data: string }; result: null }
-  /** Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started. */
-  'stop': { args: { workload: string; timeoutMs?: number }; result: { node: string; outcome: "shut down" | "plug pulled" | "was off" } }
+  /** Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec. */
+  'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
+  /** Lets a stopped program go on with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`. */
+  'start': { args: { workload: string; isDeclared?: boolean }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "started" | "was running" } }
   /** Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node. */
   'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string }> } }
   /** Describes the fleet as this node sees it, and what is wrong with it. */

@@ -12,6 +12,8 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'env.set': ['dryRun'],
   'secret.set': ['dryRun'],
   'secret.delete': ['dryRun'],
+  'stop': ['isDeclared'],
+  'start': ['isDeclared'],
   'delete-disks': ['dryRun'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],

@@ -43,6 +43,8 @@ export type CheckpointPart =
   | { readonly kind: 'image'; readonly image: ImageLayout }
 
 const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5 } as const
+/** The state of a stopped program has a kind of its own, so that former versions, which would run the program, cannot read it. */
+const STOPPED_STATE_KIND = 6
 const CRC_BYTES = 4
 /** The most memory that WebAssembly can address. */
 export const MAX_MEMORY_BYTES: number = 2 ** 32
@@ -69,7 +71,7 @@ export function programDigest(module: Uint8Array): string {
 }
 
 export function encodePart(part: CheckpointPart): Uint8Array {
-  const head = new ByteWriter().u8(KINDS[part.kind])
+  const head = new ByteWriter().u8(part.kind === 'state' && part.state.profile.stoppedBy ? STOPPED_STATE_KIND : KINDS[part.kind])
   const body = writeFields(head, part) ?? new Uint8Array(0)
   const frame = Buffer.concat([new Uint8Array(CRC_BYTES), head.finish(), body])
   frame.writeUInt32BE(crc32(frame.subarray(CRC_BYTES)))
@@ -114,6 +116,7 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
       const pages = readPageNumbers(reader, maxMemoryBytes / PAGE_BYTES)
       return { kind: 'pages', pages, bytes: reader.take(pages.length * PAGE_BYTES) }
     }
+    case STOPPED_STATE_KIND:
     case KINDS.state: {
       const state = parseJson(State, reader.take(reader.varint()))
       if (state.memoryBytes > maxMemoryBytes) throw reader.error(`its memory has more than ${maxMemoryBytes} bytes`)

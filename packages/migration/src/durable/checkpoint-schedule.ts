@@ -1,4 +1,4 @@
-import type { DurableSettings } from './durable-types.js'
+import type { DurableSettings, DurableStats } from './durable-types.js'
 import type { CheckpointCost } from './instance.js'
 
 /** A program works at least this many times as long as its checkpoints make it pause. */
@@ -20,8 +20,9 @@ export class CheckpointSchedule {
     this.#settings = settings
   }
 
-  get ageMs(): number {
-    return performance.now() - this.#takenAtMs
+  get stats(): Pick<DurableStats, 'checkpointAgeMs' | 'checkpointPages' | 'checkpointPauseMs' | 'checkpoints'> {
+    const { pages: checkpointPages, pauseMsLongest: checkpointPauseMs } = this.cost
+    return { checkpointAgeMs: performance.now() - this.#takenAtMs, checkpoints: this.count, checkpointPages, checkpointPauseMs }
   }
 
   /** Counts for a new worker, whose replay took this long. */

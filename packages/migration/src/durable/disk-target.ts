@@ -69,7 +69,7 @@ export class DiskTarget implements DurableTarget {
       onModule: (module, thread) => (this.#loaded = { module, thread }),
       onHostState: (bytes) => (this.#received.host = bytes),
     })
-    const { durable: _durable, note: _note, ...requires } = manifest.requires
+    const { durable: _durable, note: _note, stopped: _stopped, ...requires } = manifest.requires
     await target.prepare({ ...manifest, requires })
     this.#prepared = { id: manifest.workload, profile, maxMemoryBytes: manifest.regions[0]?.maxLengthBytes ?? 0, target }
   }

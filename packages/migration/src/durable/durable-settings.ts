@@ -4,14 +4,15 @@ import * as v from 'valibot'
 import { Count, Name } from '../parser.js'
 import { unsupported } from '../wasm/errors.js'
 import type { MailboxLimits } from '../wasm/worker/client-requests.js'
-import type { DurableSettings } from './durable-types.js'
+import type { DurableSettings, StoppedBy } from './durable-types.js'
 
-/** What stays the same for as long as a durable workload exists. */
+/** What each checkpoint says about a durable workload. Only `stoppedBy` ever changes. */
 export interface Profile {
   readonly life: string
   readonly settings: DurableSettings
   /** The limits of the first node. A replay under other limits could differ. */
   readonly limits: MailboxLimits
+  readonly stoppedBy?: StoppedBy | undefined
 }
 
 const Positive = v.pipe(v.number(), v.finite(), v.gtValue(0))
@@ -28,6 +29,7 @@ export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({
   life: Name,
   settings: Settings,
   limits: v.object({ maxClients: Positive, maxRequestBytes: Positive, maxReplyBytes: Positive, maxMailboxBytes: Positive }),
+  stoppedBy: v.optional(v.picklist(['order', 'spec'])),
 })
 
 /** Fills in the defaults. Throws RangeError for a setting that is unknown or out of range. */
@@ -41,7 +43,7 @@ export function durableSettings(given: Partial<DurableSettings> = {}): DurableSe
 /** What a manifest requires of the target of a durable workload. A node that does not know these entries refuses the workload. */
 export function requirementsOf(profile: Profile): Readonly<Record<string, string>> {
   const { note, ...settings } = profile.settings
-  return { durable: JSON.stringify({ ...profile, settings }), note }
+  return { durable: JSON.stringify({ ...profile, settings }), note, ...(profile.stoppedBy && { stopped: profile.stoppedBy }) }
 }
 
 /** @throws `ERR_MIGRATION_UNSUPPORTED` */

@@ -19,6 +19,9 @@ export interface DurableSettings {
   readonly note: string
 }
 
+/** Who has stopped a program: a user's `order`, or its `spec`. */
+export type StoppedBy = 'order' | 'spec'
+
 /** The state of a durable workload, and its counters since it was loaded on this node. */
 export interface DurableStats {
   /** `failed` lasts from a trap until `revive`. While the disk is full, writes are tried again. */
@@ -75,6 +78,8 @@ export interface DurableWorkload extends WasmWorkload {
   readonly program: string
   /** The workload's {@link DiskContent.life}, and the last record that all required disks have. That is -1 while it is not known. */
   readonly position?: { readonly life: string; readonly index: number }
+  /** Present while the program is stopped. */
+  readonly stoppedBy?: StoppedBy | undefined
   durableStats(): DurableStats
   /** Calls `listener` whenever `durableStats().state` changes. */
   onChange(listener: () => void): Disposable
@@ -89,6 +94,13 @@ export interface DurableWorkload extends WasmWorkload {
   removeDisk(name: string): void
   /** Holds all answers back, or lets them go out again. */
   holdAnswers(isHeld: boolean): void
+  /**
+   * Stops the program until this is called with `undefined`. That is stored in a checkpoint, so it holds wherever the state goes. A stopped
+   * program runs no code, and refuses requests with `ERR_WORKLOAD_STOPPED`. Resolves when all required disks have the checkpoint.
+   *
+   * @throws `ERR_WORKLOAD_STATE` during a move or an upgrade, `ERR_WORKLOAD_DISK_FULL`. Nothing has changed then.
+   */
+  setStopped?(stoppedBy: StoppedBy | undefined): Promise<void>
   /** Takes a checkpoint now. */
   checkpoint(): Promise<void>
   /**

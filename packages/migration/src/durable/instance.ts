@@ -42,6 +42,7 @@ export class Instance {
   readonly workload: WorkerWasmWorkload
   readonly module: Uint8Array
   readonly program: string
+  readonly profile: Profile
   /** Only a class has one, since only its failures can be laid to one request. */
   readonly suspect: Suspect | undefined
   readonly #runtime: Runtime
@@ -74,6 +75,7 @@ export class Instance {
     this.#digest = options.digest ?? new MemoryDigest(hash)
     this.thread = thread
     this.module = module
+    this.profile = options.profile
     this.program = programDigest(module)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })

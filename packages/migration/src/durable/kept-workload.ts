@@ -29,6 +29,7 @@ import { recover } from './recovery.js'
 import { predecessorOf } from './revert.js'
 import { Revivals } from './revivals.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
+import { checkAsDescribed, reloadedAs, unlessStopped } from './stopping.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from './upgrade.js'
 
 interface KeptWorkloadOptions {
@@ -51,7 +52,6 @@ export class KeptWorkload implements DurableWorkload {
   readonly settings: DurableSettings
   readonly finished: Promise<WorkloadEnd>
   readonly #options: Omit<KeptWorkloadOptions, 'records'>
-  readonly #profile: Profile
   readonly #disks: DiskSet
   readonly #schedule: CheckpointSchedule
   readonly #checkpointer: Checkpointer
@@ -63,11 +63,13 @@ export class KeptWorkload implements DurableWorkload {
   readonly #listeners = new Set<() => void>()
   readonly #requests = new OpenRequests({
     ending: this.#ending.signal,
-    ask: (request, options) => this.#use(({ workload }) => workload.request(request, options)),
+    ask: (request, options) => this.#use((instance) => unlessStopped(instance).workload.request(request, options)),
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
   #lastTrap: string | undefined
+  /** The profile in the last manifest. */
+  #described: Profile | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #instance: Instance
@@ -81,8 +83,7 @@ export class KeptWorkload implements DurableWorkload {
   constructor(instance: Instance, { records, ...options }: KeptWorkloadOptions) {
     this.id = options.disk.id
     this.#options = options
-    this.#profile = options.disk.state.profile
-    this.settings = this.#profile.settings
+    this.settings = instance.profile.settings
     this.finished = this.#finished.promise
     this.#instance = instance
     this.#replayedRecords = instance.replayedRecords
@@ -109,11 +110,15 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   get position(): { readonly life: string; readonly index: number } {
-    return { life: this.#profile.life, index: this.#disks.gate.safeIndex }
+    return { life: this.#instance.profile.life, index: this.#disks.gate.safeIndex }
   }
 
   get program(): string {
     return this.#instance.program
+  }
+
+  get stoppedBy(): Profile['stoppedBy'] {
+    return this.#instance.profile.stoppedBy
   }
 
   get module(): Uint8Array {
@@ -147,7 +152,6 @@ export class KeptWorkload implements DurableWorkload {
 
   durableStats(): DurableStats {
     const { failure } = this.#instance
-    const { ageMs, count, cost } = this.#schedule
     return {
       ...this.#disks.counters,
       state: this.#state,
@@ -156,10 +160,7 @@ export class KeptWorkload implements DurableWorkload {
       isStoppedForMove: this.#move === 'stopped',
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
-      checkpointAgeMs: ageMs,
-      checkpoints: count,
-      checkpointPages: cost.pages,
-      checkpointPauseMs: cost.pauseMsLongest,
+      ...this.#schedule.stats,
       replayedRecords: this.#replayedRecords,
     }
   }
@@ -194,6 +195,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   handOver(): LogShipping {
+    unlessStopped(this.#instance)
     this.#checkSettled()
     this.#move = 'copying'
     const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#checkpointer.lend, () => (this.#move = 'stopped')]
@@ -202,7 +204,7 @@ export class KeptWorkload implements DurableWorkload {
 
   async revive(): Promise<void> {
     await this.#exclusive(async () => {
-      const instance = this.#instance
+      const instance = unlessStopped(this.#instance)
       this.#checkSettled()
       if (instance.failure === null) throw wasmError('ERR_WORKLOAD_STATE', `"${this.id}" has not failed, so there is nothing to revive`)
       await this.#revivals.revive(instance, this.#disks.index, this.#isStarted)
@@ -212,27 +214,34 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   async upgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<void> {
-    const report = await this.#replace((former, change) => successorOf(former, { ...change, ...options, module }))
+    const report = await this.#replace((former, change) => successorOf(unlessStopped(former), { ...change, ...options, module }))
     if (report !== undefined) options.onReport?.(report)
   }
 
   async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
     const runtime = { ...this.#options.runtime, logger: silentLogger, onLog: undefined }
     const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records]))
-    return tryUpgrade(copy, { runtime, profile: this.#profile, module })
+    return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
   }
 
   async revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void> {
     await this.#replace((present, change) => predecessorOf(present, checkpoint, change))
   }
 
+  async setStopped(stoppedBy: Profile['stoppedBy']): Promise<void> {
+    if (stoppedBy === this.stoppedBy) return this.#disks.safe()
+    await this.#replace((former) => reloadedAs(former, { ...this.#options, disks: this.#disks, stoppedBy }))
+  }
+
   async describe(): Promise<WorkloadManifest> {
     const manifest = await this.#use(({ workload }) => workload.describe())
-    return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#profile) } }
+    this.#described = this.#instance.profile
+    return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#instance.profile) } }
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
+    checkAsDescribed(this.#instance, this.#described)
     this.#move = 'copying'
     try {
       const { epoch: term, runtime } = this.#options
@@ -323,7 +332,7 @@ export class KeptWorkload implements DurableWorkload {
       this.#isUpgrading = true
       try {
         const [{ runtime, epoch }, { signal }, holdBack] = [this.#options, this.#ending, () => this.#requests.holdBack()]
-        successor = await follow(former, { runtime, epoch, profile: this.#profile, signal, holdBack, log: this.#disks })
+        successor = await follow(former, { runtime, epoch, profile: this.#instance.profile, signal, holdBack, log: this.#disks })
         await this.#checkpointer.takeFirst(successor.next)
         this.#lastTrap = undefined
         this.#adopt(successor.next)
@@ -371,7 +380,7 @@ export class KeptWorkload implements DurableWorkload {
       instance.isRetired = true
       this.#lastTrap = end.error.message
       this.#revivals.addNote(end.error.details['note'] ?? instance.suspect?.note)
-      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#profile.limits.maxClients)
+      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#instance.profile.limits.maxClients)
       const record = failureRecord(end.error.message, shown)
       void this.#tasks.run(() => this.#reload(instance, record))
     })
@@ -382,6 +391,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   #run(instance: Instance): Promise<void> {
+    if (instance.profile.stoppedBy !== undefined) return Promise.resolve()
     const starting = instance.workload.start()
     if (!this.#ending.signal.aborted) this.#revivals.watch(instance, this.#disks.index)
     return starting

@@ -9,6 +9,7 @@ import { decodeHostState } from '../wasm/worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
 import { damaged, isDamage } from './disk-health.js'
+import type { Profile } from './durable-settings.js'
 import { Instance, type Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
@@ -23,6 +24,8 @@ interface Attempt {
   readonly runsUnconfirmed?: boolean
   /** Whether the checkpoint is that of a backup, whose later states were lost. */
   readonly isFromBackup?: boolean
+  /** Takes the place of the checkpoint's. */
+  readonly profile?: Profile
 }
 
 /**
@@ -34,9 +37,9 @@ export async function recover(
   runtime: Runtime,
   disk: LocalDisk,
   records: readonly LogRecord[],
-  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false }: Attempt = {},
+  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false, profile = disk.state.profile }: Attempt = {},
 ): Promise<Instance> {
-  const { profile, program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
+  const { program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
   const digest = new MemoryDigest(runtime.hash)
   const parts = digest.verify(disk.read(true))
@@ -72,10 +75,10 @@ export async function recover(
     await Promise.all([thread.terminate({ kind: 'closed' }), parts.return(undefined)])
     // Code that the engine has not optimized yet needs more stack than it did in the first run.
     if (isOutOfStack(error) && stackSizeMb < MAX_STACK_MB)
-      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed, isFromBackup })
+      return recover(runtime, disk, records, { stackSizeMb: 4 * stackSizeMb, runsUnconfirmed, isFromBackup, profile })
     if (runsUnconfirmed && codeOf(error) === 'ERR_WORKLOAD_TRAPPED') {
       runtime.logger.warn({ workload: disk.id, error }, 'the last request in the log fails, so it was never answered and is left out')
-      return recover(runtime, disk, records, { runsUnconfirmed: false, isFromBackup })
+      return recover(runtime, disk, records, { runsUnconfirmed: false, isFromBackup, profile })
     }
     if (!isDamage(error)) throw error
     disk.damage = damaged(disk.id, error)

@@ -15,6 +15,10 @@ export interface KeepersOptions {
   readonly keepsNoCopies?: boolean
   /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */
   readonly isForbidden?: (workload: WorkloadId, node: NodeId) => boolean
+  /** Whether a keeper should be replaced. It keeps its copy, and may take over, until another node has one. @defaultValue none should */
+  readonly isMisplaced?: (workload: WorkloadId, node: NodeId) => boolean
+  /** How many other nodes should keep a copy now, in place of the workload's setting. It is asked at each heartbeat. */
+  readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */

@@ -42,6 +42,7 @@ export class Replication {
   #cutOffMs = 0
   #isAskingGroup = false
   #isClosed = false
+  #lastReplicas: number
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
   constructor(options: KeepersOptions, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
@@ -50,6 +51,7 @@ export class Replication {
     this.#grant = grant
     this.#confirmed = (grant.keepers ?? []).filter((node) => node !== grant.owner)
     this.#listed = new Set(this.#confirmed)
+    this.#lastReplicas = this.#replicas
     for (const node of this.#listed) workload.requireDisk(node)
     if (gone !== undefined) this.#noteFailure(gone)
     this.#holdIfFewer()
@@ -66,7 +68,7 @@ export class Replication {
   }
 
   get #replicas(): number {
-    return Math.min(this.#workload.settings.replicas, MAX_REPLICAS)
+    return Math.min(this.#options.replicasOf?.(this.#grant.workload) ?? this.#workload.settings.replicas, MAX_REPLICAS)
   }
 
   receive(from: NodeId, message: Message): void {
@@ -98,6 +100,11 @@ export class Replication {
     if (this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
       for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
     if (this.#order === 'failed') this.#order = 'to repeat'
+    if (this.#lastReplicas !== this.#replicas) {
+      this.#lastReplicas = this.#replicas
+      this.#holdIfFewer()
+      this.#options.onChange(this.#grant.workload)
+    }
     this.#reconcile()
   }
 
@@ -131,7 +138,7 @@ export class Replication {
 
   /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
   #recruit(): boolean {
-    const useful = [...this.#links.keys()].filter((node) => !this.#isLeaving(node) && !(this.#listed.has(node) && this.#failures.has(node)))
+    const useful = [...this.#links.keys()].filter((node) => this.#isWanted(node) && !(this.#listed.has(node) && this.#failures.has(node)))
     if (useful.length >= this.#replicas) return true
     const failuresOf = (node: NodeId): number => this.#failures.get(node)?.count ?? 0
     const candidates = this.#options
@@ -235,7 +242,11 @@ export class Replication {
   }
 
   #isSound(node: NodeId): boolean {
-    return this.#links.get(node)?.isReady === true && !this.#isLeaving(node)
+    return this.#links.get(node)?.isReady === true && this.#isWanted(node)
+  }
+
+  #isWanted(node: NodeId): boolean {
+    return !this.#isLeaving(node) && this.#options.isMisplaced?.(this.#grant.workload, node) !== true
   }
 
   /** While the owner itself is forbidden, the copies stay: a mistake in a rule that forbids all nodes must not cost them. */

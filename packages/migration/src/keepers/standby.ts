@@ -227,10 +227,14 @@ export class Standby {
     return this.#isOwner || this.#grant.ended !== undefined || this.#isOwnerQuiet
   }
 
+  #replicasOf(stored: StoredWorkload | undefined): number {
+    return this.#options.replicasOf?.(this.#grant.workload) ?? stored?.settings?.replicas ?? 0
+  }
+
   #isDue(stored: StoredWorkload | undefined): boolean {
     const { ended, epoch, keepers = [], owner, workload } = this.#grant
     const isForbidden = this.#options.isForbidden?.(workload, this.#options.transport.self) === true
-    const { replicas = 0, takeOverMs = 0 } = stored?.settings ?? {}
+    const [replicas, takeOverMs] = [this.#replicasOf(stored), stored?.settings?.takeOverMs ?? 0]
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if (!this.#isKeeper && (stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
     if (ended !== undefined) return true
@@ -276,7 +280,7 @@ export class Standby {
     const { logger, members, onWaiting, ownership, transport } = this.#options
     const { epoch, workload } = grant
     // A keeper that has failed shortly before its owner is no longer listed, and may still have the newest copy.
-    const isShort = this.#otherKeepers.length < Math.min(stored?.settings?.replicas ?? 0, MAX_REPLICAS)
+    const isShort = this.#otherKeepers.length < Math.min(this.#replicasOf(stored), MAX_REPLICAS)
     const others = isShort ? (members?.() ?? []).filter((node) => node !== transport.self) : []
     const comparison = new CopyComparison(transport, grant, stored?.content, others)
     const beganMs = this.#nowMs

@@ -1,0 +1,161 @@
+// Stopping programs, and changing the copies and the labels of running ones, on real members of a group.
+import { buildProgram } from '@dwcp/program'
+import { expect, test } from 'vitest'
+import type { WorkloadSpec } from '../src/index.ts'
+import { COUNT, counter } from './counter.ts'
+import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import type Ticker from './ticker.ts'
+
+const LONG = { timeout: 180_000 }
+const STOPPED = { code: 'ERR_CORE_STOPPED', retryable: false }
+const cart = (more: Partial<WorkloadSpec> = {}): WorkloadSpec => ({ kind: 'workload', name: 'cart', program: counter(1), ...more })
+const ask = async ({ node }: TestMember, name = 'cart'): Promise<readonly number[]> => [...(await node.request(name, COUNT)).payload]
+const order = ({ node }: TestMember, operation: string, workload = 'cart', caller = {}): Promise<unknown> =>
+  node.operations.call(operation, { workload }, caller)
+const keepersOf = ({ node }: TestMember): readonly string[] => node.ownership.known('cart')?.keepers ?? []
+
+test('a stopped class fires no timer, ends the calls that wait, and goes on with all its shards', LONG, async () => {
+  const a = await new Members('a').start('a')
+  const { node } = a
+  const module = await buildProgram(new URL('ticker.ts', import.meta.url))
+  await node.run(module, { id: 'clock', durable: true, shards: 2 })
+  const clock = node.program<Ticker>('clock')
+  const lines = async (): Promise<readonly string[]> => {
+    const texts: string[] = []
+    for await (const { text } of node.logs('clock')) texts.push(text)
+    return texts
+  }
+  await clock.add()
+  await clock.tick()
+  const waiting = clock.waitForever().catch((error: unknown) => error)
+  await eventually(async () => expect(await lines()).toEqual(expect.arrayContaining(['waiting', 'tick 2'])))
+
+  expect(await order(a, 'stop', 'clock')).toEqual({ node: 'a', outcome: 'stopped', workloads: ['clock', 'clock~1'] })
+  expect(await waiting).toMatchObject(STOPPED)
+  const slices = (await node.workload('clock')?.stats())?.slices
+  await expect(clock.add()).rejects.toMatchObject({ ...STOPPED, message: expect.stringContaining('dwcp start clock') })
+  await expect(node.upgrade('clock', module)).rejects.toMatchObject(STOPPED)
+  await expect(node.env.set('clock', { A: '1' })).rejects.toMatchObject(STOPPED)
+  expect(node.workloads().map(({ durable }) => durable?.stoppedBy)).toEqual(['order', 'order'])
+  // An order that has reached only some shards is completed by giving it again. That takes the time of many ticks.
+  await order(a, 'start', 'clock~1')
+  expect(await order(a, 'stop', 'clock')).toMatchObject({ outcome: 'stopped' })
+  expect(await order(a, 'stop', 'clock')).toMatchObject({ outcome: 'was stopped' })
+  expect(slices).toBeGreaterThan(0)
+  expect(await node.workload('clock')?.stats()).toMatchObject({ slices })
+  expect(node.figures().map(({ failures }) => failures)).toEqual([0, 0])
+
+  expect(await order(a, 'start', 'clock')).toMatchObject({ outcome: 'started' })
+  const { count, ticks } = await clock.read()
+  expect(count).toBe(1)
+  await eventually(async () => expect(await lines()).toContain(`tick ${ticks + 2}`))
+})
+
+test('a stopped program stays so through a drain, a take-over, a restart of all and another program', LONG, async () => {
+  const members = new Members('a', 'b', 'c')
+  let all: readonly TestMember[] = await members.three()
+  const owner = (): TestMember => all.find(({ node }) => node.workload('cart')) as TestMember
+  const other = (): TestMember => all.find((one) => one !== owner()) as TestMember
+  const isStoppedAndWhole = (): Promise<void> =>
+    eventually(async () => {
+      expect(owner().node.workloads()).toMatchObject([{ durable: { stoppedBy: 'order', condition: 'running' } }])
+      expect(await stateOf(other(), 'cart')).toMatch(/^stopped: .*dwcp start cart/)
+      await expect(ask(other())).rejects.toMatchObject(STOPPED)
+    })
+  await other().control.apply([cart()], { wait: true })
+  expect(await ask(other())).toEqual([1, 1])
+  await order(other(), 'stop')
+  await isStoppedAndWhole()
+
+  const drained = owner()
+  await drained.node.drain()
+  expect(keepersOf(drained)).not.toContain(drained.node.id)
+  drained.node.fleet.setDraining(false)
+  await isStoppedAndWhole()
+
+  const lost = owner()
+  all = all.filter((one) => one !== lost)
+  await lost.node.close()
+  await isStoppedAndWhole()
+
+  await Promise.all(all.map(({ node }) => node.close()))
+  all = await members.three()
+  await isStoppedAndWhole()
+
+  await other().control.apply([cart({ program: counter(2), upgradePause: '1ms' })], { wait: true })
+  expect(await stateOf(other(), 'cart')).toMatch(/^stopped: .*gets the program of its spec after its start/)
+  expect(await decisions(other(), 'cart')).not.toContain('loop upgrade')
+  expect(await order(other(), 'start')).toMatchObject({ outcome: 'started' })
+  await eventually(async () => expect(await stateOf(other(), 'cart')).toMatch(/^running/))
+  expect(await ask(other())).toEqual([2, 2])
+})
+
+test('the key and the order each lift only their own stop, for all workloads of a count', LONG, async () => {
+  const a = await new Members('a').start('a')
+  const { control, node } = a
+  const name = 'acme/web'
+  const apply = (more: Partial<WorkloadSpec> = {}) => control.apply([cart({ name, count: 2, ...more })], { wait: true })
+  const stops = (): readonly unknown[] => node.workloads().map(({ durable }) => durable?.stoppedBy)
+  const [acme, stranger] = ['acme', 'other'].map((tenant) => ({ role: 'deployer', tenant }))
+  await control.apply([{ kind: 'tenant', name: 'acme', quota: { workloads: 2 } }])
+  await expect(apply({ stopped: true, durable: false })).rejects.toThrow('"stopped" is only for durable programs and machines')
+  await apply({ stopped: true })
+  expect([await stateOf(a, `${name}-0`), stops()]).toEqual(['stopped: its spec says "stopped"', []])
+  await expect(order(a, 'start', name)).rejects.toMatchObject(STOPPED)
+  await apply()
+  expect(await ask(a, `${name}-1`)).toEqual([1, 1])
+
+  await apply({ stopped: true })
+  expect(stops()).toEqual(['spec', 'spec'])
+  await expect(order(a, 'start', `${name}-0`)).rejects.toThrow('take that key out')
+  await expect(control.apply([cart({ name: 'acme/more' })])).rejects.toThrow('quota')
+  await order(a, 'stop', `${name}-0`, acme)
+  await apply()
+  expect(node.workloads().flatMap(({ durable, id }) => (durable?.stoppedBy ? [id] : []))).toEqual([`${name}-0`])
+
+  for (const operation of ['stop', 'start'])
+    await expect(order(a, operation, name, stranger)).rejects.toThrow(`there is no workload ${name}`)
+  expect(await order(a, 'stop', name, acme)).toMatchObject({ workloads: [`${name}-0`, `${name}-1`] })
+  expect(stops()).toEqual(['order', 'order'])
+  await order(a, 'start', name, acme)
+  expect(await ask(a, `${name}-1`)).toEqual([2, 1])
+
+  await apply({ stopped: true })
+  await control.delete(name)
+  await control.wait([cart({ name })])
+  expect(node.workloads().map(({ state }) => state)).toEqual(['ended', 'ended'])
+})
+
+test('replicas and labels change while it answers, and no copy goes before another has come', LONG, async () => {
+  const members = new Members('a', 'b', 'c')
+  const labels = { a: { old: 'yes' }, b: { old: 'yes' }, c: { new: 'yes', lone: 'yes' }, d: { new: 'yes' } }
+  const a = await members.start('a', { labels: labels.a })
+  const all = [a]
+  for (const id of ['b', 'c', 'd'] as const) all.push(await members.start(id, { labels: labels[id] }))
+  await eventually(() => Promise.any(all.map(({ node }) => node.group.reconfigure({ addLearners: ['d'] }))))
+  await eventually(() => expect(a.node.fleet.nodes().filter(({ kinds }) => kinds)).toHaveLength(4))
+  let [count, fewest] = [0, Number.POSITIVE_INFINITY]
+  const change = async (more: Partial<WorkloadSpec>, check: (keepers: readonly string[]) => void): Promise<void> => {
+    await a.control.apply([cart(more)])
+    await eventually(async () => {
+      expect(await stateOf(a, 'cart')).toMatch(/^running/)
+      check(keepersOf(a))
+    })
+    expect(await ask(a)).toEqual([++count, 1])
+  }
+  await change({ replicas: 1, nodeLabels: { old: 'yes' } }, (keepers) => expect(keepers.toSorted()).toEqual(['a', 'b']))
+  using _watch = a.node.ownership.watchDurable(() => void (fewest = Math.min(fewest, keepersOf(a).length)))
+  await change({ replicas: 1, nodeLabels: { new: 'yes' } }, (keepers) => expect(keepers.toSorted()).toEqual(['c', 'd']))
+  // Only one node has this label, so the other copy stays where it is.
+  await change({ replicas: 1, nodeLabels: { lone: 'yes' } }, (keepers) => expect(keepers).toEqual(['c', 'd']))
+  await change({ replicas: 3 }, (keepers) => expect(keepers).toHaveLength(4))
+  await change({ replicas: 2 }, (keepers) => expect(keepers).toHaveLength(3))
+  expect(fewest).toBe(2)
+
+  // The next owner goes by the spec too, and not by the options of the start.
+  const owner = all.find(({ node }) => node.workload('cart'))
+  await owner?.node.close()
+  const left = all.find((one) => one !== owner) as TestMember
+  await eventually(() => expect(keepersOf(left).toSorted()).toEqual(all.filter((one) => one !== owner).map(({ node }) => node.id)))
+  expect(await ask(left)).toEqual([++count, 1])
+})

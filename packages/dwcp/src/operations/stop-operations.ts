@@ -1,0 +1,134 @@
+import { withoutUndefined } from '@dwcp/base'
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { isLaterShard, laterShards } from '../programs/shards.js'
+import { shardCountOf } from '../workloads/shard-count.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
+import { Amount, Flag, Text } from './schemas.js'
+import { startMachine } from './start-machine.js'
+import { stopMachine } from './stop-machine.js'
+import { isDeclaredStopped, requireNotDeclaredStopped, setStopped } from './stop-program.js'
+
+/** How long a machine gets to shut down. It is what systemd gives a service. */
+const STOP_TIMEOUT_MS = 90_000
+/** How many shards, or workloads of a `count`, get an order at the same time. */
+const AT_ONCE = 8
+/** A timer cannot wait much longer than three weeks. */
+const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
+const Subject = { workload: Text, isDeclared: Flag }
+/** `workloads` is present if the order was for several: the shards of a program, or the workloads of a spec with `count`. */
+const Reached = { node: Text, workloads: v.optional(v.array(Text)) }
+const HasChanged = v.object({ outcome: v.picklist(['stopped', 'started']) })
+
+/** The operations that turn a workload off and on again, and keep what it has. */
+export const STOP_OPERATIONS: Operations = {
+  stop: operation({
+    summary:
+      'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, STOP_TIMEOUT_MS) }),
+    newArguments: ['isDeclared'],
+    result: v.object({ ...Reached, outcome: v.picklist(['shut down', 'plug pulled', 'was off', 'stopped', 'was stopped']) }),
+    forwarding: {
+      feature: 'disks',
+      isForOff: true,
+      needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined,
+      request: async ({ workload, timeoutMs }) => ({ kind: 'stop', workload, timeoutMs }),
+      isPublished: ({ outcome }, { fleet, workload }) =>
+        outcome.endsWith('stopped')
+          ? fleet.view.holders(workload).every(({ durable }) => durable?.stoppedBy !== undefined)
+          : fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
+    },
+    async handle(args, context) {
+      const [{ isDeclared, workload }, node] = [args, context.node.id]
+      if (isDeclared && !(await isDeclaredStopped(workload, context)))
+        throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
+      if (!isProgram(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
+      const own = async (): Promise<boolean> => !(await setStopped(workload, (now) => (isDeclared ? (now ?? 'spec') : 'order'), context))
+      const { hasChanged, workloads } = await orderAll('stop', args, own, context)
+      return { node, outcome: hasChanged ? ('stopped' as const) : ('was stopped' as const), ...withoutUndefined({ workloads }) }
+    },
+  }),
+
+  start: operation({
+    summary:
+      'Lets a stopped program go on with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object(Subject),
+    newArguments: ['isDeclared'],
+    result: v.object({ ...Reached, outcome: v.picklist(['started', 'was running']) }),
+    forwarding: {
+      feature: 'stopped-programs',
+      needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined || isIdleName(workload, context),
+      request: async ({ workload }) => ({ kind: 'start', workload }),
+      isPublished: (_result, { fleet, workload }) => fleet.view.holders(workload).every(({ durable }) => durable?.stoppedBy === undefined),
+    },
+    async handle(args, context) {
+      const { isDeclared, workload } = args
+      await requireNotDeclaredStopped(workload, context)
+      // Only the node that was asked knows the caller's role, with which a machine is started.
+      if (context.principal === undefined && !isDeclared && isIdleName(workload, context)) {
+        const { isNew = true, owner = context.node.id } = await startMachine({ machine: workload }, context)
+        return { node: owner, outcome: isNew ? ('started' as const) : ('was running' as const) }
+      }
+      const own = async (): Promise<boolean> => {
+        if (isProgram(workload, context)) return setStopped(workload, (now) => (isDeclared && now === 'order' ? now : undefined), context)
+        context.fleet.scheduler.localWorkload(workload)
+        return false
+      }
+      const { hasChanged, workloads } = await orderAll('start', args, own, context)
+      return {
+        node: context.node.id,
+        outcome: hasChanged ? ('started' as const) : ('was running' as const),
+        ...withoutUndefined({ workloads }),
+      }
+    },
+  }),
+}
+
+function isProgram(workload: WorkloadId, { runtime: { durable, table } }: OperationContext): boolean {
+  return table.isDurable(workload) && durable.current?.kept.has(workload) !== true
+}
+
+function hasOwner(workload: WorkloadId, { fleet, runtime }: OperationContext): boolean {
+  return runtime.table.has(workload) || runtime.table.location(workload) !== undefined || fleet.view.holders(workload).length > 0
+}
+
+/** Whether nothing runs under a name that is known all the same: that of a machine that is off, or of a spec that says `stopped`. */
+function isIdleName(workload: WorkloadId, context: OperationContext): boolean {
+  const isOff = context.fleet.disks.off().some(({ id }) => id === workload)
+  return isOff || (context.context.rules.declaredOf(workload)?.stopped === true && !hasOwner(workload, context))
+}
+
+/** A workload of that very name comes first. */
+function countedBy(name: string, context: OperationContext): readonly WorkloadId[] | undefined {
+  return hasOwner(name, context) ? undefined : context.context.rules.countedBy(name)
+}
+
+/** Gives an order to all that a name stands for. One that fails does not hold up the others, and giving the order again completes it. */
+async function orderAll(
+  order: 'stop' | 'start',
+  { isDeclared, workload }: { readonly workload: WorkloadId; readonly isDeclared?: boolean | undefined },
+  own: () => Promise<boolean>,
+  context: OperationContext,
+): Promise<{ readonly hasChanged: boolean; readonly workloads?: WorkloadId[] }> {
+  const { node, runtime, signal } = context
+  const counted = countedBy(workload, context)
+  // Each owner follows the spec by itself.
+  const shards = isDeclared || isLaterShard(workload) ? 1 : (shardCountOf(runtime.table.find(workload)) ?? 1)
+  if (counted === undefined && shards === 1) return { hasChanged: await own() }
+  const workloads = [...(counted ?? [workload, ...laterShards(workload, shards)])]
+  const give = async (one: WorkloadId): Promise<boolean> =>
+    one === workload ? own() : v.is(HasChanged, await node.operations.call(order, { workload: one }, { signal, user: `node:${node.id}` }))
+  const results: PromiseSettledResult<boolean>[] = []
+  while (results.length < workloads.length)
+    results.push(...(await Promise.allSettled(workloads.slice(results.length, results.length + AT_ONCE).map(give))))
+  const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []))
+  const [cause] = errors
+  if (errors.length === 0) return { hasChanged: results.some((result) => result.status === 'fulfilled' && result.value), workloads }
+  if (!isDwcpError(cause) || errors.length === workloads.length) throw cause
+  const message = `${errors.length} of the ${workloads.length} workloads of ${workload} did not ${order} (${order} ${workload} again): ${cause.message}`
+  throw new DwcpError(cause.code, message, { cause, details: cause.details, retryable: cause.retryable })
+}

@@ -11,6 +11,7 @@ import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { HandOvers } from './handover/hand-overs.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
+import { HealthWatch } from './loop/health-watch.js'
 import { Member, nodeRules } from './loop/member.js'
 import { type LoopState, loopState, peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
@@ -119,6 +120,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       this.#problems.run(),
       this.handOvers.run(),
       new Member(this.#parts).run(),
+      new HealthWatch(this.#parts).run(),
       recordOrders(this.#parts),
       backups.schedule(this.#election),
     ])

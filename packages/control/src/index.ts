@@ -20,6 +20,7 @@ export type { RollbackReport, SpecHistory, SpecRevision } from './operations/his
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { AwaitedSpec } from './operations/wait-for-specs.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
+export type { CheckResult, ObservedHealth, Release, ReleaseCalls } from './plan/health-types.js'
 export { type PeerChoice, rankPeers } from './plan/overflow.js'
 export { plan, rehearse } from './plan/plan.js'
 export type {
@@ -41,6 +42,7 @@ export type { SpecDifference } from './specs/differences.js'
 export { readSpecs } from './specs/read-specs.js'
 export type {
   BackupSpec,
+  HealthSpec,
   NodeSpec,
   PeerPrices,
   PeerQuota,

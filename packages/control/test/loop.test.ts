@@ -116,7 +116,7 @@ test('an upgrade goes one by one, and halts at a program that refuses the state 
   await expect(ask(a, 'cart-0', TRAP)).rejects.toThrow('unreachable')
   await fails(control.wait([cart()]), 'ERR_CONTROL_FAILED', 'cart-0 has failed after its upgrade')
   members.skip(7_200_000)
-  await eventually(async () => expect(await versions()).toEqual([4, 2, 2]))
+  await eventually(async () => expect(await versions()).toEqual([2, 2, 2]))
   await control.apply(carts(counter(2)), { wait: true })
   expect(await ask(a, 'cart-0')).toEqual([4, 2])
 })

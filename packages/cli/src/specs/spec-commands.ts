@@ -76,8 +76,9 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
 function explain(name: string, flags: DirectoryFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const explanation = await control.explain(name)
-    const { node, nodes, records, state, why } = explanation
+    const { health, node, nodes, records, state, why } = explanation
     output.line(`${output.palette.bold(name)}: ${state}${node === undefined ? '' : `, on ${node}`}: ${why}`)
+    if (health !== undefined) output.line(`  health: ${health}`)
     for (const [id, reason] of Object.entries(nodes)) output.line(`  ${id}: ${reason}`)
     if (records.length > 0) output.line()
     printRecords(records, output)

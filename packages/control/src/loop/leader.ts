@@ -1,12 +1,12 @@
 import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
-import { memoAfter } from '../plan/outcome.js'
+import { memoAfter, releaseTakenBack } from '../plan/outcome.js'
 import type { Action, History, Memo } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { planNow } from './observe.js'
-import { carryOut, throwForTenant } from './orders.js'
+import { carryOut, type Outcome, throwForTenant } from './orders.js'
 import type { Parts } from './parts.js'
 import { Tidier } from './tidy.js'
 
@@ -101,7 +101,8 @@ export class Leader {
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
       this.#onDecision(action.action)
       if (workload === undefined || !ORDERS.includes(action.action)) continue
-      const module = (): Promise<Uint8Array> => this.#module(storedAs(store, workload.spec))
+      const program = releaseTakenBack(action)?.from ?? workload.spec.program
+      const module = (): Promise<Uint8Array> => this.#module(storedAs(store, { name: workload.spec.name, program }))
       this.#busy.set(action.subject, action)
       const done = carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal)
       const order = this.#settle(action, workload.tenant === undefined ? done : done.catch(throwForTenant))
@@ -110,18 +111,18 @@ export class Leader {
     }
   }
 
-  async #settle(action: Action, order: Promise<string | undefined>): Promise<void> {
+  async #settle(action: Action, order: Promise<Outcome>): Promise<void> {
     const { logger, report, store } = this.#parts
-    const { error, losses }: { error?: unknown; losses?: string | undefined } = await unlessAborted(this.#signal, order).then(
-      (said) => ({ losses: said }),
-      (reason: unknown) => ({ error: reason }),
-    )
+    const { changes, error, losses }: Outcome & { error?: unknown } = await unlessAborted(this.#signal, order).catch((reason: unknown) => ({
+      error: reason,
+    }))
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
       if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's order to ${action.action} it has failed`)
       const lost = losses === undefined ? [] : [{ ...entryOf(action), what: 'upgraded', why: losses }]
-      await this.#remember(action.subject, { ...memo, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)
+      const release = memo.release && { ...changes, ...memo.release }
+      await this.#remember(action.subject, { ...memo, release, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)
     }
     this.#busy.delete(action.subject)
     if (this.#busy.size === 0) this.#modules.clear()

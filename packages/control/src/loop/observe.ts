@@ -3,7 +3,10 @@ import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
+import { specKey } from '../store/contents.js'
 import { reportFor } from '../store/hand-over-record.js'
+import { healthOf } from '../store/health-notes.js'
+import { revisionsIn } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import type { Parts } from './parts.js'
@@ -32,12 +35,15 @@ export function observe(parts: Parts): Observed {
   const nodes = ids.map((id) => nodeOf(id, members.incoming.includes(id), fleet.get(id)))
   const published = new Map(node.fleet.workloads().map((one) => [`${one.node} ${one.id}`, one]))
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
+  const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
     const said = published.get(`${owner} ${workload}`)
     // A report of another epoch may be about a former workload of that name.
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
-    workloads.set(workload, { node: owner, epoch, ended, keepers, report, use: usage.get(owner)?.get(workload) })
+    const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
+    const health = declared && healthOf(parts.store, declared, epoch, declared.spec.program && report?.program)
+    workloads.set(workload, { node: owner, epoch, ended, keepers, report, health, use: usage.get(owner)?.get(workload) })
   }
   const handOvers = new Map<string, WorkloadReport>()
   for (const [name, record] of contents.handOvers) {
@@ -58,10 +64,14 @@ export function observe(parts: Parts): Observed {
 /** What a spec would call the program that a workload's status names. */
 export function programOf({ contents, store }: Parts, id: string, program: string): string | undefined {
   const [, hash, source] = /^sha-256:(\w+)(?:.*;source=(\w+))?/.exec(program) ?? []
-  const declared = contents.declared.get(id)?.spec.program ?? ''
+  const { spec } = contents.declared.get(id) ?? {}
+  if (source === undefined || spec === undefined) return hash && `sha256:${hash}`
   // A class is the same program in each of its shards, and whichever version has built it.
-  const isDeclared = source !== undefined && source === sourceOf(store, storedAs(store, { name: id, program: declared }))
-  return isDeclared ? declared : hash && `sha256:${hash}`
+  const isSame = (one: unknown): one is string =>
+    typeof one === 'string' && source === sourceOf(store, storedAs(store, { name: id, program: one }))
+  if (isSame(spec.program)) return spec.program
+  const former = revisionsIn(store.get(specKey(spec))).map((revision) => revision.spec['program'])
+  return former.findLast(isSame) ?? `sha256:${hash}`
 }
 
 function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
@@ -71,6 +81,7 @@ function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkloa
   return {
     condition,
     trap: lastTrap ?? (condition === 'failed' ? reason : undefined),
+    hasTrapped: lastTrap !== undefined,
     program: digest,
     movingTo: migration?.to,
     demand,

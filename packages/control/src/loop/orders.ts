@@ -2,8 +2,12 @@ import { isRecord, withoutUndefined } from '@dwcp/base'
 import { shardedModule, type UpgradeReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import { controlError } from '../errors.js'
 import type { Declared } from '../plan/declared.js'
+import { releaseTakenBack } from '../plan/outcome.js'
 import type { Action } from '../plan/plan-types.js'
+import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { changesIn, whyUnfit } from './going-back.js'
 import type { Parts } from './parts.js'
 
 interface Order extends Action {
@@ -13,17 +17,35 @@ interface Order extends Action {
   readonly module: () => Promise<Uint8Array>
 }
 
+/** What an upgrade has dropped or ended, and what going back needs to know of it. */
+export interface Outcome {
+  readonly losses?: string | undefined
+  readonly changes?: ReturnType<typeof changesIn> | undefined
+}
+
 const LOSSES_LENGTH_MAX = 1000
 const Upgraded = v.object({ upgrade: v.custom<UpgradeReport>(isRecord) })
 
-/** Gives the order that an action stands for. @returns what an upgrade has dropped or ended. */
-export async function carryOut({ node, ownCallers }: Parts, order: Order, signal: AbortSignal): Promise<string | undefined> {
+/** Gives the order that an action stands for. */
+export async function carryOut({ node, ownCallers, store }: Parts, order: Order, signal: AbortSignal): Promise<Outcome> {
   const { action, epoch, workload } = order
   const { demand, isDurable, name, spec } = workload
   const caller = { signal }
   ownCallers.add(caller)
   const call = (operation: string, args?: object): Promise<unknown> =>
     node.operations.call(operation, { workload: name, epoch, ...args }, caller)
+  const back = releaseTakenBack(order)
+  if (back !== undefined) {
+    if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
+      throw controlError('ERR_CONTROL_PROGRAM', 'its former program is not stored: apply a spec with that program')
+    const module = Buffer.from(await order.module()).toString('base64')
+    // An older owner makes no dry run. Its upgrade still fails if the state cannot be carried.
+    const tried = await call('upgrade', { module, dryRun: true }).catch((error: unknown) =>
+      isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
+    )
+    const unfit = v.is(Upgraded, tried) ? whyUnfit(back, tried.upgrade) : undefined
+    if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
+  }
   let answer: unknown
   if (action === 'start') {
     const { domain = 'trusted', machine, nodeLabels = {}, replicas, shards = 1, whenFewer } = spec
@@ -38,7 +60,7 @@ export async function carryOut({ node, ownCallers }: Parts, order: Order, signal
   else await call(action)
   // The next plan must see the result, which another member may have written to the log.
   await node.ownership.current(name)
-  return v.is(Upgraded, answer) ? lossesOf(answer.upgrade) : undefined
+  return v.is(Upgraded, answer) ? { losses: lossesOf(answer.upgrade), changes: changesIn(answer.upgrade) } : {}
 }
 
 function lossesOf(report: UpgradeReport): string | undefined {

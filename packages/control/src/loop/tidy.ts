@@ -74,7 +74,7 @@ export class Tidier {
     const keysUnder = (prefix: string, isLeft: (name: string, value: unknown) => boolean): readonly string[] =>
       store.under(prefix).flatMap(([name, { value }]) => (isLeft(name, value) ? [prefix + name] : []))
     const keys = [
-      ...keysUnder('memos/', (name) => !contents.declared.has(name)),
+      ...['memos/', 'checks/', 'calls/'].flatMap((prefix) => keysUnder(prefix, (name) => !contents.declared.has(name))),
       ...keysUnder(
         'bindings/workload/',
         (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),

@@ -147,7 +147,13 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
       summary: 'Says why a workload is where it is, why not elsewhere, and what it waits for.',
       ...confined,
       args: v.object({ name: Text }),
-      result: v.object({ name: v.string(), ...State, nodes: v.record(v.string(), v.string()), records: v.array(RecordSchema) }),
+      result: v.object({
+        name: v.string(),
+        ...State,
+        health: Maybe,
+        nodes: v.record(v.string(), v.string()),
+        records: v.array(RecordSchema),
+      }),
       handle: async ({ name }, call) => (await status(call.signal)).explain(name, call),
     }),
 

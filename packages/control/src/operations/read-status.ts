@@ -31,6 +31,8 @@ export interface SpecStatus {
 
 /** Why a workload is where it is, why not elsewhere, and what it waits for. */
 export interface Explanation extends Pick<SpecStatus, 'name' | 'state' | 'why' | 'node'> {
+  /** What its health check has found, or how the calls of its release compare with those before. */
+  readonly health?: string | undefined
   /** What each member of the group could do for it. */
   readonly nodes: Readonly<Record<string, string>>
   /** The last decisions and changes about it, oldest first. */
@@ -98,11 +100,12 @@ export class Status {
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
     const records = recordsFor(tenant, await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal))
-    if (declared !== undefined) return { name, ...this.ofWorkload(name), nodes: this.plan.nodesFor(name), records }
+    if (declared !== undefined)
+      return { name, ...this.ofWorkload(name), ...this.#healthOf([name]), nodes: this.plan.nodesFor(name), records }
     if (spec !== undefined) {
       const { state, why } = this.of(spec)
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
-      return { name, state, why, nodes: this.plan.nodesFor(unwell ?? ''), records }
+      return { name, state, why, ...this.#healthOf(namesOf(spec)), nodes: this.plan.nodesFor(unwell ?? ''), records }
     }
     const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
     if (handOver !== undefined) return { name, ...handOver, nodes: {}, records }
@@ -110,6 +113,12 @@ export class Status {
     const owner = grant?.ended === undefined ? grant?.owner : undefined
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
     return { name, state: 'not declared', why: 'no spec names it, so the loop leaves it alone', node: owner, nodes: {}, records }
+  }
+
+  /** The workloads of a spec share one release. Of their checks, one that does not run as declared says most. */
+  #healthOf(names: readonly string[]): Pick<Explanation, 'health'> {
+    const health = this.plan.healthOf?.(names.find((one) => this.plan.workloads.get(one)?.state !== 'running') ?? names[0] ?? '')
+    return health === undefined ? {} : { health }
   }
 
   #lossesOf(spec: Spec<string>): Pick<SpecStatus, 'losses'> {

@@ -298,6 +298,7 @@ function changesOf(
     else if (spec.program !== undefined && !dryRun && source === undefined)
       mistakes.push(`${spec.name}: the program ${spec.program} is not stored: upload it first`)
     else if (source === '' && (spec.shards ?? 1) > 1) mistakes.push(`${spec.name}: "shards" is only for classes`)
+    else if (source === '' && spec.health?.method !== undefined) mistakes.push(`${spec.name}: "health.method" is only for classes`)
     const left = before.filter((name) => !names.has(name))
     const adopted = former === undefined ? [...names].filter(runs) : []
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
@@ -321,6 +322,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
   for (const spec of specs) {
     if (spec.kind !== 'workload') continue
     if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
+    if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }

@@ -1,5 +1,6 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import type { Release } from './health-types.js'
 import type { Action, Memo } from './plan-types.js'
 
 const RETRY_MS_MAX = 300_000
@@ -10,18 +11,25 @@ const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$
 /** These errors say nothing about the program. */
 const PASSING = /^ERR_(OWNERSHIP_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER))$/
 
+/** The release that an action takes back, if it does. */
+export const releaseTakenBack = ({ action, memo }: Pick<Action, 'action' | 'memo'>): Release | undefined =>
+  action === 'upgrade' && memo?.release?.worse !== undefined ? memo.release : undefined
+
 /** What to remember once an action is over. Undefined if that is what its decision has recorded. */
 export function memoAfter({ action, memo, node, subject }: Action, error: unknown, nowMs: number): Memo | undefined {
   if (memo === undefined) return undefined
+  const back = releaseTakenBack({ action, memo })
   if (error === undefined) {
+    if (back) return { ...memo, errors: undefined, halt: `${back.worse}; the release was taken back`, release: { ...back, isBack: true } }
     if (action === 'upgrade') return { ...memo, errors: undefined, upgradedMs: nowMs }
     return memo.errors && { ...memo, errors: undefined }
   }
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
   const code = codeOf(error)
   if (action === 'start' && HOPELESS.test(code)) return { ...memo, gaveUp: `it cannot start: ${reason}` }
-  if (action === 'upgrade' && !PASSING.test(code) && !(isDwcpError(error) && error.retryable))
-    return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
+  const isFinal = action === 'upgrade' && !PASSING.test(code) && !(isDwcpError(error) && error.retryable)
+  if (isFinal && back) return { ...memo, halt: `${back.worse}; ${subject} cannot go back: ${reason}`, release: { ...back, stuck: reason } }
+  if (isFinal) return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
   const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
   const refusals = [...(nowMs < retryMs ? Object.entries(byNode) : []), [node, reason] as const].slice(-REFUSALS_KEPT)
   const errors = { count: count + 1, byNode: Object.fromEntries(refusals), retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX) }

@@ -1,5 +1,6 @@
 import type { FleetLinkStatus, NodeResources, OffWorkload } from '@dwcp/core'
 import type { PeerPrices, PeerQuota, PeerSpec, Spec } from '../specs/spec.js'
+import type { ObservedHealth, Release } from './health-types.js'
 
 /** A spec as the store has it. */
 export interface StoredSpec {
@@ -43,6 +44,8 @@ export interface ObservedWorkload {
         readonly condition: 'running' | 'recovering' | 'short of copies' | 'held up' | 'failed'
         /** The last trap of its present program, also if it was revived since. */
         readonly trap?: string | undefined
+        /** Whether `trap` is a fault of the program, and not another reason why it has failed. */
+        readonly hasTrapped?: boolean | undefined
         readonly program?: string | undefined
         /** Present while its program is stopped. */
         readonly stoppedBy?: 'order' | 'spec' | undefined
@@ -50,6 +53,8 @@ export interface ObservedWorkload {
         readonly demand: NodeResources
       }
     | undefined
+  /** Present for a declared workload whose owner's version checks it and counts its calls. */
+  readonly health?: ObservedHealth | undefined
   /** What it was measured to use, if that is more than its demand. */
   readonly use?: NodeResources | undefined
 }
@@ -95,7 +100,7 @@ export interface Observed {
 
 /** What the loop has done to a workload. It is kept in the store, for the next leader. */
 export interface Memo {
-  /** The revision of the spec that it is about. After a change of the spec, only `movedMs`, `spreadMs` and `use` still hold. */
+  /** The revision of the spec that it is about. After a change of the spec, only `movedMs`, `spreadMs`, `use` and `release` still hold. */
   readonly revision: number
   /** The epoch that the name had before the loop last started it. */
   readonly epoch?: number | undefined
@@ -103,6 +108,7 @@ export interface Memo {
   readonly attempts?: number | undefined
   readonly attemptedMs?: number | undefined
   readonly upgradedMs?: number | undefined
+  readonly release?: Release | undefined
   /** When it last moved for room, and what it used then. */
   readonly movedMs?: number | undefined
   readonly use?: NodeResources | undefined
@@ -121,7 +127,7 @@ export interface Memo {
   readonly errors?: { readonly count: number; readonly byNode: Readonly<Record<string, string>>; readonly retryMs: number } | undefined
 }
 
-/** A decision of the planner. `halt`, `give up` and `finish` only change the memo. */
+/** A decision of the planner. `halt`, `give up` and `finish` only change the memo. An `upgrade` goes back if its memo's release is `worse`. */
 export interface Action {
   readonly action: 'start' | 'upgrade' | 'revive' | 'move' | 'end' | 'halt' | 'give up' | 'finish' | 'replace'
   /** The workload, or the voter that is replaced. */
@@ -175,6 +181,8 @@ export interface Plan {
   readonly since: History['since']
   /** Says for each node why the workload is there, could be there, or cannot be. */
   nodesFor(workload: string): Readonly<Record<string, string>>
+  /** Says what a workload's health check has found, or how the calls of its release compare with those before. */
+  readonly healthOf?: (workload: string) => string | undefined
 }
 
 /** What would come of the workloads if the loop had all the time that it needs. */

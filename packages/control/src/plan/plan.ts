@@ -17,6 +17,7 @@ import type {
   WorkloadReport,
   WorkloadState,
 } from './plan-types.js'
+import { carriedRelease } from './releases.js'
 import { Rollouts } from './rollouts.js'
 import { Spreading } from './spreading.js'
 import { IN_DOUBT, STATE_DURING, whyWait } from './states.js'
@@ -90,7 +91,7 @@ class Planner {
     this.#placement = new Placement(specs, this.#round)
     this.#moves = new Moves(this.#round, this.#placement)
     this.#rollouts = new Rollouts({
-      declared: new Map([...this.#declared].filter(([name, one]) => !isStopped(one, this.#live(name)))),
+      declared: this.#declared,
       history,
       nowMs,
       live: (name) => this.#live(name),
@@ -98,6 +99,7 @@ class Planner {
       isIdle: (name) => this.#idle.has(name),
       hasFailed: (name) => this.#failed.has(name),
       order: (workload, action, why, changes) => this.#order(workload, action, why, changes),
+      stateOf: (name) => this.#reports.get(name)?.state,
       tell: (name, state, why) => this.#tell(name, state, why),
     })
   }
@@ -119,6 +121,7 @@ class Planner {
       actions: this.#actions,
       workloads: this.#reports,
       since: this.#since,
+      healthOf: (name) => this.#rollouts.healthOf(name),
       nodesFor: (name) => this.#nodesFor(name),
     }
   }
@@ -257,9 +260,10 @@ class Planner {
     return seen?.ended === undefined ? seen : undefined
   }
 
-  #memo({ name, revision }: Declared): Memo {
+  #memo(workload: Declared): Memo {
+    const { name, revision } = workload
     const memo = this.#history.memos.get(name)
-    return memo?.revision === revision ? memo : { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use }
+    return memo?.revision === revision ? memo : { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use, ...carriedRelease(memo, workload) }
   }
 
   /** Notes that a condition holds now, and says for how long it has. */

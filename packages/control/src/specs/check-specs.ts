@@ -192,6 +192,20 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     peers: listOf(ClusterName, 'paris'),
     export: Flag,
     upgradePause: Duration,
+    health: v.optional(
+      fields({
+        method: v.optional(
+          textThat(
+            (text) => /^[\p{L}$][\p{L}\d_$]{0,127}$/u.test(text) && text !== 'fetch',
+            'the name of a public method other than fetch',
+          ),
+        ),
+        port: v.optional(integer(1, 65_535)),
+        timeout: v.optional(durationThat((ms) => ms >= 100 && ms <= 600_000, 'a duration from 100ms to 10min')),
+        grace: Duration,
+        watch: Duration,
+      }),
+    ),
   }),
   peer: PeerSchema,
   backup: fields({
@@ -336,6 +350,8 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
+  if (spec.health?.method !== undefined && program === undefined) return mistakeAt('health', '"health.method" is only for classes')
+  if (spec.health?.port !== undefined && machine === undefined) return mistakeAt('health', '"health.port" is only for machines')
   const onlyFor = (key: string): string => {
     if (key === 'stopped') return 'durable programs and machines, since others would lose their state'
     if (['count', 'shards', 'env'].includes(key)) return 'programs'

@@ -42,6 +42,22 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly export?: boolean | undefined
   /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
   readonly upgradePause?: string | undefined
+  /** What says whether it is well. @defaultValue its share of failed calls, compared with that before an upgrade */
+  readonly health?: HealthSpec | undefined
+}
+
+/** Says how the health of a workload is judged. A release that does worse than the former one is taken back. */
+export interface HealthSpec {
+  /** A method of the main object of a class. The workload is well unless it throws, returns `false` or takes too long. */
+  readonly method?: string | undefined
+  /** A TCP port of a machine's guest. The workload is well while that accepts connections. */
+  readonly port?: number | undefined
+  /** How long a check may take. @defaultValue '2s' */
+  readonly timeout?: string | undefined
+  /** For how long the checks must fail before a release is taken back. @defaultValue '3s' */
+  readonly grace?: string | undefined
+  /** For how long after an upgrade it can be taken back. @defaultValue 10 minutes, and up to a day until it has had 100 calls */
+  readonly watch?: string | undefined
 }
 
 /** What an administrator says about a node. */

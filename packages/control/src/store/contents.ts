@@ -8,6 +8,7 @@ import { digestOf } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
+import { ReleaseSchema } from './health-notes.js'
 import { Borders } from './peers.js'
 import { type Revision, revisionsIn } from './revisions.js'
 import type { LiveEntry, Store } from './store.js'
@@ -23,6 +24,7 @@ const MemoSchema = v.object({
   attempts: Ms,
   attemptedMs: Ms,
   upgradedMs: Ms,
+  release: v.optional(ReleaseSchema),
   movedMs: Ms,
   spreadMs: Ms,
   use: v.optional(Resources),
@@ -118,12 +120,17 @@ export class Contents {
     const [current, stored] = [revisions.at(-1), this.spec(named.kind, named.name)]
     if (current === undefined || stored?.spec.kind !== 'workload') return revisions
     const halts = namesOf(stored.spec).map((name) => {
-      const memo = this.#store.get(`memos/${name}`)?.value
-      if (!v.is(MemoSchema, memo) || memo.revision !== stored.revision) return undefined
+      const memo = this.memo(name)
+      if (memo?.revision !== stored.revision) return undefined
       // An upgrade by hand is not the fault of the revision.
       return (memo.halt === memo.manualHalt ? undefined : memo.halt) ?? memo.gaveUp
     })
     return [...revisions.slice(0, -1), { ...current, halt: halts.find(Boolean)?.slice(0, HALT_LENGTH_MAX) }]
+  }
+
+  memo(name: string): Memo | undefined {
+    const memo = this.#store.get(`memos/${name}`)?.value
+    return v.is(MemoSchema, memo) ? memo : undefined
   }
 
   memos(): ReadonlyMap<string, Memo> {

@@ -47,6 +47,8 @@ const FEATURES = [
   'figures',
   // It stops and starts programs, and follows `stopped`, `replicas` and `nodeLabels` of a spec.
   'stopped-programs',
+  // It reads `health` in specs, checks its declared workloads, and counts their calls after an upgrade.
+  'health',
 ] as const
 
 /** Something that a node understands from some version on. */

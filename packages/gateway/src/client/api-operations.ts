@@ -139,7 +139,7 @@ export interface ApiOperations {
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
   'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string; digest?: string; isDeleted?: boolean }> }; result: Record<string, unknown> }
   /** Says why a workload is where it is, why not elsewhere, and what it waits for. */
-  'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
+  'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; health?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
   /** Gives the newest records of the audit log, oldest first. */
   'audit.list': { args: { subject?: string; limit?: number }; result: { records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
   /** Checks the chain of the audit log, and that it still leads through a `head` that was noted earlier. */

@@ -30,6 +30,11 @@ export class MachineSwitch {
     return this.#fleet
   }
 
+  /** Says whether a guest accepts connections on a port. */
+  async probe(id: WorkloadId, guestPort: number, signal: AbortSignal): Promise<boolean> {
+    return (await this.#fleet?.probe(id, guestPort, signal)) ?? false
+  }
+
   /** The cable of a QEMU, which is connected at the first call. It is undefined for a definition without "ports". */
   cableOf(record: MachineRecord, qemu: QemuProcess): Cable | undefined {
     const { definition, id } = record

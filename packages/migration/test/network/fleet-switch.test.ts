@@ -41,6 +41,27 @@ async function enter(lab: SwitchLab, node: string, guest: PluggedGuest) {
   return { client, syn }
 }
 
+test('a probe says whether a guest listens on a port, and leaves it no connection', async () => {
+  const lab = new SwitchLab(['a'])
+  const guest = await lab.run('a', 'db')
+  const stop = new AbortController()
+  const probe = async () => {
+    const result = lab.switches.get('a')?.probe('db', 5432, stop.signal)
+    return { result, syn: await nextSegment(guest) }
+  }
+  const open = await probe()
+  expect(open.syn).toMatchObject({ flags: SYN, guestPort: 5432 })
+  const answers = await guest.exchange(guestFrame(open.syn, { flags: SYN | ACK, ack: open.syn.seq + 1 }))
+  expect([await open.result, answers.map(segmentIn)]).toMatchObject([true, [{ flags: RST, seq: open.syn.seq + 1 }]])
+  const closed = await probe()
+  await guest.exchange(guestFrame(closed.syn, { flags: RST | ACK, ack: closed.syn.seq + 1 }))
+  expect(await closed.result).toBe(false)
+  const silent = await probe()
+  await guest.exchange(guestFrame(silent.syn, { flags: SYN | ACK, ack: silent.syn.seq ^ 2 }))
+  stop.abort(new Error('late'))
+  await expect(silent.result).rejects.toThrow('late')
+})
+
 describe('machines', () => {
   const IDS = ['red/db', 'red/web', 'blue/db', 'red2/db', 'db', 'web']
   const tenantOf = (id: string): string => id.replace(/[^/]*$/, '')

@@ -1,10 +1,10 @@
 import { randomInt } from 'node:crypto'
 import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
-import { codeOf, messageOf, SerialQueue, writeAddress } from '@dwcp/base'
+import { codeOf, Deferred, messageOf, SerialQueue, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Clock, DoorStatus, WorkloadId } from '@dwcp/interface'
 import { type PublishedPort, parsePort } from './addresses.js'
-import { type Flow, keyOf, type Segment } from './packets.js'
+import { ACK, type Flow, keyOf, NO_DATA, RST, resetFrames, type Segment, SYN, tcpFrame } from './packets.js'
 import { TcpConnection } from './tcp-connection.js'
 
 export interface DoorParts {
@@ -36,6 +36,7 @@ const PORTS = 65536 - FIRST_PORT
 export class Door {
   readonly #parts: DoorParts
   readonly #connections = new Map<string, TcpConnection>()
+  readonly #probes = new Map<string, (segment: Segment) => void>()
   readonly #counts = { in: 0, out: 0 }
   readonly #turns = new SerialQueue()
   #listeners = new Map<string, Listener>()
@@ -90,7 +91,28 @@ export class Door {
   receive(flow: Flow, segment: Segment): boolean {
     const connection = this.#connections.get(keyOf(flow))
     connection?.receive(segment)
-    return connection !== undefined
+    const probe = this.#probes.size === 0 ? undefined : this.#probes.get(keyOf(flow))
+    probe?.(segment)
+    return (connection ?? probe) !== undefined
+  }
+
+  /** Says whether the guest accepts connections on a port. It resets the handshake, so the guest's server sees no client. */
+  async probe(guestPort: number, signal: AbortSignal): Promise<boolean> {
+    const { send } = this.#parts
+    const [flow, seq, answer] = [this.#freeFlow(guestPort), randomInt(2 ** 32 - 1), new Deferred<Segment>()]
+    this.#probes.set(
+      keyOf(flow),
+      (segment) => segment.flags & (SYN | RST) && segment.flags & ACK && segment.ack === seq + 1 && answer.resolve(segment),
+    )
+    try {
+      send([tcpFrame(flow, { seq, ack: 0, flags: SYN, window: 1024, data: NO_DATA })])
+      const segment = await unlessAborted(signal, answer.promise)
+      if (segment.flags & RST) return false
+      send(resetFrames(flow, segment))
+      return true
+    } finally {
+      this.#probes.delete(keyOf(flow))
+    }
   }
 
   /** Opens the connection that a guest asks for. @returns false if it is refused */
@@ -148,10 +170,14 @@ export class Door {
 
   #accept(socket: Socket, guestPort: number): void {
     if (this.#counts.in >= MAX_CONNECTIONS.in) return void socket.resetAndDestroy()
+    this.#join(socket, this.#freeFlow(guestPort))
+  }
+
+  #freeFlow(guestPort: number): Flow {
     const nextFlow = (): Flow => ({ address: this.#parts.address, port: FIRST_PORT + (this.#nextPort++ % PORTS), guestPort })
     let flow = nextFlow()
-    while (this.#connections.has(keyOf(flow))) flow = nextFlow()
-    this.#join(socket, flow)
+    while (this.#connections.has(keyOf(flow)) || this.#probes.has(keyOf(flow))) flow = nextFlow()
+    return flow
   }
 
   #join(socket: Socket, flow: Flow, syn?: Segment): void {

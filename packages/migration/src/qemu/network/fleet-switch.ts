@@ -86,6 +86,11 @@ export class FleetSwitch implements GuestNetwork {
     return [...this.#entries.values()].map(({ door }) => door.status).filter(({ connections, ports }) => connections + ports.length > 0)
   }
 
+  /** Says whether a guest accepts connections on a port, published or not. */
+  async probe(id: WorkloadId, guestPort: number, signal: AbortSignal): Promise<boolean> {
+    return (await this.#entries.get(id)?.door.probe(guestPort, signal)) ?? false
+  }
+
   /** Keeps the door of a machine that is starting here. `isKnown` says whether the fleet lists another run of it. */
   reserve(id: WorkloadId, run: string): { readonly door: Door; readonly isKnown: boolean; readonly release: () => void } {
     const entry = this.#entryOf(id)

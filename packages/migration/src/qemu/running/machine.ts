@@ -112,7 +112,8 @@ export class Machine implements HostedWorkload {
       gate: this.replica?.gate,
       definition: () => this.#definition,
     })
-    this.orders = this.#orders.table
+    const probe: Machine['orders'][string] = ({ port }, signal) => network.probe(id, Number(port), signal)
+    this.orders = { ...this.#orders.table, ...(this.cable && { probe }) }
     const { closed, events } = qemu.qmp
     let reason: string | undefined
     // A durable machine is booted again, unless its guest has chosen to end.

@@ -1,0 +1,155 @@
+import { sleepUntilAborted } from '@dwcp/base'
+import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatus } from '@dwcp/core'
+import type { Declared } from '../plan/declared.js'
+import { addCounts, findWorse, NO_CALLS } from '../plan/failure-test.js'
+import type { Release } from '../plan/health-types.js'
+import { shardsOf } from '../plan/releases.js'
+import { ENOUGH_CALLS, healthRulesOf } from '../specs/health.js'
+import { digestOf } from '../specs/modules.js'
+import { type CallsNote, type CheckNote, callsNoteOf, checkNoteOf, checkSubject } from '../store/health-notes.js'
+import { isAtRevision, LIVE, putLive } from '../store/store.js'
+import { HealthCheck } from './health-checks.js'
+import { programOf } from './observe.js'
+import type { Parts } from './parts.js'
+
+/** How often it looks, and how often while it watches a release. */
+const [TICK_MS, QUICK_TICK_MS] = [500, 200]
+/** The counts are written again when they have grown by this factor, or after this time. So a steady load writes little. */
+const [GROWTH_RATIO, STALE_MS] = [1.25, 5000]
+/** The counts of the last minute are kept in steps, to notice that a workload began to fail shortly before its upgrade. */
+const [MARK_MS, MARKS] = [5000, 12]
+/** A transaction has at most 128 steps and conditions. */
+const NOTES_MAX = 50
+
+type Mark = WorkloadFigures['release']
+
+/** Runs the health checks of the declared workloads on this node, and counts their calls after an upgrade. The leader judges both. */
+export class HealthWatch {
+  readonly #parts: Parts
+  /** What the status of a workload calls each module. */
+  readonly #names = new WeakMap<Uint8Array, string>()
+  #checks = new Map<string, HealthCheck>()
+  #marks = new Map<string, readonly Mark[]>()
+  #markedMs = Number.NEGATIVE_INFINITY
+  #isWatching = false
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+  }
+
+  async run(): Promise<void> {
+    const { contents, report, store } = this.#parts
+    while (!store.closing.aborted) {
+      await sleepUntilAborted(store.clock, this.#isWatching ? QUICK_TICK_MS : TICK_MS, store.closing)
+      if (!contents.isPaused && !store.closing.aborted) await this.#tick().catch(report)
+    }
+  }
+
+  async #tick(): Promise<void> {
+    const { contents, node, store } = this.#parts
+    const here = contents.declared.size === 0 ? [] : node.workloads().filter(({ id }) => this.#isOwn(id))
+    const isMarkDue = here.length > 0 && store.clock.monotonicMs() - this.#markedMs >= MARK_MS
+    const checks = new Map<string, HealthCheck>()
+    const notes: (readonly [key: string, note: CallsNote | CheckNote | undefined])[] = []
+    let figures: ReadonlyMap<string, WorkloadFigures> | undefined
+    const figuresNow = (): ReadonlyMap<string, WorkloadFigures> => (figures ??= new Map(node.figures().map((one) => [one.workload, one])))
+    this.#isWatching = false
+    for (const status of here) {
+      const { id } = status
+      const workload = contents.declared.get(id)
+      if (workload === undefined) continue
+      if (healthRulesOf(workload.spec).check !== undefined) notes.push([`checks/${id}`, this.#check(workload, status, checks)])
+      const release = this.#releaseOf(workload)
+      const counted = release && figuresNow().get(id)
+      if (release && counted) notes.push([`calls/${id}`, this.#count(workload, release, counted)])
+    }
+    for (const [id, check] of this.#checks) if (checks.get(id) !== check) check.stop()
+    this.#checks = checks
+    if (isMarkDue) this.#mark(figuresNow())
+    const due = notes.filter(([, note]) => note !== undefined).slice(0, NOTES_MAX)
+    if (due.length === 0) return
+    // A note goes on from the one before it, which a former owner may just have written.
+    const conditions = due.map(([key]) => isAtRevision(LIVE + key, store.get(key)?.revision))
+    const steps = due.map(([key, note]) => putLive(key, note))
+    await store.use(undefined, (kv, options) => kv.txn(steps, { ...options, if: conditions }))
+  }
+
+  /** @returns the result, if the store has another. */
+  #check(workload: Declared, status: WorkloadStatus, checks: Map<string, HealthCheck>): CheckNote | undefined {
+    const { name } = workload
+    const { condition = 'running', stoppedBy } = status.durable ?? {}
+    // What keeps the answer back in the other states is not the program's fault.
+    const isAnswering = status.state === 'running' && stoppedBy === undefined && ['running', 'short of copies'].includes(condition)
+    if (!isAnswering || shardsOf(workload)[0] !== name) return undefined
+    const subject = checkSubject(workload, status.epoch, status.durable && workload.spec.program && this.#programOf(name))
+    const known = this.#checks.get(name)
+    const check = known?.subject === subject ? known : new HealthCheck(this.#parts, subject)
+    checks.set(name, check)
+    check.tick(workload)
+    const [{ result }, stored] = [check, checkNoteOf(this.#parts.store, name, subject)]
+    return result?.status === stored?.status && result?.isMissing === stored?.isMissing ? undefined : result
+  }
+
+  /** The release that it runs, if its calls are to be counted. */
+  #releaseOf(workload: Declared): Release | undefined {
+    const { contents, store } = this.#parts
+    const { name, spec } = workload
+    const { release } = contents.memo((spec.shards ?? 1) > 1 ? spec.name : name) ?? {}
+    if (release === undefined || release.to !== spec.program || release.isBack) return undefined
+    const { check, pauseMs, watchMs, watchMsMax } = healthRulesOf(spec)
+    const ageMs = store.clock.nowMs() - release.atMs
+    const stored = callsNoteOf(store, name)
+    const hasEnough = stored?.releaseMs === release.atMs && stored.after.calls >= ENOUGH_CALLS
+    if (ageMs >= (hasEnough ? watchMs : watchMsMax)) return undefined
+    this.#isWatching ||= ageMs < pauseMs + STALE_MS
+    return check === undefined && this.#programOf(name) === release.to ? release : undefined
+  }
+
+  /** @returns the counts, if the store should have them now. */
+  #count({ name, spec }: Declared, { atMs: releaseMs }: Release, figures: WorkloadFigures): CallsNote | undefined {
+    const { store } = this.#parts
+    const nowMs = store.clock.nowMs()
+    const meter = `${figures.node} ${figures.release.sinceMs}`
+    const stored = callsNoteOf(store, name)
+    if (stored?.releaseMs !== releaseMs) {
+      const [before, after] = [this.#baseline(figures), addCounts(NO_CALLS, figures.release)]
+      return { releaseMs, before, after, sinceMs: nowMs, watchedMs: 0, meter, earlier: NO_CALLS }
+    }
+    // The counts of a node begin anew after a move or a restart.
+    const earlier = stored.meter === meter ? stored.earlier : stored.after
+    const [after, watchedMs] = [addCounts(earlier, figures.release), nowMs - stored.sinceMs]
+    const { pauseMs } = healthRulesOf(spec)
+    const hasGrown = (count: keyof CallCounts): boolean => after[count] > GROWTH_RATIO * stored.after[count]
+    const isStale = after.calls !== stored.after.calls && watchedMs - stored.watchedMs >= STALE_MS
+    const isDue = hasGrown('failures') || hasGrown('calls') || isStale || (stored.watchedMs < pauseMs && watchedMs >= pauseMs)
+    return isDue ? { ...stored, after, watchedMs, meter, earlier } : undefined
+  }
+
+  /** All calls of the former program, or only the last ones if those have failed more often. */
+  #baseline({ former = NO_CALLS, release, workload }: WorkloadFigures): CallCounts {
+    const marks = (this.#marks.get(workload) ?? []).filter(({ sinceMs }) => sinceMs !== release.sinceMs)
+    const splits = marks
+      .filter(({ calls, failures, sinceMs }) => sinceMs === marks.at(-1)?.sinceMs && calls <= former.calls && failures <= former.failures)
+      .map((mark) => ({ before: mark, after: addCounts(former, mark, -1) }))
+    return splits.findLast((split) => findWorse([split]).length > 0)?.after ?? addCounts(NO_CALLS, former)
+  }
+
+  #mark(figures: ReadonlyMap<string, WorkloadFigures>): void {
+    this.#markedMs = this.#parts.store.clock.monotonicMs()
+    this.#marks = new Map([...figures].map(([id, { release }]) => [id, [...(this.#marks.get(id) ?? []), release].slice(-MARKS)]))
+  }
+
+  #isOwn(name: string): boolean {
+    const { node } = this.#parts
+    const { ended, owner } = node.ownership.known(name) ?? {}
+    return owner === node.id && ended === undefined
+  }
+
+  #programOf(name: string): string | undefined {
+    const { module } = this.#parts.node.workload(name) ?? {}
+    if (module === undefined) return undefined
+    const named = this.#names.get(module) ?? `${digestOf(module).replace('sha256', 'sha-256')};source=${moduleTraits(module).source ?? ''}`
+    this.#names.set(module, named)
+    return programOf(this.#parts, name, named)
+  }
+}

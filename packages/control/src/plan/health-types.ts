@@ -1,0 +1,46 @@
+import type { CallCounts } from '@dwcp/core'
+
+/** What the loop remembers of an upgrade, in order to judge it and to take it back. For shards, the memo of the first one has it. */
+export interface Release {
+  /** The digests of the former program and of the new one. */
+  readonly from: string
+  readonly to: string
+  /** When it was ordered. This also tells it from another upgrade to the same program. */
+  readonly atMs: number
+  /** Whether the former program had trapped, and whether it was failing its health check. */
+  readonly hadTrapped?: boolean | undefined
+  readonly wasUnwell?: boolean | undefined
+  /** The fields that the new program has converted or dropped, and the warnings of the upgrade. */
+  readonly converted?: readonly string[] | undefined
+  readonly warnings?: readonly string[] | undefined
+  /** Why the new program does worse. Once one workload has this, all that got the program go back. */
+  readonly worse?: string | undefined
+  readonly isBack?: boolean | undefined
+  /** Why it cannot go back. */
+  readonly stuck?: string | undefined
+}
+
+/** The calls of a workload before and since an upgrade, as its owners have counted them. */
+export interface ReleaseCalls {
+  /** The `atMs` of the release. */
+  readonly releaseMs: number
+  readonly before: CallCounts
+  readonly after: CallCounts
+  /** For how long they had been counted when this was written. */
+  readonly watchedMs: number
+}
+
+/** What the health check of a workload has found. It is `failing` until the grace period is over, and then `unwell`. */
+export interface CheckResult {
+  readonly status: 'well' | 'failing' | 'unwell'
+  readonly why: string
+  /** Set if the program has no such method. */
+  readonly isMissing?: boolean | undefined
+}
+
+/** What the owner of a workload has written about its health. */
+export interface ObservedHealth {
+  /** The result for its present program, owner and spec. */
+  readonly check?: CheckResult | undefined
+  readonly calls?: ReleaseCalls | undefined
+}

@@ -1,0 +1,135 @@
+import { ENOUGH_CALLS, healthRulesOf } from '../specs/health.js'
+import { namesOf } from '../specs/spec.js'
+import type { Declared } from './declared.js'
+import { addCounts, type Comparison, findWorse, NO_CALLS, toleratedShare } from './failure-test.js'
+import type { Release } from './health-types.js'
+import type { Memo, ObservedWorkload } from './plan-types.js'
+
+/** Why a release does worse, and the workload that shows it. Unless the former program did better, the rollout only halts. */
+export interface Verdict {
+  readonly workload: Declared
+  readonly why: string
+  readonly goesBack: boolean
+}
+
+/** How long the next workload waits for counts that do not come. */
+const COUNTS_WAIT_MS = 5000
+/** How long it waits while calls fail, but too few to be sure. */
+const DOUBT_WAIT_MS = 30_000
+
+/** The names of a workload and of those that are upgraded together with it, the first shard first. */
+export const shardsOf = ({ name, spec }: Declared): readonly string[] => ((spec.shards ?? 1) > 1 ? namesOf(spec) : [name])
+
+/** A change of a spec that keeps its program does not end the watch, but the release is judged anew. */
+export function carriedRelease(memo: Memo | undefined, { spec }: Declared): Pick<Memo, 'release'> {
+  const { release } = memo ?? {}
+  return release?.to !== undefined && release.to === spec.program && !release.isBack
+    ? { release: { ...release, worse: undefined, stuck: undefined } }
+    : {}
+}
+
+/** One workload, or all shards of one, that the loop has upgraded to the program of its spec. */
+export class Upgraded implements Comparison {
+  readonly workload: Declared
+  readonly release: Release
+  readonly before: Comparison['before']
+  readonly after: Comparison['after']
+  /** The shards that run the new program. */
+  readonly shards: readonly (ObservedWorkload & { readonly name: string })[]
+  readonly #rules: ReturnType<typeof healthRulesOf>
+  readonly #ageMs: number
+
+  constructor(workload: Declared, release: Release, live: (name: string) => ObservedWorkload | undefined, nowMs: number) {
+    this.workload = workload
+    this.release = release
+    this.#rules = healthRulesOf(workload.spec)
+    this.#ageMs = nowMs - release.atMs
+    this.shards = shardsOf(workload).flatMap((name) => {
+      const seen = live(name)
+      return seen?.report?.program === release.to ? [{ ...seen, name }] : []
+    })
+    const counted = this.shards.flatMap((shard) => this.#callsOf(shard) ?? [])
+    this.before = counted.reduce((sum, { before }) => addCounts(sum, before), NO_CALLS)
+    this.after = counted.reduce((sum, { after }) => addCounts(sum, after), NO_CALLS)
+  }
+
+  /** Whether it may still be found worse. Its owner stops counting earlier, once it has had enough calls. */
+  get isJudged(): boolean {
+    return this.shards.length > 0 && this.#rules.watchMsMax > 0 && this.#ageMs < this.#rules.watchMsMax
+  }
+
+  get isCompared(): boolean {
+    return this.#rules.check === undefined
+  }
+
+  /** The shard whose new program has trapped, if the former one had not. */
+  get trapped(): Upgraded['shards'][number] | undefined {
+    return this.release.hadTrapped ? undefined : this.shards.find(({ report }) => report?.hasTrapped)
+  }
+
+  /** Judges it by its traps and its health check. */
+  verdict(isRollingOut: boolean): Verdict | undefined {
+    const { release, trapped, workload } = this
+    const isFresh = this.#ageMs < this.#rules.watchMs
+    if (trapped !== undefined && (isRollingOut || (isFresh && trapped.report?.condition === 'failed')))
+      return { workload, why: `${trapped.name} has failed after its upgrade: ${trapped.report?.trap}`, goesBack: true }
+    const check = this.#check()
+    if (check?.status !== 'unwell' || !(isFresh || isRollingOut)) return undefined
+    const why = `${workload.name} is not well after its upgrade${release.wasUnwell ? ', and was not before it' : ''}: ${check.why}`
+    return { workload, why, goesBack: !release.wasUnwell }
+  }
+
+  /** Says why the next workload must wait, although the pause is over by `overMs`. */
+  whyHold(overMs: number): string | undefined {
+    const { after, before, shards } = this
+    const { check, pauseMs } = this.#rules
+    if (check !== undefined) {
+      const isDue = this.#ageMs < this.#rules.watchMs && this.#check()?.status !== 'well'
+      return isDue ? `${check} has yet to say that it is well after its upgrade` : undefined
+    }
+    const isAwaited = (shard: ObservedWorkload): boolean => shard.health !== undefined && (this.#callsOf(shard)?.watchedMs ?? 0) < pauseMs
+    if (overMs < COUNTS_WAIT_MS && shards.some(isAwaited)) return 'it is watched for a moment after its upgrade'
+    const isInDoubt = overMs < DOUBT_WAIT_MS && after.failures > 0 && after.failures > after.calls * toleratedShare(before)
+    return isInDoubt ? `it is watched for longer, since ${figuresOf([this])}` : undefined
+  }
+
+  #check(): NonNullable<ObservedWorkload['health']>['check'] {
+    return this.shards.find(({ name }) => name === this.workload.name)?.health?.check
+  }
+
+  #callsOf({ health }: ObservedWorkload): NonNullable<ObservedWorkload['health']>['calls'] {
+    return health?.calls?.releaseMs === this.release.atMs ? health.calls : undefined
+  }
+}
+
+/** @param count - How many workloads are to get the program. */
+export function judge(all: readonly Upgraded[], count: number, isRollingOut: boolean): Verdict | undefined {
+  const verdicts = all.flatMap((one) => one.verdict(isRollingOut) ?? [])
+  const compared = all.filter(({ isCompared }) => isCompared)
+  const worse = findWorse(compared, count)
+  const [first] = worse
+  const who = worse.length > 1 ? `${worse.length} workloads do worse after their` : `${first?.workload.name} does worse after its`
+  if (first !== undefined) verdicts.push({ workload: first.workload, why: `${who} upgrade: ${figuresOf(worse)}`, goesBack: true })
+  return verdicts.find(({ goesBack }) => goesBack) ?? verdicts[0]
+}
+
+/** Says how the calls of a release compare, unless a health check judges it. */
+export function describeCalls(all: readonly Upgraded[]): string | undefined {
+  const compared = all.filter(({ isCompared }) => isCompared)
+  if (compared.length === 0) return undefined
+  const older = new Set(compared.flatMap(({ shards }) => shards.flatMap(({ health, node }) => (health === undefined ? [node] : []))))
+  const isEnough = compared.reduce((sum, { after }) => sum + after.calls, 0) >= ENOUGH_CALLS
+  return [
+    figuresOf(compared),
+    ...(isEnough ? [] : ['these are too few calls to judge, so the rollout goes on, and later failures still take it back']),
+    ...(older.size > 0 ? [`the older version of ${[...older].slice(0, 5).join(', ')} counts no calls`] : []),
+  ].join('; ')
+}
+
+function figuresOf(all: readonly Comparison[]): string {
+  const [before, after] = (['before', 'after'] as const).map((when) => {
+    const { calls, failures } = all.reduce((sum, one) => addCounts(sum, one[when]), NO_CALLS)
+    return { text: `${failures} of ${calls}`, share: calls === 0 ? '' : ` (${Number(((100 * failures) / calls).toFixed(1))} %)` }
+  })
+  return `${after?.text} calls${after?.share} have failed since the upgrade, and ${before?.text}${before?.share} before it`
+}

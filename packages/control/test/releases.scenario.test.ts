@@ -1,0 +1,117 @@
+// Classes on real nodes get releases that are worse than the ones before.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { expect, onTestFinished, test } from 'vitest'
+import { readSpecs, type Spec } from '../src/index.ts'
+import { eventually, Members, stateOf, type TestMember } from './members.ts'
+
+const LONG = { timeout: 180_000 }
+const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'
+const GOOD = 'count = 0; add() { return ++this.count }; version() { return 1 }'
+const BAD = 'count = 0; add() { return ++this.count }; version() { throw new Error("broken") }'
+
+async function specsOf({ home }: Members, body: string, keys: object = {}): Promise<readonly Spec[]> {
+  writeFileSync(join(home, 'cart.ts'), `export default class { ${body} }`)
+  writeFileSync(join(home, 'cart.json'), JSON.stringify({ kind: 'workload', name: 'cart', program: 'cart.ts', ...keys }))
+  return readSpecs(join(home, 'cart.json'))
+}
+
+const call = ({ node }: TestMember, workload: string, method: string, object = ''): Promise<unknown> =>
+  node.programs.call({ workload, object }, method, [])
+const callOften = (count: number, ...args: Parameters<typeof call>): Promise<unknown> =>
+  Promise.allSettled(Array.from({ length: count }, () => call(...args)))
+const reaches = (member: TestMember, state: RegExp): Promise<void> =>
+  eventually(async () => expect(await stateOf(member, 'cart')).toMatch(state))
+
+test('a release whose calls fail goes back from its first workload, and keeps what was acknowledged', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  await a.control.apply(await specsOf(members, GOOD, { count: 2 }), { wait: true })
+  await callOften(50, a, 'cart-0', 'version')
+  const bad = await specsOf(members, BAD, { count: 2, upgradePause: '1h' })
+  let [isOver, acknowledged] = [false, 0]
+  onTestFinished(() => void (isOver = true))
+  const load = (async () => {
+    for (; !isOver; acknowledged++) await Promise.all([call(a, 'cart-0', 'add'), callOften(3, a, 'cart-0', 'version')])
+  })()
+  await expect(a.control.apply(bad, { wait: true })).rejects.toThrow(
+    /cart-0 does worse after its upgrade: \d+ of \d+ calls .* was taken back/,
+  )
+  expect(await call(a, 'cart-0', 'version')).toBe(1)
+  isOver = true
+  await load
+  expect(await call(a, 'cart-0', 'add')).toBe(acknowledged + 1)
+  expect((await a.control.records({ subject: 'cart-1' })).map(({ what }) => what)).toEqual(['start'])
+  await eventually(async () => expect(JSON.stringify(await a.node.operations.call('status', {}))).toContain('cart-0 has halted'))
+
+  // The former code would take cents for euros.
+  await a.control.apply(
+    await specsOf(members, `${BAD}; upgraded(former) { this.count = former.count * 100 }`, { count: 2, upgradePause: '1h' }),
+  )
+  await eventually(() => expect(call(a, 'cart-0', 'version')).rejects.toThrow('broken'))
+  await callOften(50, a, 'cart-0', 'version')
+  await reaches(a, /^halted: .*cart-0 cannot go back, and keeps the new program: the new program has converted count/)
+  expect(await call(a, 'cart-0', 'add')).toBe(100 * (acknowledged + 1) + 1)
+})
+
+test('later failures take all shards back, through a change of the owner and of the leader', LONG, async () => {
+  const members = new Members('a', 'b', 'c')
+  const all = await members.three()
+  const [a] = all
+  const keys = { shards: 2, upgradePause: '0s' }
+  const objects = ['ann', 'bob', 'cy', 'di', 'eve', 'fay']
+  await a.control.apply(await specsOf(members, GOOD, keys), { wait: true })
+  await callOften(40, a, 'cart', 'version')
+  await a.control.apply(await specsOf(members, BAD, keys), { wait: true })
+  await callOften(2, a, 'cart', 'version')
+  await eventually(async () => expect((await a.control.explain('cart')).health).toMatch(/^2 of 2 calls .* 0 of 40 .* too few calls/))
+
+  await a.node.fleet.migrate('cart', a.node.ownership.known('cart')?.owner === 'a' ? 'b' : 'a')
+  const leader = all.find(({ control }) => control.stats().isLeader) ?? a
+  const other = all.find((member) => member !== leader && member.node.workload('cart')) ?? all.find((member) => member !== leader) ?? a
+  // An owner without a control plane counts nothing.
+  if (leader.node.workload('cart')) await a.node.fleet.migrate('cart', other.node.id)
+  await leader.control.close()
+  for (const object of objects) await call(other, 'cart', 'add', object)
+  await callOften(100, other, 'cart', 'version')
+  await reaches(other, /^halted: cart does worse .* 0 of 40 .* was taken back/)
+  for (const object of objects)
+    expect([await call(other, 'cart', 'version', object), await call(other, 'cart', 'add', object)]).toEqual([1, 2])
+})
+
+test('a health method decides in place of the calls', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const keys = { upgradePause: '0s', health: { method: 'isWell', grace: '0s', timeout: '1min' } }
+  const apply = async (body: string): Promise<unknown> => a.control.apply(await specsOf(members, body, keys), { wait: true })
+  await expect(a.control.apply([{ kind: 'workload', name: 'raw', program: 'kv', ...keys }])).rejects.toThrow('only for classes')
+  await expect(a.control.apply([{ kind: 'workload', name: 'raw', program: 'kv', health: { port: 80 } }])).rejects.toThrow(
+    'only for machines',
+  )
+  await apply(`${GOOD}; isWell() { return this.count === 0 }`)
+  expect((await a.control.explain('cart')).health).toBe('the method isWell says that it is well')
+  await expect(apply(BAD)).rejects.toThrow(/cart is not well after its upgrade: the method isWell has failed: .*isWell.*was taken back/)
+  expect(await call(a, 'cart', 'version')).toBe(1)
+
+  await apply(`${BAD}; isWell() { return this.count === 0 }`)
+  await callOften(100, a, 'cart', 'version')
+  members.skip(3_600_000)
+  await call(a, 'cart', 'add')
+  await reaches(a, /^degraded: it is not well: the method isWell has returned false/)
+  await expect(apply(`${GOOD}; isWell() { return false }`)).rejects.toThrow('is not well after its upgrade, and was not before it')
+  expect(await call(a, 'cart', 'version')).toBe(1)
+})
+
+// An upgrade waits for 10 s before it ends a call.
+test.runIf(IS_WHOLE).each([
+  ['for ever', 'new Promise(() => {})'],
+  ['for its own timer', 'new Promise((done) => setTimeout(done, 3_600_000))'],
+])('a release goes back whose health method waits %s', LONG, async (_, answer) => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const keys = { health: { method: 'isWell' } }
+  await a.control.apply(await specsOf(members, `${GOOD}; static interruptible = ['isWell']; isWell() {}`, keys), { wait: true })
+  const hanging = await specsOf(members, `${BAD}; isWell() { return ${answer} }`, keys)
+  await expect(a.control.apply(hanging, { wait: true })).rejects.toThrow(/isWell has not answered within 2 s; the release was taken back/)
+  expect(await call(a, 'cart', 'version')).toBe(1)
+})

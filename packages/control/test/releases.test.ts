@@ -1,0 +1,169 @@
+// The real planner judges releases whose calls are drawn by a seeded generator.
+import { SeededRandom } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import { type Action, type Memo, type ObservedWorkload, type Plan, plan, type WorkloadSpec } from '../src/index.ts'
+import { whyUnfit } from '../src/loop/going-back.ts'
+import { findWorse } from '../src/plan/failure-test.ts'
+import { memoAfter, releaseTakenBack } from '../src/plan/outcome.ts'
+
+const NOTHING = { cpuMilli: 0, memoryBytes: 0 }
+const NODES = [
+  { id: 'a', state: 'alive', isVoter: true, capacity: { cpuMilli: 1e6, memoryBytes: 2 ** 40 }, labels: {}, kinds: ['wasm'] },
+] as const
+const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const counts = (failures: number, calls: number) => ({ calls, failures })
+
+/** Workloads that run v1, and a spec that names v2. Orders take no time, and each look of the loop is made by a new leader. */
+class Fleet {
+  readonly programs = new Map<string, string>()
+  readonly reached = new Set<string>()
+  readonly memos = new Map<string, Memo>()
+  /** The error with which going back fails. */
+  refusal: Error | undefined
+  spec: WorkloadSpec<string>
+  revision = 1
+  nowMs = 0
+  readonly #random: SeededRandom
+  readonly #calls = new Map<string, { releaseMs: number; before: ReturnType<typeof counts>; after: ReturnType<typeof counts> }>()
+
+  constructor(count: number, before: { calls: number; share: number }, seed = SEED) {
+    this.#random = new SeededRandom(seed)
+    this.spec = { kind: 'workload', name: 'w', program: 'v2', count }
+    for (let index = 0; index < count; index++) {
+      this.programs.set(`w-${index}`, 'v1')
+      this.#calls.set(`w-${index}`, { releaseMs: -1, before: this.#draw(before.calls, before.share), after: counts(0, 0) })
+    }
+  }
+
+  /** Looks every 500 ms. Between two looks each workload gets `calls`, of which the new program fails `share`. */
+  run(forMs: number, calls: number, share: number): Plan {
+    const untilMs = this.nowMs + forMs
+    for (;;) {
+      this.nowMs += 500
+      const workloads = new Map([...this.programs].map(([name, program]) => [name, this.#observe(name, program, calls, share)]))
+      const history = { memos: this.memos, busy: new Map(), since: new Map() }
+      const made = plan(
+        [{ spec: this.spec, revision: this.revision }],
+        { nodes: NODES, workloads, mayChangeVoters: true },
+        history,
+        this.nowMs,
+      )
+      for (const action of made.actions) this.#carryOut(action)
+      if (this.nowMs >= untilMs) return made
+    }
+  }
+
+  #observe(name: string, program: string, calls: number, share: number): ObservedWorkload {
+    const note = this.#calls.get(name)
+    const more = this.#draw(program === 'v2' ? calls : 0, share)
+    if (note) note.after = counts(note.after.failures + more.failures, note.after.calls + more.calls)
+    const health = { calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
+    return { node: 'a', epoch: 1, keepers: ['a'], report: { condition: 'running', program, demand: NOTHING }, health }
+  }
+
+  #carryOut(action: Action): void {
+    const { memo, subject } = action
+    const back = releaseTakenBack(action)
+    const error = back && this.refusal
+    const note = this.#calls.get(subject)
+    if (action.action === 'upgrade' && !error) this.programs.set(subject, back?.from ?? 'v2')
+    if (action.action === 'upgrade' && !back && note) {
+      this.reached.add(subject)
+      Object.assign(note, { releaseMs: this.nowMs, after: counts(0, 0) })
+    }
+    if (memo) this.memos.set(subject, memoAfter(action, error, this.nowMs) ?? memo)
+  }
+
+  #draw(calls: number, share: number): ReturnType<typeof counts> {
+    let failures = 0
+    for (let call = 0; call < calls; call++) if (this.#random.chance(share)) failures++
+    return counts(failures, calls)
+  }
+}
+
+const programsOf = ({ programs }: Fleet): readonly string[] => [...new Set(programs.values())]
+
+test('none of 100 good releases is taken back, with 1 % of failing calls before and after', { timeout: 120_000 }, () => {
+  const outcomes = Array.from({ length: 100 }, (_, index) => {
+    const fleet = new Fleet(5, { calls: [0, 30, 300, 3000, 30_000][index % 5] ?? 0, share: 0.01 }, 1000 * SEED + index)
+    const calls = [2, 10, 50, 250][index % 4] ?? 0
+    const isUnderWay = ({ workloads }: Plan): boolean => [...workloads.values()].some(({ state }) => state === 'upgrading')
+    let made = fleet.run(process.env['DWCP_WHOLE'] === '1' ? 600_000 : 15_000, calls, 0.01)
+    // A few early failures make the next workload wait.
+    while (isUnderWay(made) && fleet.nowMs < 200_000) made = fleet.run(1000, calls, 0.01)
+    return `${programsOf(fleet).join()} ${made.workloads.get('w-0')?.state}`
+  })
+  expect(outcomes).toEqual(Array(100).fill('v2 running'))
+})
+
+test.each([
+  [1, 5],
+  [0.2, 100],
+])('a release that fails a share of %s of its calls reaches one workload of 20, and goes back', (share, calls) => {
+  const fleet = new Fleet(20, { calls: 1000, share: 0.01 })
+  const { workloads } = fleet.run(10_000, calls, share)
+  expect([[...fleet.reached], programsOf(fleet)]).toEqual([['w-0'], ['v1']])
+  expect(workloads.get('w-19')).toMatchObject({
+    state: 'halted',
+    why: expect.stringMatching(/^w-0 does worse after its upgrade: \d+ of \d+ calls .* of 1000 .* before it; the release was taken back$/),
+  })
+})
+
+test('the next workload waits while calls fail that are too few to be sure', () => {
+  const fleet = new Fleet(20, { calls: 0, share: 0 })
+  expect(fleet.run(4000, 1, 1).workloads.get('w-0')?.why).toMatch(/^it is watched for longer, since 7 of 7 calls/)
+  fleet.run(10_000, 1, 1)
+  expect([[...fleet.reached], programsOf(fleet)]).toEqual([['w-0'], ['v1']])
+})
+
+test.each([0.3, 1])('a workload that failed a share of %s before gets a release that fails as often', (share) => {
+  const fleet = new Fleet(3, { calls: 200, share })
+  fleet.run(20_000, 50, share)
+  expect(programsOf(fleet)).toEqual(['v2'])
+})
+
+test('without calls the rollout goes on and says so, and later failures take all back, also after a change of the spec', () => {
+  const fleet = new Fleet(4, { calls: 100, share: 0 })
+  expect(fleet.run(10_000, 0, 0).healthOf?.('w-3')).toMatch(/^0 of 0 calls .* 0 of 400 .* too few calls to judge/)
+  expect(programsOf(fleet)).toEqual(['v2'])
+  fleet.nowMs += 3_600_000
+  fleet.revision++
+  fleet.run(5000, 1, 1)
+  expect(programsOf(fleet)).toEqual(['v1'])
+})
+
+test('a release that cannot go back halts and says so, and stays once it is no longer watched', () => {
+  const fleet = new Fleet(2, { calls: 100, share: 0 })
+  fleet.refusal = new Error('the state does not fit')
+  expect(fleet.run(5000, 50, 1).workloads.get('w-1')).toMatchObject({
+    state: 'halted',
+    why: expect.stringContaining('w-0 cannot go back, and keeps the new program: the state does not fit'),
+  })
+  expect(programsOf(fleet)).toEqual(['v2', 'v1'])
+  fleet.spec = { ...fleet.spec, health: { watch: '0s' } }
+  fleet.revision++
+  expect(fleet.run(5000, 50, 1).workloads.get('w-0')?.state).toBe('running')
+  expect(programsOf(fleet)).toEqual(['v2'])
+})
+
+test('failures that are spread thinly count together, and one bad workload is not hidden by good ones', () => {
+  const thin = { before: counts(0, 1000), after: counts(1, 1) }
+  expect([findWorse([thin]), findWorse([thin, thin, thin])]).toEqual([[], [thin, thin, thin]])
+  const [good, bad] = [
+    { before: counts(0, 1e5), after: counts(0, 1e5) },
+    { before: counts(0, 100), after: counts(20, 20) },
+  ]
+  expect(findWorse([good, bad, good])).toEqual([bad])
+})
+
+test('the former code gets no state that it would lose or misread', () => {
+  const release = { from: 'v1', to: 'v2', atMs: 0 }
+  const lists = { kept: ['a'], added: [], changed: [], dropped: [], transient: [], warnings: [] }
+  const tried = { objects: 1, ...lists, keptSchedules: [], endedTimers: [], endedCalls: [], unawaitedEffects: [] }
+  expect(whyUnfit({ ...release, converted: ['a'] }, tried)).toContain('has converted a')
+  expect(whyUnfit(release, { ...tried, dropped: ['b'] })).toContain('would drop b')
+  expect(whyUnfit(release, { ...tried, added: ['b'] })).toContain('no longer has b')
+  expect(whyUnfit(release, { ...tried, warnings: ['a is still a Map'] })).toContain('still a Map')
+  const harmless = { ...tried, added: ['a'], changed: ['c'], warnings: ['as always'] }
+  expect(whyUnfit({ ...release, converted: ['c'], warnings: ['as always'] }, harmless)).toBeUndefined()
+})

@@ -32,7 +32,15 @@ interface Restored {
 }
 
 /** What is true only of the old cluster: how far its workloads had come, who led it, what its loop had noted, and what it had rented. */
-const OF_OLD_CLUSTER = ['dwcp/durable/', 'election/dwcp%2Fcontrol/', `${LIVE}memos/`, `${LIVE}usage/`, `${LIVE}machines/`]
+const OF_OLD_CLUSTER = [
+  'dwcp/durable/',
+  'election/dwcp%2Fcontrol/',
+  `${LIVE}memos/`,
+  `${LIVE}usage/`,
+  `${LIVE}checks/`,
+  `${LIVE}calls/`,
+  `${LIVE}machines/`,
+]
 const SPECS = `${LIVE}specs/`
 const NODE_SPECS = `${SPECS}node/`
 

@@ -263,7 +263,9 @@ class Planner {
   #memo(workload: Declared): Memo {
     const { name, revision } = workload
     const memo = this.#history.memos.get(name)
-    return memo?.revision === revision ? memo : { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use, ...carriedRelease(memo, workload) }
+    return memo?.revision === revision
+      ? memo
+      : { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use, ...carriedRelease(memo, workload) }
   }
 
   /** Notes that a condition holds now, and says for how long it has. */

@@ -1,6 +1,7 @@
 import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { useEffect, useState } from 'preact/hooks'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
+import { loginToken } from './route.js'
 
 interface Dashboard {
   readonly state?: DashboardState
@@ -36,10 +37,10 @@ export function useDashboard(): Dashboard {
         fail(events.readyState === EventSource.CLOSED ? 'refused' : 'lost')
       })
     }
-    const token = location.hash.slice(1)
+    const token = loginToken()
+    if (token === '') return listen()
     history.replaceState(null, '', location.pathname)
-    if (token === '') listen()
-    else fetch('login', { method: 'POST', body: JSON.stringify({ token }) }).then(listen, listen)
+    fetch('login', { method: 'POST', body: JSON.stringify({ token }) }).then(listen, listen)
   }, [])
   return dashboard
 }

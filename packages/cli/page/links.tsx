@@ -9,17 +9,18 @@ import { Table } from './table.js'
 interface LinksProps {
   readonly links: readonly FleetLinkStatus[]
   readonly node: string
-  readonly isLive: boolean
-  readonly isDark: boolean
+  readonly histories: LinkHistories
 }
+
+/** The samples of each link, by its name. */
+export type LinkHistories = ReadonlyMap<string, readonly RateSample[]>
 
 const HISTORY_SECONDS = 300
 
 const nameOf = ({ from, to }: FleetLinkStatus): string => `${from} → ${to}`
 const rateText = (bytesPerSecond: number | undefined): string => (bytesPerSecond ? formatByteRate(bytesPerSecond) : '—')
 
-export function Links({ links, node, isLive, isDark }: LinksProps): VNode {
-  const histories = useHistories(links, isLive)
+export function Links({ links, node, histories }: LinksProps): VNode {
   const [chosen, choose] = useState('')
   const own = [...links.filter(({ from }) => from === node), ...links.filter(({ to }) => to === node)]
   const shown = own.find((link) => nameOf(link) === chosen) ?? own.find((link) => link.forecastBytesPerSecond) ?? own[0]
@@ -40,7 +41,7 @@ export function Links({ links, node, isLive, isDark }: LinksProps): VNode {
         <p class="empty">No link of this node has been measured yet. A migration measures the link that it takes.</p>
       ) : (
         <>
-          <RateChart name={nameOf(shown)} samples={histories.get(nameOf(shown)) ?? []} isDark={isDark} />
+          <RateChart name={nameOf(shown)} samples={histories.get(nameOf(shown)) ?? []} />
           <div class="scroll fill">
             <Table columns={['Link', right('Round trip'), right('Measured'), right('Next 10 s')]}>
               {own.map((link) => (
@@ -64,7 +65,7 @@ export function Links({ links, node, isLive, isDark }: LinksProps): VNode {
 }
 
 /** Keeps one sample a second of each link. The time without a connection stays a gap. */
-function useHistories(links: readonly FleetLinkStatus[], isLive: boolean): ReadonlyMap<string, readonly RateSample[]> {
+export function useLinkHistories(links: readonly FleetLinkStatus[], isLive: boolean): LinkHistories {
   const histories = useRef(new Map<string, readonly RateSample[]>())
   histories.current = useMemo(() => {
     const second = Math.floor(Date.now() / 1000)

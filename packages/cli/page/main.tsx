@@ -1,20 +1,30 @@
 import 'uplot/dist/uPlot.min.css'
 import './page.css'
+import './parts.css'
 import './picture.css'
-import { render, type VNode } from 'preact'
-import { useEffect, useLayoutEffect, useState } from 'preact/hooks'
+import { type ComponentChildren, render, type VNode } from 'preact'
+import { useEffect, useRef } from 'preact/hooks'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
+import { formatCount } from '../src/units.js'
 import { useDashboard } from './connection.js'
-import { Declared, FleetFlags } from './control-plane.js'
-import { FleetPicture } from './fleet-picture.js'
-import { Links } from './links.js'
-import { Migrations } from './migrations.js'
-import { NodeDetails, Totals } from './node-details.js'
-import { Problems } from './problems.js'
+import { ClusterPage, NodesPage, OverviewPage } from './fleet-pages.js'
+import { hrefOf, type Route, useRoute } from './route.js'
+import { IsDark, useTheme } from './theme.js'
+import { useView, type View } from './view.js'
+import { SpecPage, WorkloadPage } from './workload-page.js'
 import { Workloads } from './workloads.js'
+
+/** Each tab has its title, its own view, and the other views that belong to it. */
+const TABS = [
+  ['Overview', ''],
+  ['Workloads', 'workloads', 'specs', 'on'],
+  ['Nodes', 'nodes'],
+  ['Cluster', 'cluster'],
+] as const
 
 function Page(): VNode {
   const { state, connection } = useDashboard()
+  const route = useRoute()
   const [isDark, toggleTheme] = useTheme()
   const nodeTrouble = state?.isNodeLost ? `Node ${state.fleet.self} does not answer. This is what it reported last. Reconnecting…` : ''
   const trouble = {
@@ -22,66 +32,108 @@ function Page(): VNode {
     lost: 'The command dwcp dashboard does not answer. Reconnecting… If you have started it again, open its new link.',
     refused: 'You are not logged in. Each link works once: open the one that dwcp dashboard has printed last.',
   }[connection]
-  return (
+  const header = (view?: View): VNode => (
     <>
-      <header>
-        <img src="icon.svg" alt="" width="30" height="30" />
-        <h1>DWCP</h1>
-        {state && (
-          <p class="muted">
-            Fleet <b>{state.fleet.name}</b> as node <b>{state.fleet.self}</b> sees it
-          </p>
-        )}
-        <span class={`badge end ${trouble || !state ? 'suspect' : 'alive'}`}>{trouble || !state ? 'Not connected' : 'Live'}</span>
+      <Header route={route} view={view}>
+        <span class={`badge state ${trouble || !state ? 'suspect' : 'alive'}`}>{trouble || !state ? 'Not connected' : 'Live'}</span>
         <button type="button" onClick={toggleTheme}>
           {isDark ? 'Light' : 'Dark'} theme
         </button>
-      </header>
+      </Header>
       {trouble && (
         <p role="alert" class="trouble">
           {trouble}
         </p>
       )}
-      {state && <Fleet state={state} isLive={trouble === ''} isDark={isDark} />}
+    </>
+  )
+  return <IsDark value={isDark}>{state ? <Fleet state={state} isLive={trouble === ''} route={route} header={header} /> : header()}</IsDark>
+}
+
+function Header({
+  route,
+  view,
+  children,
+}: {
+  readonly route: Route
+  readonly view: View | undefined
+  readonly children: ComponentChildren
+}): VNode {
+  const [current] = TABS.find(([, ...views]) => views.some((one) => one === route.view)) ?? TABS[0]
+  const problems = view?.fleet.problems?.length ?? 0
+  useEffect(() => void (document.title = `${problems > 0 ? `(${problems}) ` : ''}${route.name || current} · DWCP`), [route, problems])
+  return (
+    <header>
+      <img src="icon.svg" alt="" width="26" height="26" />
+      <h1>DWCP</h1>
+      <nav aria-label="Views">
+        {TABS.map(([title, name]) => (
+          <a key={title} href={hrefOf(name)} aria-current={title === current && 'page'}>
+            {title}{' '}
+            {name === '' && problems > 0 && (
+              <span class="badge gone" title="Problems">
+                {formatCount(problems)}
+              </span>
+            )}
+          </a>
+        ))}
+      </nav>
+      <p class="muted end">
+        {view && (
+          <span class="wide">
+            Fleet <b>{view.fleet.name}</b> as node <b>{view.fleet.self}</b> sees it
+          </span>
+        )}{' '}
+        {view?.caller?.role && (
+          <span class="badge" title={`Your role, as ${view.caller.user ?? 'a login'}`}>
+            {view.caller.role}
+          </span>
+        )}
+      </p>
+      {children}
+    </header>
+  )
+}
+
+interface FleetProps {
+  readonly state: DashboardState
+  readonly isLive: boolean
+  readonly route: Route
+  readonly header: (view: View) => VNode
+}
+
+function Fleet({ state, isLive, route, header }: FleetProps): VNode {
+  const view = useView(state, isLive)
+  const main = useRef<HTMLElement>(null)
+  const first = useRef(route)
+  // The link that was followed is gone, so the keyboard goes on at the top of the new view.
+  useEffect(() => {
+    if (route === first.current) return
+    main.current?.focus({ preventScroll: true })
+    scrollTo(0, 0)
+  }, [route])
+  return (
+    <>
+      {header(view)}
+      <main key={`${route.view}/${route.name}`} ref={main} tabindex={-1} class={isLive ? 'stack' : 'stack stale'}>
+        {contentOf(route, view)}
+      </main>
     </>
   )
 }
 
-function Fleet({ state, isLive, isDark }: { readonly state: DashboardState; readonly isLive: boolean; readonly isDark: boolean }): VNode {
-  const { fleet } = state
-  const [chosen, choose] = useState(fleet.self)
-  const node = fleet.nodes.find(({ id }) => id === chosen) ?? fleet.nodes[0]
-  return (
-    <main class={isLive ? '' : 'stale'}>
-      <Problems fleet={fleet} />
-      <Totals fleet={fleet} />
-      <section aria-label="Nodes">
-        <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />
-        {node && <NodeDetails node={node} fleet={fleet} />}
-      </section>
-      <Links links={fleet.links} node={node?.id ?? fleet.self} isLive={isLive} isDark={isDark} />
-      <Workloads fleet={fleet} isLive={isLive} />
-      <Migrations state={state} />
-      {fleet.group && <Declared isLive={isLive} />}
-      <FleetFlags isLive={isLive} hasGroup={fleet.group !== undefined} />
-    </main>
-  )
+function contentOf({ view: shown, name }: Route, view: View): VNode {
+  if (shown === 'workloads') return name === '' ? <Workloads view={view} rows={view.rows} /> : <WorkloadPage view={view} name={name} />
+  if (shown === 'specs') return <SpecPage view={view} name={name} />
+  if (shown === 'on') return <Workloads view={view} rows={view.rows.filter(({ node }) => node === name)} title={`Workloads on ${name}`} />
+  if (shown === 'nodes') return <NodesPage view={view} first={name} />
+  return shown === 'cluster' ? <ClusterPage view={view} /> : <OverviewPage view={view} />
 }
 
-/** Follows the system until the user chooses. */
-function useTheme(): readonly [isDark: boolean, toggle: () => void] {
-  const [system] = useState(() => matchMedia('(prefers-color-scheme: dark)'))
-  const current = (): string => localStorage.getItem('theme') ?? (system.matches ? 'dark' : 'light')
-  const [theme, setTheme] = useState(current)
-  useEffect(() => system.addEventListener('change', () => setTheme(current())), [])
-  useLayoutEffect(() => document.documentElement.setAttribute('data-theme', theme), [theme])
-  const toggle = (): void => {
-    localStorage.setItem('theme', theme === 'dark' ? 'light' : 'dark')
-    setTheme(current())
-  }
-  return [theme === 'dark', toggle]
-}
-
-// A new login link differs only in its fragment, for which a browser does not load the page again.
-addEventListener('hashchange', () => location.reload())
+addEventListener('keydown', (event) => {
+  const filter = document.querySelector<HTMLElement>('[type=search]')
+  if (event.key !== '/' || event.ctrlKey || event.metaKey || event.target instanceof HTMLInputElement || filter === null) return
+  event.preventDefault()
+  filter.focus()
+})
 render(<Page />, document.body)

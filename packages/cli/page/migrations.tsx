@@ -3,7 +3,8 @@ import type { VNode } from 'preact'
 import type { DashboardState } from '../src/dashboard/dashboard-state.js'
 import { phaseText } from '../src/migration-text.js'
 import { formatBytes, formatDuration } from '../src/units.js'
-import { clockTime } from './rate-chart.js'
+import { WorkloadLink } from './route.js'
+import { Time } from './time.js'
 
 export function Migrations({ state: { fleet, migrations } }: { readonly state: DashboardState }): VNode {
   const running = fleet.workloads.flatMap(({ id, node, migration }) => (migration ? [{ id, node, migration }] : []))
@@ -17,7 +18,7 @@ export function Migrations({ state: { fleet, migrations } }: { readonly state: D
         {running.map(({ id, node, migration }) => (
           <article key={`${node}/${id}`}>
             <p class="row">
-              <span class="badge migration">moving</span> <b>{id}</b> {node} → {migration.to}
+              <span class="badge migration">moving</span> <WorkloadLink name={id} /> {node} → {migration.to}
             </p>
             <p class="muted">{progressText(migration)}</p>
           </article>
@@ -25,9 +26,11 @@ export function Migrations({ state: { fleet, migrations } }: { readonly state: D
         {migrations.map(({ workload, from, to, epoch, endedAtMs, hasMoved, report }) => (
           <article key={`${workload}/${epoch}/${to}`}>
             <p class="row">
-              <span class={`badge ${hasMoved ? 'alive' : 'suspect'}`}>{hasMoved ? 'moved' : 'given up'}</span> <b>{workload}</b> {from} →{' '}
-              {to}
-              <time class="muted end">{clockTime(endedAtMs)}</time>
+              <span class={`badge ${hasMoved ? 'alive' : 'suspect'}`}>{hasMoved ? 'moved' : 'given up'}</span>{' '}
+              <WorkloadLink name={workload} /> {from} → {to}
+              <span class="muted end">
+                <Time at={endedAtMs} />
+              </span>
             </p>
             {report && <Report report={report} />}
           </article>

@@ -3,44 +3,14 @@ import type { FleetMember, NodeResources, RelayedLink } from '@dwcp/core'
 import type { VNode } from 'preact'
 import type { FleetView } from '../src/fleet/fleet-view.js'
 import { formatBytes, formatCount } from '../src/units.js'
+import { Bar } from './panel.js'
+import { hrefOf } from './route.js'
 
 export const conditionOf = ({ state, isDraining }: FleetMember): string => (state === 'alive' && isDraining ? 'draining' : state)
 export const formatCores = (cpuMilli: number): string => formatCount(cpuMilli / 1000)
 
 export function reserved({ capacity, free }: FleetMember, resource: keyof NodeResources): number {
   return capacity && free ? capacity[resource] - free[resource] : 0
-}
-
-export function Totals({ fleet: { nodes, workloads, group, down = [], problems = [] } }: { readonly fleet: FleetView }): VNode {
-  const stopped = workloads.filter(({ durable }) => durable?.condition === 'failed' || durable?.condition === 'recovering').length
-  const deviating = problems.filter(({ kind, workload }) => kind === 'spec' && workload !== undefined).length
-  const isCut = problems.some(({ kind, workload }) => kind === 'spec' && workload === undefined)
-  const moving = workloads.filter(({ migration }) => migration !== undefined).length
-  return (
-    <dl class="totals">
-      <Share name="Nodes alive" part={nodes.filter(({ state }) => state === 'alive').length} whole={nodes.length} format={formatCount} />
-      <div>
-        <dt>Workloads</dt>
-        <dd>
-          <b>{formatCount(workloads.length - stopped)}</b> {moving > 0 ? `with ${moving} moving` : 'running'}{' '}
-          {down.length + stopped > 0 && <span class="badge gone">{down.length + stopped} down</span>}{' '}
-          {deviating > 0 && <span class="badge suspect">{`${deviating}${isCut ? '+' : ''} not as declared`}</span>}
-        </dd>
-      </div>
-      {group && (
-        <div>
-          <dt>Group</dt>
-          <dd>
-            <b>{group.voters.filter((id) => group.answering.includes(id)).length}</b> of {group.voters.length} voters answer{' '}
-            <span class={`badge ${group.hasMajority ? 'alive' : 'gone'}`}>
-              {group.hasMajority ? `${group.leader} leads` : 'no majority'}
-            </span>
-          </dd>
-        </div>
-      )}
-      <Reservations nodes={nodes.filter(({ state }) => state !== 'gone')} />
-    </dl>
-  )
 }
 
 export function NodeDetails({ node, fleet }: { readonly node: FleetMember; readonly fleet: FleetView }): VNode {
@@ -60,6 +30,9 @@ export function NodeDetails({ node, fleet }: { readonly node: FleetMember; reado
           <span key={key} class="badge">{`${key}=${value}`}</span>
         ))}
         {node.reputation < 1 && <span class="badge">reputation {node.reputation.toFixed(2)}</span>}
+        <a class="end" href={hrefOf('on', node.id)}>
+          Its workloads
+        </a>
       </div>
       {node.gossips ? (
         <dl>
@@ -86,7 +59,8 @@ function Names({ title, names }: { readonly title: string; readonly names: reado
   )
 }
 
-function Reservations({ nodes }: { readonly nodes: readonly FleetMember[] }): VNode {
+/** Shows how much of these nodes is reserved. */
+export function Reservations({ nodes }: { readonly nodes: readonly FleetMember[] }): VNode {
   const sums = (resource: keyof NodeResources): { readonly part: number; readonly whole: number } => ({
     part: nodes.reduce((sum, node) => sum + reserved(node, resource), 0),
     whole: nodes.reduce((sum, node) => sum + (node.capacity?.[resource] ?? 0), 0),
@@ -99,21 +73,21 @@ function Reservations({ nodes }: { readonly nodes: readonly FleetMember[] }): VN
   )
 }
 
-function Share(props: {
+/** Shows a part of a whole, with a bar. */
+export function Share(props: {
   readonly name: string
   readonly part: number
   readonly whole: number
+  readonly tone?: string
   readonly format: (value: number) => string
 }): VNode {
-  const { name, part, whole, format } = props
+  const { name, part, whole, tone = '', format } = props
   return (
     <div>
       <dt>{name}</dt>
       <dd>
         <b>{format(part)}</b> of {format(whole)}
-        <span class="bar">
-          <span style={{ width: `${(100 * part) / (whole || 1)}%` }} />
-        </span>
+        <Bar part={part} whole={whole} tone={tone} />
       </dd>
     </div>
   )

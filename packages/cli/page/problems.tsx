@@ -1,17 +1,42 @@
+import type { Problem } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/fleet/fleet-view.js'
+import { useState } from 'preact/hooks'
+import { formatCount } from '../src/units.js'
+import { hrefOf } from './route.js'
 
-const MAX_SHOWN = 8
+const FIRST_SHOWN = 5
+const MAX_SHOWN = 200
 
-/** Lists what an operator must act on, the gravest first. */
-export function Problems({ fleet: { problems = [] } }: { readonly fleet: FleetView }): VNode | null {
+/** Lists what an operator must act on, the gravest first. Each problem leads to the page that tells more. */
+export function Problems({ problems }: { readonly problems: readonly Problem[] }): VNode | null {
+  const [isOpen, setOpen] = useState(false)
   if (problems.length === 0) return null
   return (
-    <ul class="trouble problems" aria-label="Problems" aria-live="polite">
-      {problems.slice(0, MAX_SHOWN).map(({ message }) => (
-        <li key={message}>{message}</li>
-      ))}
-      {problems.length > MAX_SHOWN && <li>dwcp fleet lists {problems.length - MAX_SHOWN} more.</li>}
-    </ul>
+    <section class="problems gone" aria-label="Problems">
+      <div class="heading">
+        <h2>{problems.length === 1 ? '1 problem' : `${formatCount(problems.length)} problems`}</h2>
+        {problems.length > FIRST_SHOWN && (
+          <button type="button" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+            Show {isOpen ? 'fewer' : 'more'}
+          </button>
+        )}
+      </div>
+      <ul class="scroll" aria-live="polite">
+        {problems.slice(0, isOpen ? MAX_SHOWN : FIRST_SHOWN).map((problem) => (
+          <li key={problem.message}>
+            <a href={pageOf(problem)}>
+              <span class="badge">{problem.kind}</span> <span>{problem.message}</span>
+            </a>
+          </li>
+        ))}
+        {isOpen && problems.length > MAX_SHOWN && <li class="empty">dwcp fleet lists {problems.length - MAX_SHOWN} more.</li>}
+      </ul>
+    </section>
   )
+}
+
+function pageOf({ kind, node, workload }: Problem): string {
+  if (workload !== undefined) return hrefOf('workloads', workload)
+  if (kind === 'spec' || kind === 'workload') return hrefOf('workloads')
+  return node === undefined && kind !== 'majority' && kind !== 'link' ? hrefOf('cluster') : hrefOf('nodes', node)
 }

@@ -14,6 +14,8 @@ export interface DashboardOptions {
   readonly directories: readonly string[]
   readonly listen: Address
   readonly trustsNetwork: boolean
+  /** Whether logins have only the role of a viewer. */
+  readonly isReadOnly?: boolean
   readonly output: Output
   readonly signal: AbortSignal
 }
@@ -22,7 +24,8 @@ const LOOPBACK = /^(localhost|::1|127(\.\d+){3})$/
 const MAX_CONNECTIONS = 128
 
 /** Serves the page until the signal aborts. @throws `ERR_CLI_NO_NODE`, `ERR_CLI_CONTROL`, `ERR_CLI_USAGE` */
-export async function runDashboard({ directories, listen, trustsNetwork, output, signal }: DashboardOptions): Promise<void> {
+export async function runDashboard(options: DashboardOptions): Promise<void> {
+  const { directories, listen, trustsNetwork, isReadOnly = false, output, signal } = options
   if (!trustsNetwork && !LOOPBACK.test(listen.host)) {
     throw usageError(
       `--listen ${writeAddress(listen)}: the page has no TLS. Forward its port with ssh -L, or add --plaintext trusted-network`,
@@ -33,7 +36,7 @@ export async function runDashboard({ directories, listen, trustsNetwork, output,
   const feed = new FleetFeed(directory, view)
   const host = listen.host === '0.0.0.0' || listen.host === '::' ? hostname() : listen.host
   const access = new Access(host, () => printLink('A browser has logged in. This link logs in another one:'))
-  const server = createServer({ requestTimeout: 10_000 }, await createRoutes(access, feed))
+  const server = createServer({ requestTimeout: 10_000 }, await createRoutes(access, feed, isReadOnly))
   server.maxConnections = MAX_CONNECTIONS
   await once(server.listen(listen), 'listening').catch((error: unknown) => {
     throw usageError(`--listen ${writeAddress(listen)}: ${messageOf(error)}`, error)

@@ -7,10 +7,9 @@ import { answerOperation } from '@dwcp/gateway'
 import { packageFolder } from '../package-folder.js'
 import type { Access } from './access.js'
 import type { FleetFeed } from './fleet-feed.js'
+import { pageOperations } from './page-operations.js'
 
 const MAX_BODY_BYTES = 4096
-/** The operations of the API that a login allows: those that the page needs, and no more. */
-const OPERATIONS = ['fleet-migrate', 'spec.list', 'audit.list', 'peer.list', 'flags', 'flags.rollout-status']
 const FILE_TYPES = { 'index.html': 'text/html', 'main.js': 'text/javascript', 'main.css': 'text/css', 'icon.svg': 'image/svg+xml' }
 const HEADERS = {
   'content-security-policy':
@@ -23,7 +22,8 @@ const HEADERS = {
 }
 
 /** Answers the browser. The page's own files say nothing of the fleet, and need no login. */
-export async function createRoutes(access: Access, feed: FleetFeed): Promise<RequestListener> {
+export async function createRoutes(access: Access, feed: FleetFeed, isReadOnly: boolean): Promise<RequestListener> {
+  const operations = pageOperations(feed, isReadOnly)
   const files = new Map<string, { readonly type: string; readonly content: string }>()
   for (const [name, type] of Object.entries(FILE_TYPES)) {
     files.set(`GET ${name}`, { type, content: await readFile(join(packageFolder(), 'dist', 'page', name), 'utf8') })
@@ -42,10 +42,11 @@ export async function createRoutes(access: Access, feed: FleetFeed): Promise<Req
     }
     if (!access.isLoggedIn(request)) return send(response, 401, 'Log in with the link that dwcp dashboard has printed last.')
     if (target === 'GET events') return streamStates(feed, response)
-    const name = OPERATIONS.find((each) => target === `POST v1/${each}`)
-    if (name !== undefined) {
+    // The connection to the node makes a call strict again where that is needed.
+    const operation = operations.get(/^POST v1\/(?:strict\/)?(.+)$/.exec(target)?.[1] ?? '')
+    if (operation !== undefined) {
       for (const [header, value] of Object.entries(HEADERS)) response.setHeader(header, value)
-      return answerOperation(request, response, { call: (args, { signal }) => feed.call(name, args, signal), maxBodyBytes: MAX_BODY_BYTES })
+      return answerOperation(request, response, { call: (args, { signal }) => operation(args, signal), maxBodyBytes: MAX_BODY_BYTES })
     }
     if (target !== 'POST migrate') return send(response, 404, 'The dashboard has nothing at this address.')
     const { workload, to, exceedDowntime } = await readBody(request)
@@ -53,7 +54,7 @@ export async function createRoutes(access: Access, feed: FleetFeed): Promise<Req
       return send(response, 400, `Send "workload" and "to" in at most ${MAX_BODY_BYTES} bytes of JSON.`)
     const cancel = new AbortController()
     response.once('close', () => cancel.abort())
-    const report = await feed.call('fleet-migrate', { workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)
+    const report = await operations.get('fleet-migrate')?.({ workload, to, exceedDowntime: exceedDowntime === true }, cancel.signal)
     send(response, 200, JSON.stringify(report), 'application/json')
   }
 

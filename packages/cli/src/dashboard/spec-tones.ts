@@ -2,10 +2,10 @@
 export type Tone = 'gone' | 'suspect' | 'alive'
 
 const BY_URGENCY: readonly Tone[] = ['gone', 'suspect', 'alive']
-const BROKEN = ['failed', 'halted', 'gone', 'unlinked']
-const WELL = ['running', 'finished', 'stopped', 'handed over', 'declared', 'written', 'linked', 'alive', 'drained']
+const BROKEN = ['failed', 'halted', 'gone', 'unlinked', 'down', 'crashed']
+const WELL = ['running', 'finished', 'stopped', 'handed over', 'declared', 'written', 'passed', 'linked', 'alive', 'drained']
 
-/** The colour of a spec's state. What waits or is under way is amber, and so is a state of a later version. */
+/** The colour of the state of a spec or a workload. What waits or is under way is amber, and so is a state of a later version. */
 export const toneOf = (state: string): Tone => (BROKEN.includes(state) ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect')
 
 /** Puts first what needs attention. */

@@ -1,0 +1,79 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { Backups, BackupTotal, StoreTotal } from './backups.js'
+import { api } from './connection.js'
+import { FleetFlags, Peers } from './control-plane.js'
+import { Decisions } from './decisions.js'
+import { FleetPicture } from './fleet-picture.js'
+import { Links } from './links.js'
+import { Migrations } from './migrations.js'
+import { NodeDetails, Reservations } from './node-details.js'
+import { NodeList } from './node-list.js'
+import { usePolled } from './polling.js'
+import { Problems } from './problems.js'
+import { Specs } from './specs.js'
+import { Totals } from './totals.js'
+import type { View } from './view.js'
+import { Workloads } from './workloads.js'
+
+/** The first screen: what is wrong, what is declared, and what has happened. */
+export function OverviewPage({ view }: { readonly view: View }): VNode {
+  const { fleet, hasGroup, isLive, rows, declared, overview } = view
+  const records = usePolled((options) => api.call('audit.list', { limit: 50 }, options), isLive && hasGroup)
+  const isKnown = overview.value !== undefined || (overview.failure !== undefined && (declared.value ?? declared.failure) !== undefined)
+  const undeclared = isKnown ? rows.filter(({ spec }) => spec === undefined) : []
+  return (
+    <>
+      <Problems problems={fleet.problems ?? []} />
+      <Totals view={view} />
+      <div class="columns">
+        <div class="stack">
+          {hasGroup ? <Specs view={view} /> : <Workloads view={view} rows={rows} />}
+          {undeclared.length > 0 && <Workloads view={view} rows={undeclared} title={overview.value ? 'Not declared' : 'Workloads'} />}
+          <NodeList view={view} />
+        </div>
+        {hasGroup ? <Decisions view={view} polled={records} /> : <Migrations state={view} />}
+      </div>
+    </>
+  )
+}
+
+/** The nodes, their links and the migrations between them. `first` is the node that is selected at first. */
+export function NodesPage({ view, first }: { readonly view: View; readonly first: string }): VNode {
+  const { fleet } = view
+  const [chosen, choose] = useState(first || fleet.self)
+  const node = fleet.nodes.find(({ id }) => id === chosen) ?? fleet.nodes[0]
+  return (
+    <>
+      <dl class="totals">
+        <Reservations nodes={fleet.nodes.filter(({ state }) => state !== 'gone')} />
+      </dl>
+      <div class="columns even">
+        <section aria-label="Nodes">
+          <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />
+          {node && <NodeDetails node={node} fleet={fleet} />}
+        </section>
+        <Links links={fleet.links} node={node?.id ?? fleet.self} histories={view.linkHistories} />
+      </div>
+      <Migrations state={view} />
+    </>
+  )
+}
+
+/** What belongs to the cluster as a whole: its backups, its store, its peers and its flags. */
+export function ClusterPage({ view }: { readonly view: View }): VNode {
+  const { declared, hasGroup, isLive, overview } = view
+  return (
+    <>
+      {overview.value && (
+        <dl class="totals">
+          <BackupTotal overview={overview.value} />
+          <StoreTotal overview={overview.value} />
+        </dl>
+      )}
+      {hasGroup && <Backups view={view} />}
+      {declared.value?.specs.some(({ kind }) => kind === 'peer') && <Peers isLive={isLive} />}
+      <FleetFlags isLive={isLive} hasGroup={hasGroup} />
+    </>
+  )
+}

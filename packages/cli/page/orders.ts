@@ -1,0 +1,83 @@
+import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
+import { api } from './connection.js'
+import { changeText, type Revision, withShortDigests } from './history-text.js'
+import type { Order } from './order-dialog.js'
+import type { ListedSpec } from './view.js'
+
+/** Lists the orders that make sense for a spec in its present state. They hold for all its workloads. */
+export function specOrders(listed: ListedSpec, rows: readonly WorkloadRow[], revisions: readonly Revision[] = []): readonly Order[] {
+  const { name, state } = listed
+  const hasFormer = revisions.some(({ isCurrent, halt }) => !isCurrent && halt === undefined)
+  const retry: Order = {
+    verb: 'Retry',
+    subject: name,
+    ...(state === 'halted' && { preview: async () => ['The loop forgets why it has halted, and tries the same spec again.'] }),
+    give: () => api.call('spec.retry', { name }).then(() => `The loop tries ${name} again.`),
+  }
+  const remove: Order = {
+    verb: 'Delete',
+    subject: name,
+    destroysState: true,
+    preview: async () => (await api.call('spec.delete', { name, dryRun: true })).effects,
+    give: async () => `${name} is deleted, and the loop ends it. ${(await api.call('spec.delete', { name })).stays ?? ''}`,
+  }
+
+  return [
+    ...(state === 'halted' || state === 'failed' ? [retry] : []),
+    ...(hasFormer ? [rollbackOrder(name)] : []),
+    ...stopOrStart(
+      name,
+      rows.filter(({ spec }) => spec === name),
+    ),
+    remove,
+  ]
+}
+
+/** Lists the orders for a workload that no spec names. */
+export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
+  const { name, hosted } = row
+  if (hosted === undefined) return stopOrStart(name, [row])
+  // With the epoch, the owner refuses the order if another workload has taken the name meanwhile.
+  const target = { workload: name, epoch: hosted.epoch }
+  const revive: Order = { verb: 'Revive', subject: name, give: () => api.call('revive', target).then(() => `${name} goes on.`) }
+  const end: Order = {
+    verb: 'End',
+    subject: name,
+    destroysState: true,
+    preview: async () => (await api.call('end', { ...target, dryRun: true })).effects,
+    give: () => api.call('end', target).then(() => `${name} has ended.`),
+  }
+
+  return [...(hosted.durable?.condition === 'failed' ? [revive] : stopOrStart(name, [row])), end]
+}
+
+/** Returns a spec to one of its revisions, by default to the newest that differs and has not halted. */
+export function rollbackOrder(name: string, revision?: Revision): Order {
+  // The order names the revision that the user was shown.
+  let to = 0
+  return {
+    verb: 'Roll back',
+    subject: name,
+    async preview() {
+      const planned = await api.call('spec.rollback', { name, dryRun: true, ...(revision && { to: revision.number }) })
+      to = planned.to
+      const warning = revision?.halt === undefined ? [] : [`That revision has halted before: ${withShortDigests(revision.halt)}`]
+      const differences = planned.changes.flatMap((change) => change.differences ?? []).map(changeText)
+      return [`The spec returns to revision ${to}. Durable workloads keep their state.`, ...differences, ...warning]
+    },
+    give: () => api.call('spec.rollback', { name, to }).then(() => `The spec is that of revision ${to} again, and the loop rolls it out.`),
+  }
+}
+
+/** Gives the order that starts these workloads if one of them is stopped or off, or else the one that stops them, if they can be. */
+export function stopOrStart(name: string, rows: readonly WorkloadRow[]): readonly Order[] {
+  if (rows.some(({ isAtRest }) => isAtRest))
+    return [{ verb: 'Start', subject: name, give: () => api.call('start', { workload: name }).then(() => `${name} runs again.`) }]
+  if (!rows.some(({ hosted }) => hosted?.durable ?? hosted?.outlivesNode)) return []
+  const who = rows.length === 1 ? name : `Each of the ${rows.length} workloads of ${name}`
+  const effect = rows.some(({ kind }) => kind !== undefined)
+    ? 'is asked to shut down, and its plug is pulled if it does not. Its disks are kept.'
+    : 'answers no calls until it is started. Its state and its copies are kept.'
+  const give = (): Promise<string> => api.call('stop', { workload: name }).then(() => `${name} is stopped.`)
+  return [{ verb: 'Stop', subject: name, preview: async () => [`${who} ${effect}`], give }]
+}

@@ -1,0 +1,51 @@
+import type { VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { formatCount } from '../src/units.js'
+
+const PAGE_ROWS = 25
+
+/** A list that is filtered and cut into pages, with the controls for that. */
+interface Paged<Row> {
+  readonly shown: readonly Row[]
+  readonly search: VNode
+  readonly pager: VNode | false
+}
+
+/** Keeps the rows whose text has each word of the filter, and gives one page of them. */
+export function usePaged<Row>(what: string, rows: readonly Row[], textOf: (row: Row) => string): Paged<Row> {
+  const [{ filter, page: wanted }, set] = useState({ filter: '', page: 0 })
+  const words = filter.toLowerCase().split(/\s+/)
+  const matches = rows.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)))
+  const lastPage = Math.max(0, Math.ceil(matches.length / PAGE_ROWS) - 1)
+  const page = Math.min(wanted, lastPage)
+  const shown = matches.slice(page * PAGE_ROWS, (page + 1) * PAGE_ROWS)
+  const turn = (label: string, to: number): VNode => {
+    const exists = to >= 0 && to <= lastPage
+    return (
+      <button type="button" aria-disabled={!exists} onClick={() => exists && set({ filter, page: to })}>
+        {label}
+      </button>
+    )
+  }
+  const search = (
+    <input
+      type="search"
+      aria-label={`Filter ${what}`}
+      aria-keyshortcuts="/"
+      placeholder="Filter by name, node or state"
+      onInput={(event) => set({ filter: event.currentTarget.value, page: 0 })}
+    />
+  )
+  const range = `${formatCount(page * PAGE_ROWS + 1)}–${formatCount(page * PAGE_ROWS + shown.length)} of ${formatCount(matches.length)}`
+  const pager = lastPage > 0 && (
+    <div class="row footer">
+      <span class="muted" aria-live="polite">
+        {range}
+      </span>
+      <span class="end" />
+      {turn('Previous', page - 1)}
+      {turn('Next', page + 1)}
+    </div>
+  )
+  return { shown, search, pager }
+}

@@ -1,0 +1,41 @@
+import type { VNode } from 'preact'
+import { toneOf } from '../src/dashboard/spec-tones.js'
+import { formatCount } from '../src/units.js'
+import { BackupTotal, StoreTotal } from './backups.js'
+import { Share } from './node-details.js'
+import { Fact } from './panel.js'
+import type { View } from './view.js'
+
+/** The figures at the top of the overview. */
+export function Totals({ view }: { readonly view: View }): VNode {
+  const { nodes, group } = view.fleet
+  const alive = nodes.filter(({ state }) => state === 'alive').length
+  const counts = new Map<string, number>()
+  for (const { state } of view.rows) counts.set(state, (counts.get(state) ?? 0) + 1)
+  return (
+    <dl class="totals">
+      <Fact name="Workloads">
+        <b>{formatCount(counts.get('running') ?? 0)}</b> of {formatCount(view.rows.length)} running{' '}
+        <span class="row">
+          {Array.from(counts, ([state, count]) => {
+            const tone = toneOf(state) === 'alive' ? '' : toneOf(state)
+            return state !== 'running' && <span key={state} class={`badge ${tone}`}>{`${formatCount(count)} ${state}`}</span>
+          })}
+        </span>
+      </Fact>
+      <Share name="Nodes alive" part={alive} tone={alive < nodes.length ? 'suspect' : 'alive'} whole={nodes.length} format={formatCount} />
+      {group && (
+        <Fact name="Group">
+          <b>{group.voters.filter((id) => group.answering.includes(id)).length}</b> of {group.voters.length} voters answer{' '}
+          <span class="row">
+            <span class={`badge ${group.hasMajority ? 'alive' : 'gone'}`}>
+              {group.hasMajority ? `${group.leader} leads` : 'no majority'}
+            </span>
+          </span>
+        </Fact>
+      )}
+      <BackupTotal overview={view.overview.value} />
+      <StoreTotal overview={view.overview.value} />
+    </dl>
+  )
+}

@@ -1,0 +1,42 @@
+import type { ApiOperations } from '@dwcp/gateway/client'
+import { useMemo } from 'preact/hooks'
+import type { DashboardState } from '../src/dashboard/dashboard-state.js'
+import { type WorkloadRow, workloadRows } from '../src/dashboard/workload-rows.js'
+import { api } from './connection.js'
+import { type LinkHistories, useLinkHistories } from './links.js'
+import { type Polled, usePolled } from './polling.js'
+
+/** The result of an operation. */
+export type Answer<Name extends keyof ApiOperations> = ApiOperations[Name]['result']
+/** A spec with its state. */
+export type ListedSpec = Answer<'spec.list'>['specs'][number]
+
+/** What all views of the page share. */
+export interface View extends DashboardState {
+  readonly isLive: boolean
+  readonly hasGroup: boolean
+  readonly caller: Answer<'whoami'> | undefined
+  /** Whether the role allows orders and logs. It is undefined until the node has answered. */
+  readonly mayDeploy: boolean | undefined
+  readonly declared: Polled<Answer<'spec.list'>>
+  readonly overview: Polled<Answer<'control.overview'>>
+  readonly rows: readonly WorkloadRow[]
+  /** They are kept here so that they grow while another view is shown. */
+  readonly linkHistories: LinkHistories
+}
+
+/** Adds to the fleet what the control plane says. */
+export function useView(state: DashboardState, isLive: boolean): View {
+  const { fleet } = state
+  const hasGroup = fleet.group !== undefined
+  const { value: caller, failure } = usePolled(async (options, last?: Answer<'whoami'>) => last ?? api.call('whoami', {}, options), isLive)
+  const declared = usePolled((options) => api.call('spec.list', {}, options), isLive && hasGroup)
+  const overview = usePolled((options) => api.call('control.overview', {}, options), isLive && hasGroup)
+  // An older node has no overview, but its list tells the state of each spec that has one workload.
+  const single = (): Answer<'control.overview'>['workloads'] =>
+    (declared.value?.specs ?? []).flatMap((one) => (one.workloads === 1 && !one.spec['count'] ? [{ ...one, spec: one.name }] : []))
+  const rows = useMemo(() => workloadRows(fleet, overview.value?.workloads ?? single()), [fleet, overview, declared])
+  // An older node does not tell the role either. It still refuses what the role does not allow.
+  const mayDeploy = caller ? caller.role !== 'viewer' && caller.role !== 'caller' : failure === undefined ? undefined : true
+  return { ...state, isLive, hasGroup, caller, mayDeploy, declared, overview, rows, linkHistories: useLinkHistories(fleet.links, isLive) }
+}

@@ -1,0 +1,208 @@
+import type { FleetWorkload } from '@dwcp/core'
+import type { ComponentChildren, VNode } from 'preact'
+import { useState } from 'preact/hooks'
+import { toneOf } from '../src/dashboard/spec-tones.js'
+import { formatBytes } from '../src/units.js'
+import { api } from './connection.js'
+import { Decisions } from './decisions.js'
+import { History } from './history.js'
+import { withShortDigests } from './history-text.js'
+import { Console, Logs } from './logs.js'
+import { progressText } from './migrations.js'
+import { MoveDialog } from './move-dialog.js'
+import { formatCores } from './node-details.js'
+import { type Order, OrderDialog } from './order-dialog.js'
+import { specOrders, stopOrStart, undeclaredOrders } from './orders.js'
+import { Fact, Panel, State } from './panel.js'
+import { Placement } from './placement.js'
+import { type Polled, usePolled } from './polling.js'
+import { hrefOf } from './route.js'
+import { isSingle } from './specs.js'
+import type { Answer, ListedSpec, View } from './view.js'
+import { WorkloadCharts } from './workload-charts.js'
+import { Workloads } from './workloads.js'
+
+interface PageProps {
+  readonly view: View
+  readonly name: string
+}
+
+/** The page of one workload. If its spec declares others too, the orders for all of them are on the page of the spec. */
+export function WorkloadPage({ view, name }: PageProps): VNode {
+  const { fleet, hasGroup, isLive, mayDeploy } = view
+  const row = view.rows.find((one) => one.name === name)
+  const listed = specOf(view, row?.spec)
+  const own = listed && isSingle(listed) ? listed : undefined
+  const explained = usePolled((options) => api.call('explain', { name }, options), isLive && hasGroup)
+  const [order, setOrder] = useState<Order | undefined>(undefined)
+  const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
+  const history = useHistory(view, listed?.name)
+  const { hosted } = row ?? {}
+  const isUndeclared = row !== undefined && row.spec === undefined && (!hasGroup || explained.value?.state === 'not declared')
+  // Shards stop together, so only one of a spec with count is stopped alone.
+  const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
+  const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders
+  const canMove = isLive && hosted?.migration === undefined
+  const Output = (row?.kind ?? listed?.spec['machine']) === undefined ? Logs : Console
+  return (
+    <>
+      <Title name={name} state={row?.state} parent={listed && !own ? listed.name : undefined}>
+        {mayDeploy && hosted && (
+          <button type="button" aria-disabled={!canMove} onClick={() => canMove && setMoving(hosted)}>
+            Move…
+          </button>
+        )}
+        <Buttons view={view} orders={orders} onOrder={setOrder} />
+      </Title>
+      {row === undefined ? (
+        <Unknown view={view} what={`No workload is named ${name}.`} />
+      ) : (
+        <Why state={row.state} texts={[row.why, listed?.losses]} />
+      )}
+      {row && (
+        <dl class="facts">
+          <Fact name="Node">
+            {row.node === undefined ? '—' : <a href={hrefOf('nodes', row.node)}>{row.node}</a>}{' '}
+            {hosted?.from && !hosted.migration && <span class="muted">came from {hosted.from}</span>}
+            {hosted?.migration && <span class="badge migration">{`→ ${hosted.migration.to}, ${progressText(hosted.migration)}`}</span>}
+          </Fact>
+          <Fact name="Kind">{hosted ? `${hosted.durable ? 'durable ' : ''}${row.kind ?? 'program'}` : (row.kind ?? '—')}</Fact>
+          <Fact name="Reserved">
+            {hosted ? `${formatCores(hosted.demand.cpuMilli)} cores, ${formatBytes(hosted.demand.memoryBytes)}` : '—'}
+          </Fact>
+          {hosted?.durable?.program && <Fact name="Program">{<code>{withShortDigests(hosted.durable.program)}</code>}</Fact>}
+          <Fact name="Spec">{listed && !own ? <a href={hrefOf('specs', listed.name)}>{listed.name}</a> : (row.spec ?? 'none')}</Fact>
+          {hosted?.durable?.lastTrap && <Fact name="Last trap">{hosted.durable.lastTrap}</Fact>}
+        </dl>
+      )}
+      {row && <WorkloadCharts name={name} isWanted={isLive && hosted !== undefined} />}
+      <div class="columns">
+        <div class="stack">
+          {row && mayDeploy && <Output name={name} isLive={isLive} />}
+          {row && mayDeploy === false && (
+            <Panel title="Logs" empty="Logs may hold the data of users, so they need the role deployer." children={null} />
+          )}
+          {row && <Placement view={view} row={row} reasons={explained.value?.nodes} />}
+          {own && <SpecText listed={own} />}
+        </div>
+        <div class="stack">
+          {listed && <History polled={history} onOrder={own && mayDeploy && isLive ? setOrder : undefined} />}
+          {hasGroup && (row ?? explained.value) && <Decisions view={view} polled={explained} />}
+        </div>
+      </div>
+      {order && <OrderDialog order={order} onClose={() => setOrder(undefined)} />}
+      {moving && <MoveDialog workload={moving} fleet={fleet} onClose={() => setMoving(undefined)} />}
+    </>
+  )
+}
+
+/** The page of a spec that declares several workloads. */
+export function SpecPage({ view, name }: PageProps): VNode {
+  const listed = specOf(view, name)
+  const explained = usePolled((options) => api.call('explain', { name }, options), view.isLive && listed !== undefined)
+  const history = useHistory(view, listed?.name)
+  const [order, setOrder] = useState<Order | undefined>(undefined)
+  return (
+    <>
+      <Title name={name} state={listed?.state}>
+        {listed && <Buttons view={view} orders={specOrders(listed, view.rows, history.value?.revisions)} onOrder={setOrder} />}
+      </Title>
+      {listed === undefined ? (
+        <Unknown view={view} what={`No spec is named ${name}.`} />
+      ) : (
+        <>
+          <Why state={listed.state} texts={[listed.why, listed.losses]} />
+          <div class="columns">
+            <div class="stack">
+              <Workloads view={view} rows={view.rows.filter(({ spec }) => spec === name)} />
+              <SpecText listed={listed} />
+            </div>
+            <div class="stack">
+              <History polled={history} onOrder={view.mayDeploy && view.isLive ? setOrder : undefined} />
+              <Decisions view={view} polled={explained} />
+            </div>
+          </div>
+        </>
+      )}
+      {order && <OrderDialog order={order} onClose={() => setOrder(undefined)} />}
+    </>
+  )
+}
+
+const specOf = ({ declared }: View, name: string | undefined): ListedSpec | undefined =>
+  declared.value?.specs.find((one) => one.kind === 'workload' && one.name === name)
+
+function useHistory({ isLive }: View, name: string | undefined): Polled<Answer<'spec.history'>> {
+  return usePolled((options) => api.call('spec.history', { name: name ?? '' }, options), isLive && name !== undefined)
+}
+
+function Title(props: {
+  readonly name: string
+  readonly state: string | undefined
+  readonly parent?: string | undefined
+  readonly children: ComponentChildren
+}): VNode {
+  const { name, state, parent, children } = props
+  return (
+    <div class="title">
+      <p class="muted">
+        <a href={hrefOf('workloads')}>Workloads</a> / {parent && [<a href={hrefOf('specs', parent)}>{parent}</a>, ' /']}
+      </p>
+      <div class="row">
+        <h2>{name}</h2>
+        {state && <State state={state} />}
+        <div class="row end" role="group" aria-label="Orders">
+          {children}
+        </div>
+      </div>
+    </div>
+  )
+}
+
+function Buttons(props: {
+  readonly view: View
+  readonly orders: readonly Order[]
+  readonly onOrder: (order: Order) => void
+}): VNode | null {
+  const { isLive, mayDeploy } = props.view
+  if (!mayDeploy) return null
+  // Stop and Start are one button, which keeps the focus when it turns into the other.
+  const button = (order: Order): VNode => (
+    <button
+      key={order.verb === 'Start' ? 'Stop' : order.verb}
+      type="button"
+      class={order.destroysState ? 'gone toned' : ''}
+      aria-disabled={!isLive}
+      onClick={() => isLive && props.onOrder(order)}
+    >
+      {`${order.verb}${order.preview ? '…' : ''}`}
+    </button>
+  )
+  return <>{props.orders.map(button)}</>
+}
+
+/** Says why a workload is in its state. That stands out unless all is well. */
+function Why({ state, texts }: { readonly state: string; readonly texts: readonly (string | undefined)[] }): VNode | null {
+  const shown = [...new Set(texts)].filter((text) => text !== undefined)
+  if (shown.length === 0) return null
+  return (
+    <div class={toneOf(state) === 'alive' ? 'why muted' : `why notice ${toneOf(state)}`}>
+      {shown.map((text) => (
+        <p key={text}>{withShortDigests(text)}</p>
+      ))}
+    </div>
+  )
+}
+
+function Unknown({ view: { hasGroup, declared }, what }: { readonly view: View; readonly what: string }): VNode {
+  return <p class="empty">{!hasGroup || declared.value ? what : declared.failure}</p>
+}
+
+function SpecText({ listed }: { readonly listed: ListedSpec }): VNode {
+  const textOf = (value: unknown): string => (typeof value === 'string' ? value : JSON.stringify(value))
+  return (
+    <Panel title="Spec">
+      <pre>{Object.entries(listed.spec).map(([key, value]) => [<span class="muted">{key}: </span>, `${textOf(value)}\n`])}</pre>
+    </Panel>
+  )
+}

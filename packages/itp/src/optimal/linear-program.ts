@@ -65,7 +65,8 @@ export class LinearProgram {
 let loaded: Promise<Highs> | undefined
 
 async function load(): Promise<Highs> {
-  const { default: highs } = await import('highs')
-  // The types of the package are those of its CommonJS build, where the function is the property `default`.
-  return await ('default' in highs ? highs.default : highs)()
+  type Loader = () => Promise<Highs>
+  // By Node's rules the package has the types of its CommonJS build, where the function is the property `default`. By a bundler's it has not.
+  const highs: { readonly default: Loader | { readonly default: Loader } } = await import('highs')
+  return await (typeof highs.default === 'function' ? highs.default : highs.default.default)()
 }

@@ -57,7 +57,7 @@ export function WorkloadPage({ view, name }: PageProps): VNode {
       {row === undefined ? (
         <Unknown view={view} what={`No workload is named ${name}.`} />
       ) : (
-        <Why state={row.state} texts={[row.why, listed?.losses]} />
+        <Why state={row.state} texts={[row.why, explained.value?.health, listed?.losses]} />
       )}
       {row && (
         <dl class="facts">
@@ -111,7 +111,7 @@ export function SpecPage({ view, name }: PageProps): VNode {
         <Unknown view={view} what={`No spec is named ${name}.`} />
       ) : (
         <>
-          <Why state={listed.state} texts={[listed.why, listed.losses]} />
+          <Why state={listed.state} texts={[listed.why, explained.value?.health, listed.losses]} />
           <div class="columns">
             <div class="stack">
               <Workloads view={view} rows={view.rows.filter(({ spec }) => spec === name)} />

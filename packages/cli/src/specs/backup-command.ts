@@ -1,12 +1,13 @@
 import { basename, resolve } from 'node:path'
 import { faultOfName, isAbsoluteAnywhere, NAME_FAULTS, system } from '@dwcp/base'
-import type { BackupReport } from '@dwcp/control'
+import type { BackupReport, InPlaceReport } from '@dwcp/control'
 import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { usageError } from '../errors.js'
 import { parsePath } from '../flag-values.js'
+import { harmless } from '../harmless.js'
 import { listenForInterruption } from '../interruption.js'
 import type { DirectoryFlags } from '../node/node-flags.js'
 import { type Output, outputFor } from '../output.js'
@@ -25,13 +26,14 @@ interface BackupFlags extends DirectoryFlags, DryRunFlags {
   readonly workload?: string
   readonly as?: string
   readonly identity?: string
+  readonly inPlace?: boolean
   readonly yes?: boolean
 }
 
 type Listed = Pick<BackupReport, 'id' | 'time'> & Partial<BackupReport> & { readonly problem?: string }
 
 /** The flags that are no arguments of an operation. */
-const OF_COMMAND = ['api', 'dir', 'json', 'yes']
+const OF_COMMAND = ['api', 'dir', 'inPlace', 'json', 'yes']
 const PLACE = 'a directory, or restic: and a repository'
 /** The variables by which restic finds its password and the keys of object stores. */
 const FOR_RESTIC = /^(RESTIC|AWS|AZURE|B2|GOOGLE|OS|ST|RCLONE)_/
@@ -74,16 +76,20 @@ export function addBackupCommand(program: Command): void {
     .description('Restores a backup into a temporary node that joins nobody and runs no program, and compares the digests.')
     .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
   choosing('restore')
-    .description('Restores a backup into this empty cluster, or one workload of it into any cluster. It verifies the backup first.')
+    .description('Restores a backup into this empty cluster, one workload of it into any cluster, or a workload or a tenant in place. It verifies the backup first.')
     .option('--workload <name>', 'restore only this workload')
     .option('--as <name>', 'under this name')
     .option('--identity <directory>', 'restore only the authority and its identity, into this directory, before the first node starts')
+    .option('--in-place', 'replace the present state of --workload, or else the state and the keys of --tenant')
+    .conflicts('as', 'identity', 'passphraseFile')
+    .option('--dry-run', 'with --in-place: only print what would be replaced')
     .option('--yes', 'do not ask')
-    .action(restore)
+    .action((flags: BackupFlags) => (flags.inPlace ? restoreInPlace(flags) : restore(flags)))
 }
 
 async function restore(flags: BackupFlags): Promise<void> {
   const { as, at, from, identity, passphraseFile, workload } = flags
+  if (flags.dryRun) throw usageError('--dry-run needs --in-place')
   if (as !== undefined && workload === undefined) throw usageError('--as needs --workload')
   if (workload !== undefined && passphraseFile !== undefined)
     throw usageError('--passphrase-file is for a whole cluster, and excludes --workload')
@@ -100,6 +106,31 @@ async function restore(flags: BackupFlags): Promise<void> {
   const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, signal })
   const output = outputFor(flags.json)
   output.tell(`${identity} is the identity of ${restored.node}, and holds the authority, as in ${restored.id}`, restored)
+}
+
+async function restoreInPlace(flags: BackupFlags): Promise<void> {
+  const { dryRun = false, tenant, workload, yes } = flags
+  if ((workload ?? tenant) === undefined) throw usageError('--in-place needs --workload or --tenant')
+  const call = async (more: BackupFlags): Promise<InPlaceReport> => {
+    let answer: unknown
+    await callWithPlace('backup.restore-in-place', { ...flags, ...more }, (given) => (answer = given))
+    return answerWith<InPlaceReport>(answer, 'time', 'replaces', 'stays')
+  }
+  const linesOf = (head: string, { replaces, stays, time }: InPlaceReport): readonly string[] => [
+    `${head} from the backup of ${time}:${replaces.length === 0 ? ' nothing' : ''}`,
+    ...replaces.map((what) => `  ${what}`),
+    ...stays.map((what) => `not restored: ${what}`),
+  ]
+  const output = outputFor(flags.json)
+  const planned = yes && !dryRun ? undefined : await call({ dryRun: true })
+  if (planned !== undefined) {
+    const lines = linesOf('this would restore', planned)
+    if (dryRun) return output.tell([...lines, 'this was a dry run: nothing was changed'], planned)
+    await confirm(`${lines.map(harmless).join('\n')}\nAll that was written there since will be lost.`, 'nothing was restored')
+  }
+  // A backup that is written while the user reads must not take the place of the one that was shown.
+  const done = await call(planned === undefined ? {} : { at: planned.time })
+  output.tell(linesOf(`${output.palette.green('✓')} restored`, done), done)
 }
 
 async function confirmRestore({ workload, yes }: BackupFlags): Promise<void> {

@@ -19,6 +19,7 @@ import { hasPart, type Manifest, tenantOf, timeOf, workloadsIn } from './manifes
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
+import { type InPlaceOutcome, restoreInPlace } from './restore-in-place.js'
 import { startLoneNode } from './stored-keys.js'
 import { previewBackup, takeBackup } from './take.js'
 
@@ -44,6 +45,9 @@ export interface BackupReport {
   /** What its user may not expect. */
   readonly note?: string | undefined
 }
+
+/** The backup that a restore in place has used, and what it has replaced or would replace. */
+export type InPlaceReport = BackupReport & InPlaceOutcome
 
 const TICK_MS = 2000
 /** A scheduled backup that has failed is tried again after this time at the latest. */
@@ -159,6 +163,27 @@ export class Backups {
           }),
       }),
 
+      'backup.restore-in-place': defineOperation({
+        summary:
+          'Replaces the state of a `workload`, or else the state and the keys of a `tenant`, by those of the last backup before `at`. All that was written since is lost.',
+        ...local,
+        args: v.object({ ...Source, at: Text, workload: Text, dryRun: v.optional(v.boolean()) }),
+        result: v.object({ ...Report.entries, replaces: Names, stays: Names }),
+        handle: async (args, call) => {
+          if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
+          const from = await this.#from(args, call.signal)
+          const restore = async (place: Place, { signal }: Pick<Progress, 'signal'>): Promise<InPlaceReport> => {
+            await using backup = await place.open(args.at, askerOf(this.#parts))
+            return { ...reportOf(backup.manifest, place), ...(await restoreInPlace(this.#parts, backup, args, { ...call, signal })) }
+          }
+          if (args.dryRun) return this.#turns.run(() => restore(this.#place(from, args, call.signal), call))
+          return this.#attempt('restore', from, args, callerOf(call), (place, options, found) => {
+            found.subject = args.workload
+            return restore(place, options)
+          })
+        },
+      }),
+
       'backup.restore': defineOperation({
         summary:
           'Restores the last backup before `at` into this empty cluster, or one `workload` of it. `isConfirmed` says that the old cluster is down, or that the workload may run twice.',
@@ -244,13 +269,13 @@ export class Backups {
   }
 
   /** Does the work in its turn, and records how it has ended. */
-  #attempt(
+  #attempt<Result extends BackupReport>(
     kind: 'backup' | 'drill' | 'restore',
     where: string,
     order: Order,
     { emit, signal: cancel, who }: Caller,
-    work: (place: Place, progress: Progress, found: Findings) => Promise<BackupReport>,
-  ): Promise<BackupReport> {
+    work: (place: Place, progress: Progress, found: Findings) => Promise<Result>,
+  ): Promise<Result> {
     const { audit, node, report, store } = this.#parts
     return this.#turns.run(async () => {
       using ending = new LinkedAbort(cancel, store.closing)

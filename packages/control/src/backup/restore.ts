@@ -126,10 +126,9 @@ export async function restoreWorkload(
     const grant = await store.use(signal, () => node.ownership.current(id))
     // A declared machine that has lost its disks gets them back under its own name.
     if ((contents.declared.has(id) && part.kind !== MACHINE) || (grant !== undefined && grant.ended === undefined))
-      throw backupError(`the name ${id} is taken: choose another with --as`)
+      throw backupError(`the name ${id} is taken: choose another with --as${part.kind === MACHINE ? '' : ', or replace its state with --in-place'}`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
-    const spec = { kind: 'workload', name: id, jurisdictions: part.jurisdictions }
-    if (spec.jurisdictions) bindings.push(putLive(`bindings/workload/${id}`, { spec, epoch: grant?.epoch ?? 0 }))
+    bindings.push(...bindingOf(id, part, grant?.epoch))
   }
   // No spec names the copy, and its data is bound as that of the original was.
   for (const step of bindings) await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
@@ -141,6 +140,26 @@ export async function restoreWorkload(
     notes.push(...(await start(parts, shard, signal, false)))
   }
   return { workloads: ready.map(({ id }) => id), notes }
+}
+
+/** Starts a program that does not run from its checkpoint. @throws `ERR_CONTROL_BACKUP` if it runs by then */
+export async function startUnderOwnName(
+  parts: Parts,
+  backup: OpenBackup,
+  part: Part & { readonly workload: string },
+  signal: AbortSignal,
+): Promise<void> {
+  const { contents, node, store } = parts
+  const id = part.workload
+  const ready = await prepare(parts, backup, part, id, await store.kv)
+  for (const step of contents.declared.has(id) ? [] : bindingOf(id, part, node.ownership.known(id)?.epoch))
+    await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
+  await store.sync(signal)
+  await start(parts, ready, signal, false)
+}
+
+function bindingOf(name: string, { jurisdictions }: Part, epoch = 0): readonly TransactionStep[] {
+  return jurisdictions ? [putLive(`bindings/workload/${name}`, { spec: { kind: 'workload', name, jurisdictions }, epoch })] : []
 }
 
 /** A cluster that has begun to restore this very backup counts as empty. */

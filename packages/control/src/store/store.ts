@@ -162,13 +162,19 @@ export class Store {
     return read().catch((error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? read() : Promise.reject(error)))
   }
 
+  /** Reads the whole mirror once. @returns its revision */
+  async load(): Promise<number> {
+    const { entries, revision } = await this.readAll(LIVE)
+    this.#entries = new Map()
+    this.#apply(entries, revision)
+    return revision
+  }
+
   /** Keeps the mirror up to date until the control plane closes. */
   async mirror(onError: (error: unknown) => void): Promise<void> {
     while (!this.closing.aborted) {
       try {
-        const { entries, revision } = await this.readAll(LIVE)
-        this.#entries = new Map()
-        this.#apply(entries, revision)
+        const revision = await this.load()
         for await (const batch of (await this.kv).watch({ prefix: LIVE }, { from: revision + 1, signal: this.closing }))
           this.#apply(batch.changes, batch.revision)
       } catch (error) {

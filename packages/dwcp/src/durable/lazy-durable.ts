@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { untilRoom } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
+import { DwcpError, type NodeId, type WorkloadId, type WorkloadImage, type WorkloadSpec } from '@dwcp/interface'
 import type { KindOptions } from '../kinds/kinds.js'
 import { programOf } from '../kinds/programs.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -68,6 +68,19 @@ export class LazyDurable implements AsyncDisposable {
     if (this.#parts.table.status(id).state === 'ended') return false
     await workload.copy(sink, signal)
     return true
+  }
+
+  /** Lets a program of this node go on from the checkpoint of a backup. @throws `ERR_OWNERSHIP_EPOCH` unless it has this epoch */
+  async restore(id: WorkloadId, epoch: number, checkpoint: WorkloadImage): Promise<void> {
+    const { logger, table } = this.#parts
+    const durable = await this.open()
+    await durable.busy(id)
+    if (durable.owned(id)?.epoch !== epoch) throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has moved or begun anew meanwhile`)
+    await durable.loaded.require(id).revert(() => checkpoint.stream(), { isFromBackup: true })
+    table.changed(id)
+    logger.warn({ workload: id }, 'the state of the workload was replaced by that of a backup')
+    // A revert must not undo the restore in passing.
+    await durable.formerStates.forget(id)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

@@ -49,6 +49,8 @@ const FEATURES = [
   'stopped-programs',
   // It reads `health` in specs, checks its declared workloads, and counts their calls after an upgrade.
   'health',
+  // It replaces the state of a durable program by a checkpoint of a backup.
+  'restores-in-place',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -87,6 +87,8 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly archive?: { readonly since?: string } }
+    /** Has the owner of a durable program go on from the checkpoint of a backup. */
+    | { readonly kind: 'restore'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether the node would carry out the effects that a class uses. */
@@ -251,6 +253,9 @@ const Durable = v.object({
 })
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
+/** Names an image that is sent beforehand. */
+export const ImageSchema: v.GenericSchema<NonNullable<RunRequest['image']>> = v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })
+
 export const RunSchema: v.GenericSchema<RunRequest> = v.object({
   kind: v.literal('run'),
   workload: Name,
@@ -258,7 +263,7 @@ export const RunSchema: v.GenericSchema<RunRequest> = v.object({
   module: v.exactOptional(v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)),
   seed: v.exactOptional(v.number()),
   fields: v.exactOptional(v.record(v.string(), v.unknown())),
-  image: v.exactOptional(v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })),
+  image: v.exactOptional(ImageSchema),
   durable: v.exactOptional(Durable),
 })
 

@@ -2,8 +2,9 @@ import { join } from 'node:path'
 import type { Kv } from '@dwcp/acp'
 import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
+import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
+import type { Feature } from '../fleet/features.js'
 import type { Needs } from '../fleet/fleet-messages.js'
 import { inspectArchive, rehearseArchives } from '../kinds/machine-archives.js'
 import { MACHINE_KIND } from '../kinds/machines.js'
@@ -23,6 +24,14 @@ export function backupAccess(
   { secrets, state }: { readonly secrets: Secrets; readonly state: SystemState },
 ): BackupAccess {
   const { dataDirectory, id, membership, tls } = context.options
+  const reachableGrant = async (workload: WorkloadId, feature: Feature, signal?: AbortSignal): Promise<Grant | undefined> => {
+    const grant = await unlessAborted(signal, ownership.current(workload))
+    if (grant === undefined || grant.ended !== undefined) return undefined
+    const { owner } = grant
+    if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
+    if (!fleet.view.supports(owner, feature)) throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
+    return grant
+  }
   return {
     directory: join(dataDirectory, 'backups'),
     identityDirectory: membership,
@@ -32,13 +41,14 @@ export function backupAccess(
     async copy(workload, sink, signal) {
       checkString('workload', workload)
       checkFunction('sink', sink)
-      const grant = await unlessAborted(signal, ownership.current(workload))
-      if (grant === undefined || grant.ended !== undefined) return false
-      const { owner } = grant
-      if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
-      if (!fleet.view.supports(owner, 'checkpoints'))
-        throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
-      return fleet.checkpoints.fetch(owner, workload, sink, signal)
+      const grant = await reachableGrant(workload, 'checkpoints', signal)
+      return grant !== undefined && fleet.checkpoints.fetch(grant.owner, workload, sink, signal)
+    },
+    replaceableOn: async (workload) => (await reachableGrant(workload, 'restores-in-place'))?.owner,
+    async replace(workload, checkpoint, signal) {
+      const grant = await reachableGrant(workload, 'restores-in-place', signal)
+      if (grant !== undefined) await fleet.restores.send(grant, checkpoint, signal)
+      return grant !== undefined
     },
     inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
     rehearse: async (checkpoint) => reportOf(await (await durable.open()).rehearse(checkpoint)),

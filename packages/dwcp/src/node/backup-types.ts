@@ -1,4 +1,4 @@
-import type { ArchiveChain, ArchiveOptions, ArchiveReport, NodeId, TlsCredentials, WorkloadId } from '@dwcp/interface'
+import type { ArchiveChain, ArchiveOptions, ArchiveReport, NodeId, TlsCredentials, WorkloadId, WorkloadImage } from '@dwcp/interface'
 import type { NodeResources } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 
@@ -55,6 +55,14 @@ export interface BackupAccess {
    * @returns false if it has ended or finished.
    */
   copy(workload: WorkloadId, sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<boolean>
+  /** The owner of a durable program, or undefined if it does not run. @throws `ERR_CORE_NO_ANSWER`, `ERR_CORE_OLDER_NODE` if `replace` would */
+  replaceableOn?(workload: WorkloadId): Promise<NodeId | undefined>
+  /**
+   * Has the owner of a durable program go on from a checkpoint, with the settings and the clients that it has now. After a failure or a
+   * crash, the program has either its former state or that of the checkpoint.
+   * @returns false if it does not run.
+   */
+  replace?(workload: WorkloadId, checkpoint: WorkloadImage, signal: AbortSignal): Promise<boolean>
   /** Verifies a checkpoint without loading it. @throws `ERR_MIGRATION_STATE_INVALID` */
   inspect(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */

@@ -13,6 +13,7 @@ import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
 import type { FleetWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { doorProblems, openGuestNetworks } from '../fleet/guest-networks.js'
+import { StateRestores } from '../fleet/state-restores.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import type { Reach } from '../fleet/reach.js'
@@ -39,6 +40,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly names: WorkloadNames
   readonly disks: FleetDisks
   readonly checkpoints: Checkpoints
+  readonly restores: StateRestores
   readonly flagExchange: FlagExchange
   readonly doors: () => readonly DoorStatus[]
   /** Finds a workload on the other nodes. */
@@ -149,6 +151,7 @@ export function openFleet(
     names,
     disks,
     flagExchange,
+    restores: new StateRestores({ self: transport.self, calls, launches, durable: runtime.durable }),
     checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, disks: local, clock })),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {

@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { OrdersSchema } from '../flags/flag-orders.js'
 import { EchoSchema } from '../fleet/flag-exchange.js'
-import { Epoch, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
+import { Epoch, ImageSchema, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
 import { noRoom } from '../fleet/room.js'
 import { Name } from '../links/message-parser.js'
 import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
@@ -82,6 +82,14 @@ export const PEER_OPERATIONS: Operations = {
     result: v.void(),
     handle: ({ archive, workload, ticket }, context) =>
       context.fleet.checkpoints.send(peerOf(context), workload, ticket, context.signal, archive),
+  }),
+
+  restore: operation({
+    summary: 'Replaces the state of a durable program of this node by the checkpoint of a backup.',
+    right: 'deploy',
+    args: v.object({ workload: Name, epoch: Epoch, image: ImageSchema }),
+    result: v.void(),
+    handle: (request, { fleet }) => fleet.restores.receive(request),
   }),
 
   run: operation({

@@ -125,9 +125,10 @@ export interface DurableWorkload extends WasmWorkload {
    * Goes on from a checkpoint that `keepFormer` was given. What has happened since is lost, and held requests are answered with zero bytes.
    *
    * @param checkpoint - Gives its bytes, each time that it is called.
+   * @param options - With `isFromBackup` it may be any whole checkpoint, also one of another workload.
    * @throws `ERR_MIGRATION_STATE_INVALID`, `ERR_WORKLOAD_DISK_FULL`. The present program then goes on.
    */
-  revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void>
+  revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void>
 }
 
 /** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */

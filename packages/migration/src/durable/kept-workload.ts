@@ -224,8 +224,8 @@ export class KeptWorkload implements DurableWorkload {
     return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
   }
 
-  async revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#replace((present, change) => predecessorOf(present, checkpoint, change))
+  async revert(checkpoint: () => AsyncIterable<Uint8Array>, { isFromBackup = false } = {}): Promise<void> {
+    await this.#replace((present, change) => predecessorOf(present, checkpoint, { ...change, isFromBackup }))
   }
 
   async setStopped(stoppedBy: Profile['stoppedBy']): Promise<void> {

@@ -1,4 +1,5 @@
-import { invalidState } from '../wasm/errors.js'
+import { checkRun } from '../wasm/driver/wasm-driver.js'
+import { invalidState, unsupported } from '../wasm/errors.js'
 import { checkModule } from '../wasm/module/module-check.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { stateOf, wholeParts } from './checkpoint-copies.js'
@@ -8,7 +9,7 @@ import { fillMemory } from './recovery.js'
 import type { Change, Successor } from './upgrade.js'
 
 /**
- * Loads a checkpoint from before an upgrade, and hands it the clock and the clients of `present`, so that no request is carried out twice.
+ * Loads a checkpoint from before an upgrade or from a backup, and hands it the clock and the clients of `present`, so that no request is carried out twice.
  * `present` runs on until the checkpoint is loaded and verified.
  *
  * @param checkpoint - Gives the bytes. It is called twice, since the size of the memory stands at their end.
@@ -17,16 +18,20 @@ import type { Change, Successor } from './upgrade.js'
 export async function predecessorOf(
   present: Instance,
   checkpoint: () => AsyncIterable<Uint8Array>,
-  { profile, runtime }: Change,
+  { isFromBackup, profile, runtime }: Change & { readonly isFromBackup: boolean },
 ): Promise<Successor> {
   const state = await stateOf(wholeParts(checkpoint(), new MemoryDigest(runtime.hash)))
-  if (state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')
-  const { maxMemoryBytes, memoryBytes } = state
+  if (!isFromBackup && state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')
+  const { memoryBytes } = state
   const parts = wholeParts(checkpoint(), new MemoryDigest(runtime.hash))
   let next: Instance | undefined
   try {
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module') throw invalidState('this is no whole checkpoint')
+    // The limits of a workload may have changed since its backup.
+    const { maxMemoryBytes } = isFromBackup ? checkRun({ id: present.workload.id, module: first.value.module }, runtime) : state
+    if (memoryBytes > maxMemoryBytes)
+      throw unsupported(`the checkpoint has ${memoryBytes} bytes of memory, and is limited to ${maxMemoryBytes}; raise its demand`)
     checkModule(first.value.module, maxMemoryBytes)
     next = new Instance(runtime, { id: present.workload.id, profile, module: first.value.module, maxMemoryBytes })
     await next.load({ seed: 0, restoring: true, memoryBytes })
@@ -35,7 +40,9 @@ export async function predecessorOf(
     await present.thread.call('stopUnlessBusy', true)
     present.isRetired = true
     const { host, refused } = await present.thread.call('retire', undefined)
-    await next.thread.call('rewind', { saved: decodeHostState(state.host, profile.limits), present: host })
+    const saved = decodeHostState(state.host, state.profile.limits)
+    // The clock of a namesake may be behind the one that the memory knows.
+    await next.thread.call('rewind', { saved, present: { ...host, nowMs: Math.max(host.nowMs, saved.nowMs) } })
     await next.thread.call('record', { failure: null, refused })
     return { next, report: undefined }
   } catch (error) {

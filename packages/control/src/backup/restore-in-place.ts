@@ -1,0 +1,202 @@
+// Restores a workload or a tenant where it runs. No workload is ended for that: its owner swaps the state in one durable step, as in an
+// upgrade. So a crash leaves each with its former or its restored state, and the loop never finds one missing.
+import type { OperationCall } from '@dwcp/core'
+import type { TransactionStep } from '@dwcp/core/consensus'
+import { messageOf } from '@dwcp/base'
+import { systemClock } from '@dwcp/interface'
+import { backupError } from '../errors.js'
+import type { Parts } from '../loop/parts.js'
+import { whoIs, writeSpecs } from '../operations/write-specs.js'
+import { namesOf, type Spec } from '../specs/spec.js'
+import { Contents } from '../store/contents.js'
+import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
+import { some } from '../store/leftovers.js'
+import { Store } from '../store/store.js'
+import { counterKey } from '../store/store-quota.js'
+import { readProgram, storedAs } from '../store/stored-programs.js'
+import { lendPieces } from './directory.js'
+import { MACHINE } from './machines.js'
+import { timeOf, workloadsIn } from './manifest.js'
+import type { OpenBackup } from './place.js'
+import { restoreStore, startUnderOwnName } from './restore.js'
+import { startLoneNode } from './stored-keys.js'
+
+/** Names either a workload, which may be a spec or a class with shards, or a tenant. */
+export interface InPlaceOrder {
+  readonly workload?: string | undefined
+  readonly tenant?: string | undefined
+  readonly dryRun?: boolean | undefined
+}
+
+/** What a restore in place has replaced, or would replace, and what it leaves as it is. */
+export interface InPlaceOutcome {
+  readonly workloads: readonly string[]
+  readonly replaces: readonly string[]
+  readonly stays: readonly string[]
+}
+
+/** One change. All are worked out and checked before the first is made. */
+interface Step {
+  readonly subject: string
+  readonly what: string
+  run(): Promise<unknown>
+}
+
+type WorkloadPart = ReturnType<typeof workloadsIn>[number]
+
+/** What the store of the backup has about the tenant or the spec. */
+interface Saved {
+  /** The specs that the cluster no longer has, with their programs. */
+  readonly specs: readonly Spec[]
+  readonly keys: ReadonlyMap<string, Uint8Array>
+}
+
+/** A transaction has at most 128 steps, and one entry of the log about 500 KiB. */
+const BATCH = { steps: 100, bytes: 256 << 10 }
+
+const firstShardOf = (workload: string): string => workload.replace(/~\d+$/, '')
+
+/** @throws `ERR_CONTROL_BACKUP`, `ERR_CONTROL_BACKUP_DAMAGED`; what `apply` throws for the specs that come back. */
+export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: InPlaceOrder, call: OperationCall): Promise<InPlaceOutcome> {
+  const { audit, contents, node, store } = parts
+  const { signal } = call
+  const { workload } = order
+  const { id } = backup.manifest
+  await store.sync(signal)
+  const grants = await store.use(signal, () => node.ownership.grants())
+  const running = grants.flatMap((grant) => (grant.ended === undefined ? [grant.workload] : []))
+  const saved = await readSaved(parts, backup, order, signal)
+  const ofSpec = [contents.spec('workload', workload ?? '')?.spec, ...saved.specs].flatMap((spec) => (spec ? namesOf(spec) : []))
+  const isMeant = (name: string): boolean =>
+    workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, firstShardOf(name)].includes(workload) || ofSpec.includes(name)
+  const all = workloadsIn(backup.manifest)
+  const found = all.filter((part) => isMeant(part.workload))
+  if (workload !== undefined && found.length === 0)
+    throw backupError(`the backup ${id} has no workload ${workload}; it has ${some(all.map((part) => part.workload)) || 'none'}`)
+
+  const stays: string[] = []
+  const restored: Step[] = []
+  // The first shard comes last, since clients find the program by it.
+  for (const part of found.toSorted((one, other) => Number(other.workload.includes('~')) - Number(one.workload.includes('~')))) {
+    const why = whyNotRestored(parts, part, all, running)
+    if (why === undefined) restored.push(await stepFor(parts, backup, part, signal))
+    else if (workload === undefined) stays.push(`${part.workload}: ${why}`)
+    else throw backupError(`${part.workload} cannot be restored in place: ${why}`)
+  }
+  const workloads = restored.map(({ subject }) => subject)
+  const newer = running.filter((name) => isMeant(name) && !found.some((part) => part.workload === name))
+  if (newer.length > 0) stays.push(`what the backup does not have: ${some(newer)}`)
+
+  // The loop would start a workload empty whose spec came back without its state.
+  const isWhole = (spec: Spec): boolean =>
+    spec.kind !== 'workload' ||
+    (spec.machine === undefined && !(spec.durable ?? spec.program !== undefined)) ||
+    namesOf(spec).every((name) => workloads.includes(name))
+  const specs = saved.specs.filter(isWhole)
+  for (const { name } of saved.specs.filter((spec) => !isWhole(spec))) stays.push(`the spec ${name} stays deleted, since not all its state comes back`)
+  if (specs.length > 0) await writeSpecs(parts, { specs, dryRun: true }, call)
+  const declaring = (kind: string): readonly Step[] =>
+    specs
+      .filter((spec) => spec.kind === kind)
+      .map((spec) => ({ subject: spec.name, what: `the deleted ${kind} spec ${spec.name}`, run: () => writeSpecs(parts, { specs: [spec] }, call) }))
+  const keys = workload === undefined ? await keySteps(parts, order.tenant ?? '', saved.keys, signal) : []
+  const steps = [...declaring('tenant'), ...keys, ...restored, ...declaring('workload')]
+
+  for (const [index, { run, subject, what }] of (order.dryRun ? [] : steps).entries()) {
+    try {
+      await audit.commit([{ who: whoIs(call), what: 'restore', subject, why: `${what}, from the backup of ${timeOf(id)}` }], [], { signal })
+      call.emit({ event: 'part', part: subject })
+      await run()
+    } catch (error) {
+      const done = index > 0 ? ` Restored are: ${some(steps.slice(0, index).map((step) => step.what))}.` : ''
+      throw backupError(`the restore of ${id} has stopped at ${subject}: ${messageOf(error)}.${done} Repeat the command to restore all`)
+    }
+  }
+  return { workloads, replaces: steps.map(({ what }) => what), stays }
+}
+
+/** A declared workload needs nothing of the backup's store, which may be large. */
+async function readSaved({ contents }: Parts, backup: OpenBackup, { tenant, workload }: InPlaceOrder, signal: AbortSignal): Promise<Saved> {
+  if (workload !== undefined && (contents.declared.has(workload) || contents.spec('workload', workload))) return { specs: [], keys: new Map() }
+  await using lone = await startLoneNode(backup.scratch)
+  await restoreStore(backup, lone, signal)
+  const store = new Store(lone.store, systemClock, signal)
+  await store.load()
+  const meant = new Contents(store).specs().filter(({ isDeleted, spec: { kind, name } }) => {
+    if (isDeleted) return false
+    if (workload !== undefined) return kind === 'workload' && name === workload
+    return kind === 'tenant' ? name === tenant : kind === 'workload' && name.startsWith(`${tenant}/`)
+  })
+  if (workload === undefined && !meant.some(({ spec }) => spec.kind === 'tenant'))
+    throw backupError(`the backup ${backup.manifest.id} has no tenant ${tenant}`)
+  const specs: Spec[] = []
+  for (const { spec } of meant.filter((one) => contents.spec(one.spec.kind, one.spec.name) === undefined))
+    specs.push(spec.kind === 'workload' && spec.program ? { ...spec, program: await readProgram(store, storedAs(store, spec), signal) } : spec)
+  return { specs, keys: workload === undefined ? await keysOf(store, `${tenant}/`, signal) : new Map() }
+}
+
+/** Keys with a lease belong to clients that live now, and are left alone. */
+async function keysOf(store: Store, prefix: string, signal: AbortSignal): Promise<ReadonlyMap<string, Uint8Array>> {
+  return new Map((await store.readAll(prefix, signal)).entries.flatMap(({ key, lease, value }) => (lease ? [] : [[key, value]])))
+}
+
+function whyNotRestored({ contents, node }: Parts, part: WorkloadPart, all: readonly WorkloadPart[], running: readonly string[]): string | undefined {
+  const name = part.workload
+  const declared = contents.declared.get(name)
+  if (part.kind === MACHINE) return 'it is a machine; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
+  if (declared?.isDeleted) return 'it is being deleted; restore it when dwcp specs no longer lists it'
+  const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
+  if (handOver !== undefined) return handOver.why
+  const isProgram = declared === undefined || (declared.isDurable && declared.spec.program !== undefined)
+  if (!isProgram || (running.includes(name) && node.ownership.known(name)?.keepers === undefined))
+    return 'what has that name now is no durable program; delete that first, or restore a copy with --as'
+  // An object would be looked for in the wrong shard. Without its first shard, a class is one that an earlier attempt has begun to start.
+  const first = firstShardOf(name)
+  const countIn = (names: readonly string[]): number => names.filter((one) => firstShardOf(one) === first).length
+  const saved = countIn(all.map(({ workload }) => workload))
+  const present = contents.declared.get(first)?.spec.shards ?? (contents.declared.has(first) ? 1 : running.includes(first) ? countIn(running) : saved)
+  return present === saved ? undefined : `it has ${present} shards now, and ${saved} in the backup; restore a copy with --as`
+}
+
+/** Verifies the checkpoint, and checks that its owner can take it. */
+async function stepFor(parts: Parts, backup: OpenBackup, part: WorkloadPart, signal: AbortSignal): Promise<Step> {
+  const { node, store } = parts
+  const name = part.workload
+  const file = await backup.file(part.name)
+  const checkpoint = { lengthBytes: part.bytes, stream: () => lendPieces(file) }
+  const owner = await store.use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined)).catch((error: unknown) => {
+ throw backupError(`${name} cannot be restored in place: ${messageOf(error)}`)
+})
+  return {
+    subject: name,
+    what: owner === undefined ? `${name}, which does not run` : `the state of ${name} on ${owner}`,
+    async run() {
+      const replace = async (): Promise<boolean> => (await node.backups.replace?.(name, checkpoint, signal)) ?? false
+      // One that does not run has no state to lose. If the loop starts it first, that state is replaced.
+      if (await replace()) return
+      await startUnderOwnName(parts, backup, part, signal).catch(async (error: unknown) => (await replace()) || Promise.reject(error))
+    },
+  }
+}
+
+async function keySteps({ store }: Parts, tenant: string, saved: Saved['keys'], signal: AbortSignal): Promise<readonly Step[]> {
+  const present = await keysOf(store, `${tenant}/`, signal)
+  const puts = [...saved].filter(([key, value]) => !present.has(key) || Buffer.compare(value, present.get(key) ?? value) !== 0)
+  const deletions = [...present.keys()].filter((key) => !saved.has(key))
+  const run = async (): Promise<void> => {
+    let [batch, bytes]: [TransactionStep[], number] = [[], 0]
+    // Without its counter, the tenant's bytes are counted anew.
+    const flush = async (): Promise<void> => {
+      await store.use(signal, (kv, options) => kv.txn([...batch, { delete: counterKey(tenant) }], options))
+      ;[batch, bytes] = [[], 0]
+    }
+    for (const [key, value] of [...deletions.map((one) => [one, undefined] as const), ...puts]) {
+      if (batch.length === BATCH.steps || bytes + (value?.length ?? 0) > BATCH.bytes) await flush()
+      batch.push(value === undefined ? { delete: key } : { put: key, value })
+      bytes += key.length + (value?.length ?? 0)
+    }
+    await flush()
+  }
+  const what = `the keys that begin with ${tenant}/ (${puts.length} to write, ${deletions.length} to delete)`
+  return puts.length + deletions.length === 0 ? [] : [{ subject: `${tenant}/`, what, run }]
+}

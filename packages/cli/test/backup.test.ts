@@ -39,6 +39,19 @@ async function startMember(home: string, id: string) {
   return { ...started, prints, caller, client, get, close }
 }
 
+/** Runs a command for the member `a` on a terminal, and answers when that shows `prompt`. @returns its exit status and the screen */
+async function typeInto(home: string, words: string, prompt: RegExp, answer?: string): Promise<string> {
+  const env = { ...process.env, NODE: process.execPath, MAIN: join(import.meta.dirname, '../dist/main.js'), DIR: join(home, 'a') }
+  const terminal = spawn('script', ['--quiet', '--return', '--command', `"$NODE" "$MAIN" ${words} --dir "$DIR"`, '/dev/null'], { env })
+  onTestFinished(() => void terminal.kill('SIGKILL'))
+  const closed = once(terminal, 'close')
+  let screen = ''
+  terminal.stdout.on('data', (text) => (screen += text))
+  await expect.poll(() => screen, WAIT).toMatch(prompt)
+  if (answer !== undefined) terminal.stdin.write(answer)
+  return `${(await closed)[0]} ${screen}`
+}
+
 /** The write with this number: the number, and bytes that follow from it. */
 const valueOf = (serial: number): Buffer =>
   Buffer.concat([
@@ -178,27 +191,39 @@ test.runIf(IS_WHOLE)('the shards of a class come back together, under another na
   await a.prints('backup restore --workload counter --as copy --yes', 'restored copy, copy~1, copy~2')
   await add(a, 'copy', 2)
   await add(a, 'counter', 3)
+  await a.prints('backup restore --workload counter --in-place', /counter~2 on a[^]*Confirm it with --yes/, 2)
+  await a.prints('backup restore --workload counter --in-place --yes', 'the state of counter~1 on a')
+  await add(a, 'counter', 2)
   await x.prints(`backup restore --from ${to} --yes`, 'restored')
   await add(x, 'counter', 2)
+})
+
+test.runIf(hasScript && IS_WHOLE)('on a terminal, a restore in place and a deletion say what they destroy, and ask', LONG, async () => {
+  const home = await openHome()
+  const a = await startMember(home, 'a')
+  writeFileSync(join(home, 'cart.yaml'), 'kind: workload\nname: cart\nprogram: kv\n')
+  await a.prints(`apply ${join(home, 'cart.yaml')} --wait`, 'cart runs on a')
+  await a.client.request('cart', kv.put('key', Buffer.from('old')))
+  await a.prints(`backup run --to ${join(home, 'backups')}`, 'wrote')
+  await a.client.request('cart', kv.put('key', Buffer.from('new')))
+  const restore = 'backup restore --workload cart --in-place'
+  expect(await typeInto(home, restore, /the state of cart on a[^]*Type yes: /, 'no\n')).toMatch(/^130 [^]*nothing was restored/)
+  expect(String(await a.get('cart', 'key'))).toBe('new')
+  expect(await typeInto(home, restore, /Type yes: /, 'yes\n')).toMatch(/^0 /)
+  expect(String(await a.get('cart', 'key'))).toBe('old')
+  expect(await typeInto(home, 'delete cart', /deleted: cart on a[^]*Type yes: /, '\n')).toMatch(/^130 [^]*nothing was deleted/)
+  await a.prints('specs', /cart +running/)
+  await a.prints('control pause', 'paused')
+  expect(await typeInto(home, 'delete cart', /Type yes: /, 'yes\n')).toMatch(/^0 [^]*cart is deleted/)
+  for (const flag of ['--yes', '--json']) expect(await typeInto(home, `delete cart ${flag}`, /deleted/)).toMatch(/^0 /)
 })
 
 test.runIf(hasScript)('on a terminal, a restore asks first and takes only yes', LONG, async () => {
   const home = await openHome()
   const a = await startMember(home, 'a')
   await a.prints(`backup run --to ${join(home, 'backups')}`, 'wrote')
-  const type = async (answer: string): Promise<string> => {
-    const env = { ...process.env, NODE: process.execPath, MAIN: join(import.meta.dirname, '../dist/main.js'), DIR: join(home, 'a') }
-    const terminal = spawn('script', ['--quiet', '--return', '--command', '"$NODE" "$MAIN" backup restore --dir "$DIR"', '/dev/null'], {
-      env,
-    })
-    onTestFinished(() => void terminal.kill('SIGKILL'))
-    const closed = once(terminal, 'close')
-    let screen = ''
-    terminal.stdout.on('data', (text) => (screen += text))
-    await expect.poll(() => screen, WAIT).toMatch(/Is the old cluster down for good\?.*Type yes: /)
-    terminal.stdin.write(answer)
-    return `${(await closed)[0]} ${screen}`
-  }
+  const type = (answer: string): Promise<string> =>
+    typeInto(home, 'backup restore', /Is the old cluster down for good\?.*Type yes: /, answer)
   expect(await type('y\n')).toMatch(/^130 [^]*nothing was restored/)
   expect(await type('yes\n')).toMatch(/^0 [^]*restored .* as of/)
 })

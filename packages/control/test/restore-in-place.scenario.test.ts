@@ -39,7 +39,11 @@ test('a workload is restored on its owner without ending, its keeper has that st
   await other.control.setPaused(false)
   await other.control.wait([{ kind: 'workload', name: 'cart' }])
   expect(await count(other, 'cart')).toEqual([3, 2])
-  expect((await decisions(other, 'cart')).filter((one) => /start|restore/.test(one))).toEqual(['loop start', 'local restore', 'local backup.restore'])
+  expect((await decisions(other, 'cart')).filter((one) => /start|restore/.test(one))).toEqual([
+    'loop start',
+    'local restore',
+    'local backup.restore',
+  ])
 })
 
 test('a tenant gets its state, its keys and its deleted specs back, also after an interruption', LONG, async () => {
@@ -49,9 +53,21 @@ test('a tenant gets its state, its keys and its deleted specs back, also after a
   const shop = new ControlClient((name, args) => node.operations.call(name, args, { tenant: 'shop', role: 'deployer' }))
   const store = await node.kv
   const keys = async (): Promise<string> =>
-    (await store.range({ prefix: 'shop/' })).entries.map(({ key, value }) => `${key}=${Buffer.from(value)}`).join()
-  await control.apply([{ kind: 'tenant', name: 'shop' }, { ...workload, name: 'other', program: counter(1) }], { wait: true })
-  await shop.apply([{ ...workload, name: 'shop/cart', program: counter(1) }, { ...workload, name: 'shop/gone', program: counter(2) }], { wait: true })
+    (await store.range({ prefix: 'shop/' })).entries.map(({ key, value }) => `${key}=${Buffer.from(value).toString()}`).join()
+  await control.apply(
+    [
+      { kind: 'tenant', name: 'shop' },
+      { ...workload, name: 'other', program: counter(1) },
+    ],
+    { wait: true },
+  )
+  await shop.apply(
+    [
+      { ...workload, name: 'shop/cart', program: counter(1) },
+      { ...workload, name: 'shop/gone', program: counter(2) },
+    ],
+    { wait: true },
+  )
   await store.txn(['shop/kept', 'shop/lost'].map((put) => ({ put, value: 'old' })))
   for (const name of ['shop/cart', 'shop/gone']) await count(a, name)
   await node.operations.call('backup.run', { to: join(members.home, 'shop'), tenant: 'shop' })
@@ -72,7 +88,11 @@ test('a tenant gets its state, its keys and its deleted specs back, also after a
   expect(replaces).toEqual(expect.arrayContaining(['the state of shop/cart on a', 'the deleted workload spec shop/gone']))
   expect(stays).toEqual(['what the backup does not have: shop/later'])
   await shop.wait([{ kind: 'workload', name: 'shop/gone' }])
-  expect([await count(a, 'shop/cart'), await count(a, 'shop/gone'), await count(a, 'other')]).toEqual([[2, 1], [2, 2], [2, 1]])
+  expect([await count(a, 'shop/cart'), await count(a, 'shop/gone'), await count(a, 'other')]).toEqual([
+    [2, 1],
+    [2, 2],
+    [2, 1],
+  ])
   expect((await decisions(a, 'shop/gone')).filter((one) => one === 'loop start')).toHaveLength(1)
 })
 
@@ -80,7 +100,13 @@ test('a namesake takes the state of its predecessor, and a backup has the progra
   const members = new Members('a')
   const a = await members.start('a')
   const [to, cart] = [join(members.home, 'backups'), { ...workload, name: 'shop/cart' }]
-  await a.control.apply([{ kind: 'tenant', name: 'shop' }, { ...cart, program: counter(1) }], { wait: true })
+  await a.control.apply(
+    [
+      { kind: 'tenant', name: 'shop' },
+      { ...cart, program: counter(1) },
+    ],
+    { wait: true },
+  )
   await a.control.apply([{ ...cart, program: counter(2) }], { wait: true })
   await count(a, cart.name)
   await a.node.operations.call('backup.run', { to, tenant: 'shop' })
@@ -95,26 +121,34 @@ test('a namesake takes the state of its predecessor, and a backup has the progra
   expect(await count(x, cart.name)).toEqual([2, 1])
 })
 
-test.runIf(IS_WHOLE)('an owner that ends at any moment of a restore comes back with one of the two states', { timeout: 600_000 }, async () => {
-  const members = new Members('a')
-  let a = await members.start('a')
-  await a.control.apply([{ ...workload, name: 'cart', program: await loadWorkload('kv') }], { wait: true })
-  const write = async (mark: number): Promise<void> => {
-    for (const key of ['first', 'second']) await a.node.request('cart', kv.put(key, Buffer.concat([Uint8Array.of(mark), randomBytes(500_000)])))
-  }
-  const read = async (key: string): Promise<unknown> => kv.decode((await a.node.request('cart', kv.get(key))).payload).value[0]
-  await write(1)
-  await a.node.operations.call('backup.run', { to: join(members.home, 'backups') })
-  for (const delayMs of [0, 5, 10, 20, 40, 80, 160, 320]) {
-    await write(2)
-    const { node } = a
-    const closed = new Promise((done) => {
-      const onEvent = (): unknown => setTimeout(() => done(node.close()), delayMs)
-      restore(a, { workload: 'cart' }, { onEvent }).catch(() => undefined)
-    })
-    await closed
-    a = await members.start('a')
-    expect([[1, 1], [2, 2]]).toContainEqual([await eventually(() => read('first')), await read('second')])
-  }
-  expect((await decisions(a, 'cart')).filter((one) => one === 'loop start')).toHaveLength(1)
-})
+test.runIf(IS_WHOLE)(
+  'an owner that ends at any moment of a restore comes back with one of the two states',
+  { timeout: 600_000 },
+  async () => {
+    const members = new Members('a')
+    let a = await members.start('a')
+    await a.control.apply([{ ...workload, name: 'cart', program: await loadWorkload('kv') }], { wait: true })
+    const write = async (mark: number): Promise<void> => {
+      for (const key of ['first', 'second'])
+        await a.node.request('cart', kv.put(key, Buffer.concat([Uint8Array.of(mark), randomBytes(500_000)])))
+    }
+    const read = async (key: string): Promise<unknown> => kv.decode((await a.node.request('cart', kv.get(key))).payload).value[0]
+    await write(1)
+    await a.node.operations.call('backup.run', { to: join(members.home, 'backups') })
+    for (const delayMs of [0, 5, 10, 20, 40, 80, 160, 320]) {
+      await write(2)
+      const { node } = a
+      const closed = new Promise((done) => {
+        const onEvent = (): unknown => setTimeout(() => done(node.close()), delayMs)
+        restore(a, { workload: 'cart' }, { onEvent }).catch(() => undefined)
+      })
+      await closed
+      a = await members.start('a')
+      expect([
+        [1, 1],
+        [2, 2],
+      ]).toContainEqual([await eventually(() => read('first')), await read('second')])
+    }
+    expect((await decisions(a, 'cart')).filter((one) => one === 'loop start')).toHaveLength(1)
+  },
+)

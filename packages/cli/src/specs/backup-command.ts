@@ -76,7 +76,9 @@ export function addBackupCommand(program: Command): void {
     .description('Restores a backup into a temporary node that joins nobody and runs no program, and compares the digests.')
     .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
   choosing('restore')
-    .description('Restores a backup into this empty cluster, one workload of it into any cluster, or a workload or a tenant in place. It verifies the backup first.')
+    .description(
+      'Restores a backup into this empty cluster, one workload of it into any cluster, or a workload or a tenant in place. It verifies the backup first.',
+    )
     .option('--workload <name>', 'restore only this workload')
     .option('--as <name>', 'under this name')
     .option('--identity <directory>', 'restore only the authority and its identity, into this directory, before the first node starts')
@@ -111,7 +113,7 @@ async function restore(flags: BackupFlags): Promise<void> {
 async function restoreInPlace(flags: BackupFlags): Promise<void> {
   const { dryRun = false, tenant, workload, yes } = flags
   if ((workload ?? tenant) === undefined) throw usageError('--in-place needs --workload or --tenant')
-  const call = async (more: BackupFlags): Promise<InPlaceReport> => {
+  const call = async (more: Pick<BackupFlags, 'at' | 'dryRun'>): Promise<InPlaceReport> => {
     let answer: unknown
     await callWithPlace('backup.restore-in-place', { ...flags, ...more }, (given) => (answer = given))
     return answerWith<InPlaceReport>(answer, 'time', 'replaces', 'stays')

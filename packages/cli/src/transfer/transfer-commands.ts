@@ -27,9 +27,7 @@ const GET_EXAMPLES = `
 Examples:
   dwcp get dwcp://backup.example:${TRANSFER_PORT}/from-laptop/photos . --tls-key k.pem --tls-cert c.pem --tls-ca ca.pem
   dwcp get dwcp://localhost/ everything          all that is served there
-  dwcp get me@nas:backups/photos .               over ssh
-  dwcp get                                       all specs of the group
-  dwcp get cart --json                           one spec`
+  dwcp get me@nas:backups/photos .               over ssh`
 
 export function addTransferCommands(program: Command): void {
   addStoreFlags(addTransferFlags(program.command('serve')))

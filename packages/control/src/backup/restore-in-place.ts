@@ -1,8 +1,9 @@
 // Restores a workload or a tenant where it runs. No workload is ended for that: its owner swaps the state in one durable step, as in an
 // upgrade. So a crash leaves each with its former or its restored state, and the loop never finds one missing.
+
+import { messageOf } from '@dwcp/base'
 import type { OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
-import { messageOf } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
@@ -39,7 +40,7 @@ export interface InPlaceOutcome {
 interface Step {
   readonly subject: string
   readonly what: string
-  run(): Promise<unknown>
+  readonly run: () => Promise<unknown>
 }
 
 type WorkloadPart = ReturnType<typeof workloadsIn>[number]
@@ -93,12 +94,17 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     (spec.machine === undefined && !(spec.durable ?? spec.program !== undefined)) ||
     namesOf(spec).every((name) => workloads.includes(name))
   const specs = saved.specs.filter(isWhole)
-  for (const { name } of saved.specs.filter((spec) => !isWhole(spec))) stays.push(`the spec ${name} stays deleted, since not all its state comes back`)
+  for (const { name } of saved.specs.filter((spec) => !isWhole(spec)))
+    stays.push(`the spec ${name} stays deleted, since not all its state comes back`)
   if (specs.length > 0) await writeSpecs(parts, { specs, dryRun: true }, call)
   const declaring = (kind: string): readonly Step[] =>
     specs
       .filter((spec) => spec.kind === kind)
-      .map((spec) => ({ subject: spec.name, what: `the deleted ${kind} spec ${spec.name}`, run: () => writeSpecs(parts, { specs: [spec] }, call) }))
+      .map((spec) => ({
+        subject: spec.name,
+        what: `the deleted ${kind} spec ${spec.name}`,
+        run: () => writeSpecs(parts, { specs: [spec] }, call),
+      }))
   const keys = workload === undefined ? await keySteps(parts, order.tenant ?? '', saved.keys, signal) : []
   const steps = [...declaring('tenant'), ...keys, ...restored, ...declaring('workload')]
 
@@ -117,7 +123,8 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
 
 /** A declared workload needs nothing of the backup's store, which may be large. */
 async function readSaved({ contents }: Parts, backup: OpenBackup, { tenant, workload }: InPlaceOrder, signal: AbortSignal): Promise<Saved> {
-  if (workload !== undefined && (contents.declared.has(workload) || contents.spec('workload', workload))) return { specs: [], keys: new Map() }
+  if (workload !== undefined && (contents.declared.has(workload) || contents.spec('workload', workload)))
+    return { specs: [], keys: new Map() }
   await using lone = await startLoneNode(backup.scratch)
   await restoreStore(backup, lone, signal)
   const store = new Store(lone.store, systemClock, signal)
@@ -131,7 +138,9 @@ async function readSaved({ contents }: Parts, backup: OpenBackup, { tenant, work
     throw backupError(`the backup ${backup.manifest.id} has no tenant ${tenant}`)
   const specs: Spec[] = []
   for (const { spec } of meant.filter((one) => contents.spec(one.spec.kind, one.spec.name) === undefined))
-    specs.push(spec.kind === 'workload' && spec.program ? { ...spec, program: await readProgram(store, storedAs(store, spec), signal) } : spec)
+    specs.push(
+      spec.kind === 'workload' && spec.program ? { ...spec, program: await readProgram(store, storedAs(store, spec), signal) } : spec,
+    )
   return { specs, keys: workload === undefined ? await keysOf(store, `${tenant}/`, signal) : new Map() }
 }
 
@@ -140,7 +149,12 @@ async function keysOf(store: Store, prefix: string, signal: AbortSignal): Promis
   return new Map((await store.readAll(prefix, signal)).entries.flatMap(({ key, lease, value }) => (lease ? [] : [[key, value]])))
 }
 
-function whyNotRestored({ contents, node }: Parts, part: WorkloadPart, all: readonly WorkloadPart[], running: readonly string[]): string | undefined {
+function whyNotRestored(
+  { contents, node }: Parts,
+  part: WorkloadPart,
+  all: readonly WorkloadPart[],
+  running: readonly string[],
+): string | undefined {
   const name = part.workload
   const declared = contents.declared.get(name)
   if (part.kind === MACHINE) return 'it is a machine; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
@@ -154,7 +168,8 @@ function whyNotRestored({ contents, node }: Parts, part: WorkloadPart, all: read
   const first = firstShardOf(name)
   const countIn = (names: readonly string[]): number => names.filter((one) => firstShardOf(one) === first).length
   const saved = countIn(all.map(({ workload }) => workload))
-  const present = contents.declared.get(first)?.spec.shards ?? (contents.declared.has(first) ? 1 : running.includes(first) ? countIn(running) : saved)
+  const present =
+    contents.declared.get(first)?.spec.shards ?? (contents.declared.has(first) ? 1 : running.includes(first) ? countIn(running) : saved)
   return present === saved ? undefined : `it has ${present} shards now, and ${saved} in the backup; restore a copy with --as`
 }
 
@@ -164,9 +179,11 @@ async function stepFor(parts: Parts, backup: OpenBackup, part: WorkloadPart, sig
   const name = part.workload
   const file = await backup.file(part.name)
   const checkpoint = { lengthBytes: part.bytes, stream: () => lendPieces(file) }
-  const owner = await store.use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined)).catch((error: unknown) => {
- throw backupError(`${name} cannot be restored in place: ${messageOf(error)}`)
-})
+  const owner = await store
+    .use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined))
+    .catch((error: unknown) => {
+      throw backupError(`${name} cannot be restored in place: ${messageOf(error)}`)
+    })
   return {
     subject: name,
     what: owner === undefined ? `${name}, which does not run` : `the state of ${name} on ${owner}`,

@@ -126,7 +126,9 @@ export async function restoreWorkload(
     const grant = await store.use(signal, () => node.ownership.current(id))
     // A declared machine that has lost its disks gets them back under its own name.
     if ((contents.declared.has(id) && part.kind !== MACHINE) || (grant !== undefined && grant.ended === undefined))
-      throw backupError(`the name ${id} is taken: choose another with --as${part.kind === MACHINE ? '' : ', or replace its state with --in-place'}`)
+      throw backupError(
+        `the name ${id} is taken: choose another with --as${part.kind === MACHINE ? '' : ', or replace its state with --in-place'}`,
+      )
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     bindings.push(...bindingOf(id, part, grant?.epoch))
   }

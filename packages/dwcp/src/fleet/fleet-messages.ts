@@ -254,7 +254,10 @@ const Durable = v.object({
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
 /** Names an image that is sent beforehand. */
-export const ImageSchema: v.GenericSchema<NonNullable<RunRequest['image']>> = v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })
+export const ImageSchema: v.GenericSchema<NonNullable<RunRequest['image']>> = v.object({
+  digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+  lengthBytes: Amount,
+})
 
 export const RunSchema: v.GenericSchema<RunRequest> = v.object({
   kind: v.literal('run'),

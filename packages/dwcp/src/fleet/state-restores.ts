@@ -24,7 +24,11 @@ export class StateRestores {
     this.#parts = parts
   }
 
-  async send({ epoch, owner, workload }: Target & { readonly owner: NodeId }, checkpoint: WorkloadImage, signal: AbortSignal): Promise<void> {
+  async send(
+    { epoch, owner, workload }: Target & { readonly owner: NodeId },
+    checkpoint: WorkloadImage,
+    signal: AbortSignal,
+  ): Promise<void> {
     const { calls, durable, launches, self } = this.#parts
     if (owner === self) return durable.restore(workload, epoch, checkpoint)
     await launches.send({ ...LAUNCH, workload, image: checkpoint }, { to: owner, isPlain: false, signal }, ({ image }) =>
@@ -36,7 +40,9 @@ export class StateRestores {
   receive({ epoch, image, workload }: Target & Required<Pick<RunRequest, 'image'>>): Promise<void> {
     const { durable, launches } = this.#parts
     return launches.receive({ ...LAUNCH, kind: 'run', workload, image }, ({ image: checkpoint }) =>
-      checkpoint ? durable.restore(workload, epoch, checkpoint) : Promise.reject(new DwcpError('ERR_CORE_NO_IMAGE', 'no checkpoint was sent')),
+      checkpoint
+        ? durable.restore(workload, epoch, checkpoint)
+        : Promise.reject(new DwcpError('ERR_CORE_NO_IMAGE', 'no checkpoint was sent')),
     )
   }
 }

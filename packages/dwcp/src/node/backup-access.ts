@@ -29,7 +29,8 @@ export function backupAccess(
     if (grant === undefined || grant.ended !== undefined) return undefined
     const { owner } = grant
     if (owner !== id && !fleet.view.isAlive(owner)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${owner} does not answer`)
-    if (!fleet.view.supports(owner, feature)) throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
+    if (!fleet.view.supports(owner, feature))
+      throw new DwcpError('ERR_CORE_OLDER_NODE', `its node ${owner} has an older version: upgrade it`)
     return grant
   }
   return {

@@ -224,8 +224,8 @@ export class KeptWorkload implements DurableWorkload {
     return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
   }
 
-  async revert(checkpoint: () => AsyncIterable<Uint8Array>, { isFromBackup = false } = {}): Promise<void> {
-    await this.#replace((present, change) => predecessorOf(present, checkpoint, { ...change, isFromBackup }))
+  async revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void> {
+    await this.#replace((present, change) => predecessorOf(present, checkpoint, { ...change, ...options }))
   }
 
   async setStopped(stoppedBy: Profile['stoppedBy']): Promise<void> {

@@ -18,7 +18,7 @@ import type { Change, Successor } from './upgrade.js'
 export async function predecessorOf(
   present: Instance,
   checkpoint: () => AsyncIterable<Uint8Array>,
-  { isFromBackup, profile, runtime }: Change & { readonly isFromBackup: boolean },
+  { isFromBackup, profile, runtime }: Change & { readonly isFromBackup?: boolean },
 ): Promise<Successor> {
   const state = await stateOf(wholeParts(checkpoint(), new MemoryDigest(runtime.hash)))
   if (!isFromBackup && state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')

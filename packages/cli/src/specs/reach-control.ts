@@ -28,7 +28,7 @@ export async function withControl(
     if (view.group !== undefined)
       throw cliError(
         'ERR_CLI_CONTROL',
-        `${view.self} has no control plane: its version is older, or its application does not call startControl`,
+        `${view.self} has no control plane that knows this command: its version is older, or its application does not call startControl`,
       )
     throw cliError('ERR_CLI_NO_GROUP', `the control plane needs a group, and ${view.self} is in none: start it with --group ${view.self}`)
   }

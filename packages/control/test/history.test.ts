@@ -67,6 +67,10 @@ test('racing applies get a revision each, ten are kept with their programs, and 
   const racing = await Promise.allSettled([control.rollback('cart', { to: 2 }), control.rollback('cart', { to: 3 })])
   expect(racing.flatMap((one) => (one.status === 'rejected' ? [one.reason.code] : []))).toEqual(['ERR_CONTROL_REPLACED'])
 
+  await control.apply([{ ...idle, program: counter(12) }])
+  await control.apply([{ ...idle, program: counter(12), stopped: true }])
+  await control.rollback('cart')
+  expect((await control.history('cart')).revisions.slice(-2)).toMatchObject([{ number: 13 }, { rollbackTo: 12, spec: { stopped: true } }])
   await control.delete('cart', { wait: true })
   await control.apply([{ ...idle, program: counter(1) }])
   expect(await numbersOf(control)).toEqual([1])

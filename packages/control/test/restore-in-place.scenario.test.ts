@@ -96,7 +96,7 @@ test('a tenant gets its state, its keys and its deleted specs back, also after a
   expect((await decisions(a, 'shop/gone')).filter((one) => one === 'loop start')).toHaveLength(1)
 })
 
-test('a namesake takes the state of its predecessor, and a backup has the programs of former revisions', LONG, async () => {
+test('a stopped namesake takes the state of its predecessor, and a backup has the programs of former revisions', LONG, async () => {
   const members = new Members('a')
   const a = await members.start('a')
   const [to, cart] = [join(members.home, 'backups'), { ...workload, name: 'shop/cart' }]
@@ -112,7 +112,10 @@ test('a namesake takes the state of its predecessor, and a backup has the progra
   await a.node.operations.call('backup.run', { to, tenant: 'shop' })
   await a.control.delete(cart.name, { wait: true })
   await a.control.apply([{ ...cart, program: counter(2) }], { wait: true })
+  await a.node.operations.call('stop', { workload: cart.name })
   await restore(a, { workload: cart.name, tenant: 'shop' })
+  await expect(count(a, cart.name)).rejects.toMatchObject({ code: 'ERR_CORE_STOPPED' })
+  await a.node.operations.call('start', { workload: cart.name })
   expect(await count(a, cart.name)).toEqual([2, 2])
 
   const x = await new Members('x').start('x')

@@ -6,7 +6,7 @@ import { decisions, eventually, Members, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const GRACE_MS = 660_000
-const cart = { kind: 'workload', name: 'cart' } as const
+const cart = { kind: 'workload', name: 'cart', upgradePause: '0s' } as const
 /** No node has room for it, so nothing is started. */
 const idle = { ...cart, demand: { cpu: 100 } } as const
 const numbersOf = async (control: ControlClient, name = 'cart'): Promise<readonly number[]> =>
@@ -25,9 +25,9 @@ test('a rollback keeps the state, passes over a release that has halted, and is 
   await node.request('cart', COUNT)
   await expect(control.rollback('cart')).rejects.toThrow('has no earlier revision')
   await expect(control.apply([{ ...cart, program: counter(2, { refusesState: true }) }], { wait: true })).rejects.toThrow('halted')
-  const third = { ...cart, program: counter(3), upgradePause: '0s' }
+  const third = { ...cart, program: counter(3), demand: { cpu: 0.2 } }
   const [diff] = await control.diff([third])
-  expect(diff?.differences).toMatchObject([{ key: 'program' }, { key: 'upgradePause', to: '0s' }])
+  expect(diff?.differences).toMatchObject([{ key: 'demand.cpu', to: '0.2' }, { key: 'program' }])
   await control.apply([third], { wait: true })
   await control.apply([third], { retry: true })
   members.skip(GRACE_MS)

@@ -60,7 +60,7 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
   return withControl(flags, async (control, output) => {
     const list = await control.get({ name })
     const rows = list.specs.map((one) => {
-      const source = one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.program?.slice(0, 19)) : undefined
+      const source = one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.driver ?? one.spec.program?.slice(0, 19)) : undefined
       return [one.kind, one.name, one.state + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })
     output.lines(

@@ -1,5 +1,5 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
-import { shardedModule, type UpgradeReport } from '@dwcp/core'
+import { type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
@@ -48,8 +48,8 @@ export async function carryOut({ node, ownCallers, store }: Parts, order: Order,
   }
   let answer: unknown
   if (action === 'start') {
-    const { domain = 'trusted', machine, nodeLabels = {}, replicas, shards = 1, whenFewer } = spec
-    const what = machine !== undefined ? { machine } : shards > 1 ? shardedModule(name, await order.module(), shards) : await order.module()
+    const { domain = 'trusted', nodeLabels = {}, replicas, whenFewer } = spec
+    const what = await runnableOf(order)
     const durable = isDurable && withoutUndefined({ replicas, whenFewer })
     await node.run(what, { id: name, on: order.node, demand, nodeLabels, domain, durable, signal })
   } else if (action === 'upgrade')
@@ -61,6 +61,13 @@ export async function carryOut({ node, ownCallers, store }: Parts, order: Order,
   // The next plan must see the result, which another member may have written to the log.
   await node.ownership.current(name)
   return v.is(Upgraded, answer) ? { losses: lossesOf(answer.upgrade), changes: changesIn(answer.upgrade) } : {}
+}
+
+async function runnableOf({ module, workload: { name, spec } }: Order): Promise<Runnable> {
+  const { config, driver, machine, shards = 1 } = spec
+  if (driver !== undefined) return { ...config, kind: driver }
+  if (machine !== undefined) return { machine }
+  return shards > 1 ? shardedModule(name, await module(), shards) : module()
 }
 
 function lossesOf(report: UpgradeReport): string | undefined {

@@ -79,6 +79,8 @@ function mistakeInTenant({ allowFetch = [], machines = [], name }: TenantSpec, t
 function mistakeIn({ demand, name, rules, spec, tenant }: Declared): string | undefined {
   if (rules.jurisdictionsOf(name)?.length === 0) return `${spec.name}: its tenant allows none of its jurisdictions`
   if (tenant === undefined) return undefined
+  // Nothing is known of what a driver lets its workloads reach.
+  if (spec.driver !== undefined) return `${spec.name}: a tenant can have programs and machines, but no workload of another driver`
   if (spec.machine !== undefined && !rules.tenant(tenant)?.machines?.includes(spec.machine))
     return `${spec.name}: the spec of the tenant ${tenant} has no ${spec.machine} in "machines"`
   return demand.cpuMilli < CPU_MILLI_MIN

@@ -66,7 +66,7 @@ const BATCH = 60
 /** The histories of a batch take at most about this much, which leaves room for its specs in one entry of the log. */
 const BATCH_HISTORY_BYTES = 256 << 10
 /** These travel with a workload from its start on. */
-const FIXED = ['machine', 'shards', 'durable', 'whenFewer', 'domain'] as const
+const FIXED = ['machine', 'driver', 'config', 'shards', 'durable', 'whenFewer', 'domain'] as const
 
 export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'user'>): string =>
   user ?? (principal ? `node:${principal.nodeId}` : 'local')
@@ -323,6 +323,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.kind !== 'workload') continue
     if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
     if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
+    if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }
@@ -344,7 +345,7 @@ function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<str
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
   const [one, other] = [former, next].map((spec) => ({
-    durable: spec.machine === undefined,
+    durable: spec.program !== undefined,
     shards: 1,
     whenFewer: 'go on',
     domain: 'trusted',

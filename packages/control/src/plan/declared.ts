@@ -31,8 +31,8 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
   for (const { spec, ...stored } of specs) {
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
-    const isDurable = spec.durable ?? spec.machine === undefined
-    const kind = spec.machine === undefined ? 'wasm' : 'qemu'
+    const isDurable = spec.durable ?? spec.program !== undefined
+    const kind = spec.driver ?? (spec.machine === undefined ? 'wasm' : 'qemu')
     const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
     for (const name of namesOf(spec))
       declared.set(name, { ...stored, name, spec, isDurable, demand, requirements, rules, tenant: rules.tenantOf(name) })

@@ -5,6 +5,7 @@ import { readCores } from '@dwcp/interface'
 import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
+import { DriverConfig, driverContradictions } from './driver-specs.js'
 import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
 import { storedBytes, storedDuration } from './stored-amounts.js'
 
@@ -178,6 +179,8 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     name: Name,
     program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
     machine: v.optional(Name),
+    driver: v.optional(Name),
+    config: v.optional(DriverConfig),
     count: v.optional(integer(1, WORKLOADS_MAX)),
     shards: v.optional(integer(1, 256)),
     durable: Flag,
@@ -345,6 +348,7 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (spec.kind === 'backup' && spec.node === undefined && /^(restic:)?\//.test(spec.to))
     return mistakeAt('to', '"node" is missing: say on which machine this directory is')
   if (spec.kind !== 'workload') return []
+  if (spec.driver !== undefined || spec.config !== undefined) return driverContradictions(spec)
   const { program, machine, durable = machine === undefined } = spec
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')

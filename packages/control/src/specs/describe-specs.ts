@@ -27,6 +27,7 @@ function describe(schema: unknown): object {
   if (type === 'optional') return describe(wrapped)
   if (type === 'record') return { type: 'object', additionalProperties: describe(value) }
   if (type === 'array') return { type, items: describe(item) }
+  if (type === 'unknown') return {}
   if (type === 'literal') return { const: literal }
   if (type === 'picklist') return { enum: options }
   if (type === 'union' && Array.isArray(options)) return { anyOf: options.map(describe) }

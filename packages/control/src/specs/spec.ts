@@ -6,7 +6,7 @@ export interface SpecResources {
   readonly memory?: string | undefined
 }
 
-/** Declares a workload, or several equal ones. It has either a `program` or a `machine`. */
+/** Declares a workload, or several equal ones. It has one of `program`, `machine` and `driver`. */
 export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly kind: 'workload'
   readonly name: string
@@ -14,11 +14,15 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly program?: Program | undefined
   /** The name of a virtual machine that the nodes have a definition of. */
   readonly machine?: string | undefined
+  /** The kind of a driver that an application has given its nodes. Only nodes with that driver get the workload, which is not durable. */
+  readonly driver?: string | undefined
+  /** The fields that the `driver` gets. Every viewer can read them. */
+  readonly config?: Readonly<Record<string, unknown>> | undefined
   /** Declares this many workloads, named `<name>-0` and so on. */
   readonly count?: number | undefined
   /** Spreads the objects of a class over this many workloads, named `<name>`, `<name>~1` and so on. */
   readonly shards?: number | undefined
-  /** @defaultValue true for a program, and false for a machine */
+  /** @defaultValue true for a program, and otherwise false */
   readonly durable?: boolean | undefined
   /** Keeps a durable program stopped with its state, or a machine off with its disks. Without the key, it goes on. */
   readonly stopped?: boolean | undefined

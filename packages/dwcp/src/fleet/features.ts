@@ -51,6 +51,8 @@ const FEATURES = [
   'health',
   // It replaces the state of a durable program by a checkpoint of a backup.
   'restores-in-place',
+  // Its control plane reads specs with `driver`.
+  'declared-drivers',
 ] as const
 
 /** Something that a node understands from some version on. */

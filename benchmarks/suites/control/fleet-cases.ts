@@ -74,9 +74,12 @@ export const killCase: Case = groupCase(
     const names = Array.from({ length: spec.count }, (_, index) => `w-${index}`)
     const fleet = async (): Promise<readonly FleetWorkload[]> => (await group.json<{ workloads: FleetWorkload[] }>('fleet')).workloads
     await group.apply([...closed(['b', 'c']), spec], '--wait')
+    // The loop would spread the workloads.
+    await group.json('control', 'pause')
     await group.apply(opened(['b', 'c']))
     await Promise.all(names.map((name) => group.client.request(name, kv.put('key', Buffer.from(name)))))
     if ((await fleet()).filter(({ node }) => node === 'a').length !== names.length) throw new Error('not all workloads are on a')
+    await group.json('control', 'resume')
     const startMs = performance.now()
     await group.kill('a')
     await Promise.all(
@@ -94,6 +97,40 @@ export const killCase: Case = groupCase(
   },
 )
 
+/** The time runs from before the returning node's process starts, and includes the 10 s for which the loop waits. */
+export const spreadCase: Case = groupCase(
+  'a failed node returns',
+  'seven workloads of one spec, kv with one key and one replica each, on three nodes',
+  [time('spread again')],
+  async () => {
+    await using group = await Group.open(['a', 'b', 'c'])
+    const spec = { kind: 'workload', name: 'w', program: 'kv', count: 7 }
+    const names = Array.from({ length: spec.count }, (_, index) => `w-${index}`)
+    const ownersOfKeys = (): Promise<readonly string[]> =>
+      Promise.all(
+        names.map(async (name) => {
+          const { node, payload } = await group.client.request(name, kv.get('key'), { timeoutMs: 120_000 })
+          if (Buffer.from(kv.decode(payload).value ?? []).toString() !== name) throw new Error(`${name} has lost its key`)
+          return node
+        }),
+      )
+    await group.apply([spec], '--wait')
+    await Promise.all(names.map((name) => group.client.request(name, kv.put('key', Buffer.from(name)))))
+    await group.kill('a')
+    if ((await ownersOfKeys()).includes('a')) throw new Error('a still answers')
+    await group.apply([spec], '--wait')
+    const startMs = performance.now()
+    group.start('a')
+    // The harness ends a run that takes too long.
+    for (;;) {
+      const owners = await ownersOfKeys()
+      if (['a', 'b', 'c'].every((id) => owners.filter((owner) => owner === id).length >= 2))
+        return { 'spread again': performance.now() - startMs }
+      await sleep(100)
+    }
+  },
+)
+
 /** The demands fit, so only the measured use shows that the node is too full. The time runs from when the programs are told to work. */
 export const reliefCase: Case = groupCase(
   'a node becomes too full',
@@ -102,7 +139,7 @@ export const reliefCase: Case = groupCase(
   async (short) => {
     await using group = await Group.open(['a', 'b'], 'cpu=1.2')
     const names = ['w-0', 'w-1']
-    await group.apply([...closed(['b']), { kind: 'workload', name: 'w', program: 'hash-chain', count: 2 }], '--wait')
+    await group.apply([...closed(['b']), ...names.map((name) => ({ kind: 'workload', name, program: 'hash-chain' }))], '--wait')
     // On a busy host the programs get less than a core each.
     await group.apply([...opened(['b']), ...(short ? [{ kind: 'node', name: 'a', reserved: { cpu: 1.05 } }] : [])])
     const startMs = performance.now()
@@ -112,7 +149,7 @@ export const reliefCase: Case = groupCase(
       return (await Promise.all(names.map((name) => group.client.request(name, hashChain.status())))).find(({ node }) => node === 'b')
     })
     const relieved = performance.now() - startMs
-    const { records } = await group.json<Explanation>('explain', 'w')
+    const records = (await Promise.all(names.map((name) => group.json<Explanation>('explain', name)))).flatMap((one) => one.records)
     if (!records.some(({ why }) => why?.startsWith('a is too full'))) throw new Error('no record says that a was too full')
     return { relieved }
   },

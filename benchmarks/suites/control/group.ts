@@ -18,6 +18,7 @@ const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env
 export class Group implements AsyncDisposable {
   readonly root: string = mkdtempSync(join(tmpdir(), 'dwcp-bench-control-'))
   readonly #processes = new Map<string, ChildProcess>()
+  readonly #commands = new Map<string, readonly string[]>()
   readonly #atExit = removeAtExit({ removeNow: () => this.#removeNow() })
   #client: DwcpClient | undefined
   #asked = ''
@@ -30,7 +31,8 @@ export class Group implements AsyncDisposable {
       const peers = [...addresses].flatMap(([peer, at]) => (peer === name ? [] : ['--peer', `${peer}=${at}`]))
       const place = ['--node-id', name, '--dir', join(group.root, name), '--listen', address, '--capacity', capacity]
       const words = [MAIN, 'node', ...place, '--group', names.join(), ...peers, ...flags]
-      group.#processes.set(name, spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'inherit'] }))
+      group.#commands.set(name, words)
+      group.start(name)
       group.#asked = name
     }
     await until('the group is whole', async () => {
@@ -56,6 +58,11 @@ export class Group implements AsyncDisposable {
   async apply(specs: readonly object[], ...flags: readonly string[]): Promise<void> {
     writeFileSync(join(this.root, 'specs.json'), JSON.stringify(specs))
     await this.json('apply', join(this.root, 'specs.json'), ...flags)
+  }
+
+  /** Starts the process of a node, also again after {@link kill}. */
+  start(name: string): void {
+    this.#processes.set(name, spawn(process.execPath, this.#commands.get(name) ?? [], { env, stdio: ['ignore', 'ignore', 'inherit'] }))
   }
 
   async kill(name: string): Promise<void> {

@@ -68,6 +68,51 @@ export const planCase: Case = plannerCase(
   },
 )
 
+/** The best of some plans, so that neither the compiler's warm-up nor a garbage collection decides the ratio. */
+function fastestMs(make: () => unknown, runs: number): number {
+  const times = Array.from({ length: runs }, () => {
+    const startMs = performance.now()
+    make()
+    return performance.now() - startMs
+  })
+  return Math.min(...times)
+}
+
+/** Compares a fleet of 500 nodes with one of 50. Both have three sites, and twenty workloads for each node. */
+export function scaleCase(shape: 'specs of one' | 'specs of 20' | 'one spec'): Case {
+  const ratio = (name: string): Metric => ({ name, unit: 'times', better: 'lower', exact: false })
+  const time = (name: string): Metric => ({ name, unit: 'ms', better: 'lower', exact: false })
+  const measure = (nodeCount: number, runs: number): { readonly firstMs: number; readonly steadyMs: number } => {
+    const fleet = fleetOf(nodeCount, randomNumbers())
+    const nodes = fleet.nodes.map((node, index) => ({ ...node, labels: { zone: `z${index % 3}` } }))
+    const count = { 'specs of one': 1, 'specs of 20': 20, 'one spec': fleet.specs.length }[shape]
+    const specs = fleet.specs.slice(0, fleet.specs.length / count).map((one, index): StoredSpec => {
+      const cpu = shape === 'one spec' ? 0.3 : fleet.cores[index]
+      return { ...one, spec: { kind: 'workload', name: one.spec.name, program: 'p', count, demand: { cpu } } }
+    })
+    const planned = (workloads: ReadonlyMap<string, ObservedWorkload>, since = NO_HISTORY.since, nowMs = 0): ReturnType<typeof plan> =>
+      plan(specs, { nodes, workloads, mayChangeVoters: true }, { ...NO_HISTORY, since }, nowMs)
+    const running = new Map(planned(new Map()).actions.map(({ node, subject }) => [subject, runningOn(node)]))
+    if (running.size !== fleet.specs.length) throw new Error('the plan does not start each workload')
+    if (planned(running, planned(running).since, 60_000).actions.length > 0) throw new Error('the plan moves what it has just placed')
+    return { firstMs: fastestMs(() => planned(new Map()), runs), steadyMs: fastestMs(() => planned(running), runs) }
+  }
+  return plannerCase(
+    `a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, ${shape}`,
+    'demands of 0.1 to 0.5 cores, on nodes with 8 in three sites; the fastest of five plans each',
+    [time('none runs yet'), ratio('none runs yet, ratio'), time('all run'), ratio('all run, ratio')],
+    (short) => {
+      const [large, small] = [measure(short ? 100 : 500, short ? 1 : 5), measure(short ? 10 : 50, short ? 1 : 5)]
+      return {
+        'none runs yet': large.firstMs,
+        'none runs yet, ratio': large.firstMs / small.firstMs,
+        'all run': large.steadyMs,
+        'all run, ratio': large.steadyMs / small.steadyMs,
+      }
+    },
+  )
+}
+
 /** After the day, the workloads of one node use half as much again. That also shows that the planner would have moved something. */
 export const steadyDayCase: Case = plannerCase(
   'a simulated day of steady load',

@@ -28,14 +28,14 @@ export const DEFAULT_DEMAND: NodeResources = resourcesOf(DEMAND)
 export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, Declared> {
   const declared = new Map<string, Declared>()
   const rules = new Rules(specs.map(({ spec }) => spec))
-  for (const { spec, ...stored } of specs) {
+  for (const { isDeleted, isInDoubt, revision, spec } of specs) {
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
     const isDurable = spec.durable ?? spec.program !== undefined
     const kind = spec.driver ?? (spec.machine === undefined ? 'wasm' : 'qemu')
     const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
     for (const name of namesOf(spec))
-      declared.set(name, { ...stored, name, spec, isDurable, demand, requirements, rules, tenant: rules.tenantOf(name) })
+      declared.set(name, { revision, isDeleted, isInDoubt, name, spec, isDurable, demand, requirements, rules, tenant: rules.tenantOf(name) })
   }
   return declared
 }

@@ -30,6 +30,7 @@ export interface DurableParts {
     supports(node: NodeId, feature: Feature): boolean
     /** Undefined while nothing is known of the node. */
     labelsOf(node: NodeId): Readonly<Record<string, string>> | undefined
+    isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void

@@ -1,5 +1,6 @@
-import { DwcpError, SPOT_LABEL } from '@dwcp/interface'
+import { DwcpError, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
+import { siteOf } from '../fleet/node-filter.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
@@ -11,12 +12,23 @@ export function keeperOptions(
   loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
   const { failures } = loaded
+  // An older node cannot read the checkpoint of a stopped program.
+  const able = (workload: WorkloadId): readonly NodeId[] =>
+    candidates(workload).filter((node) => !loaded.get(workload)?.stoppedBy || peers.supports(node, 'stopped-programs'))
+  const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
   return {
     transport,
     ownership,
-    // An older node cannot read the checkpoint of a stopped program.
-    candidates: (workload) =>
-      candidates(workload).filter((node) => !loaded.get(workload)?.stoppedBy || peers.supports(node, 'stopped-programs')),
+    candidates: able,
+    // A copy that shares its site with another goes to a site that has none. Each answer would wait for the relay of a hidden node.
+    betterKeeper(workload, keepers) {
+      const sites = [siteOf(room), ...keepers.map(siteOfPeer)]
+      const from = keepers.find((node, at) => sites.indexOf(siteOfPeer(node)) <= at)
+      const isElsewhere = (node: NodeId): boolean => peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
+      if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
+      const to = able(workload).find(isElsewhere)
+      return to === undefined ? undefined : { from, to }
+    },
     replicasOf: (workload) => rules.declaredOf(workload)?.replicas,
     isMisplaced(workload, node) {
       const [wanted = {}, labels] = [rules.declaredOf(workload)?.nodeLabels, peers.labelsOf(node)]

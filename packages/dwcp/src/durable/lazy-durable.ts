@@ -97,6 +97,7 @@ export class LazyDurable implements AsyncDisposable {
       const peers: DurableParts['peers'] = {
         supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
         labelsOf: (node) => this.#fleet?.labelsOf(node),
+        isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         authorize: (from) => {
           if (this.#fleet === undefined) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} is starting`)

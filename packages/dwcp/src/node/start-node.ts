@@ -222,6 +222,7 @@ async function openParts(
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
     labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
+    isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })

@@ -34,6 +34,8 @@ export class KeeperLab {
   readonly members: Set<string> = new Set(NAMES)
   /** Why the workload waits for another keeper's copy. */
   waiting: string | undefined
+  /** The node that is better than any other keeper. */
+  better: Name | undefined
   readonly random: () => number
   answered: readonly number[] = []
   /** The group's latest record. */
@@ -218,6 +220,7 @@ export class KeeperLab {
       ...{ transport, ownership, store, clock, logger: silentLogger, onChange: () => undefined },
       candidates: () => [...this.members],
       members: () => [...this.members],
+      betterKeeper: (_, [from]) => (from && this.better && ![name, from].includes(this.better) ? { from, to: this.better } : undefined),
       onWaiting: (_, reason) => (this.waiting = reason),
       isHere: () => process.isLoading === true || process.workload !== undefined,
       resume: (grant) => this.#resume(name, process, grant),

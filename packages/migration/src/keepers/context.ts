@@ -17,6 +17,11 @@ export interface KeepersOptions {
   readonly isForbidden?: (workload: WorkloadId, node: NodeId) => boolean
   /** Whether a keeper should be replaced. It keeps its copy, and may take over, until another node has one. @defaultValue none should */
   readonly isMisplaced?: (workload: WorkloadId, node: NodeId) => boolean
+  /**
+   * Names one of the other keepers, and a node on which its copy would be better. It is asked every 10 s while all copies are sound. That
+   * keeper counts fully until the new one has caught up, and stays if that fails. @defaultValue all stay
+   */
+  readonly betterKeeper?: (workload: WorkloadId, keepers: readonly NodeId[]) => { readonly from: NodeId; readonly to: NodeId } | undefined
   /** How many other nodes should keep a copy now, in place of the workload's setting. It is asked at each heartbeat. */
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */

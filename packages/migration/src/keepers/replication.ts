@@ -10,6 +10,10 @@ const KEEPER_SILENCE_MS = 1_000
 const LONGEST_RETRY_MS = 8_000
 /** How long the owner's disk may be full before a keeper is asked to take over. An owner waits at least as long for its group. */
 const STALL_MS = 2_000
+/** How long the copies must have been sound before a better node is looked for. */
+const SWAP_AFTER_MS = 10_000
+/** After so many failures in a row, a node is tried as a better keeper only when it has connected anew. Each try may send the whole state. */
+const SWAP_FAILURES_MAX = 3
 
 interface Link {
   readonly disk: RemoteDisk
@@ -38,6 +42,9 @@ export class Replication {
   #order: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
   #lastLink = COMPARISON_LINK
   #diskFullMs = 0
+  #soundMs = 0
+  /** The keeper that is dropped as soon as the better one has caught up. */
+  #swap: { readonly from: NodeId; readonly to: NodeId } | undefined
   /** For how long answers have waited for a decision of the group, which has not been heard meanwhile. */
   #cutOffMs = 0
   #isAskingGroup = false
@@ -105,6 +112,7 @@ export class Replication {
       this.#holdIfFewer()
       this.#options.onChange(this.#grant.workload)
     }
+    this.#improve()
     this.#reconcile()
   }
 
@@ -122,6 +130,24 @@ export class Replication {
     this.#isAskingGroup = false
   }
 
+  /** Begins to copy to a node that is better than one of the keepers. */
+  #improve(): void {
+    if (this.#swap && (!this.#links.has(this.#swap.to) || this.#confirmed.includes(this.#swap.to))) this.#swap = undefined
+    const isSettled = this.#order === 'confirmed' && this.#swap === undefined && this.#confirmed.every((node) => this.#isSound(node))
+    this.#soundMs = isSettled && this.#confirmed.length === this.#replicas ? this.#soundMs + HEARTBEAT_MS : 0
+    if (this.#soundMs < SWAP_AFTER_MS || this.#isClosed) return
+    this.#soundMs = 0
+    const swap = this.#options.betterKeeper?.(this.#grant.workload, this.#confirmed)
+    if (swap === undefined || !this.#mayConnect(swap.to) || (this.#failures.get(swap.to)?.count ?? 0) >= SWAP_FAILURES_MAX) return
+    this.#swap = swap
+    void this.#connect(swap.to)
+  }
+
+  /** Whether a node is catching up to take the place of a keeper. */
+  #isSwappingTo(node: NodeId): boolean {
+    return node === this.#swap?.to && this.#links.get(node)?.isReady === false && this.#isWanted(node)
+  }
+
   #reconcile(): void {
     if (this.#isClosed) return
     // A keeper is tried again as long as it is listed, because it cannot be dropped while the group has no majority.
@@ -133,7 +159,7 @@ export class Replication {
     if (this.#order === 'to repeat' || chosen.length !== this.#listed.size || chosen.some((node) => !this.#listed.has(node)))
       void this.#keep(chosen)
     else if (chosen.filter((node) => this.#isSound(node)).length >= this.#replicas)
-      for (const node of [...this.#links.keys()]) if (!this.#listed.has(node)) this.#drop(node)
+      for (const node of [...this.#links.keys()]) if (!this.#listed.has(node) && !this.#isSwappingTo(node)) this.#drop(node)
   }
 
   /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
@@ -153,7 +179,8 @@ export class Replication {
   /** The nodes that should be the other keepers now. */
   #choose(hasHope: boolean): readonly NodeId[] {
     const sound = [...new Set([...this.#listed, ...this.#links.keys()])].filter((node) => this.#isSound(node))
-    if (sound.length >= this.#replicas) return sound.slice(0, this.#replicas)
+    const isSwapped = (node: NodeId): number => Number(node === this.#swap?.from)
+    if (sound.length >= this.#replicas) return sound.sort((one, other) => isSwapped(one) - isSwapped(other)).slice(0, this.#replicas)
     // While answers wait, a failed keeper still has all of them, so it keeps its right to take over.
     const stays = (node: NodeId): boolean =>
       this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (hasHope || !this.#isLeaving(node)))

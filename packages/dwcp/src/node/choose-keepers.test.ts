@@ -1,0 +1,21 @@
+import { expect, test } from 'vitest'
+import type { FleetMember } from '../fleet/fleet-types.js'
+import { NO_NEEDS } from '../fleet/room.js'
+import { chooseKeepers } from './choose-keepers.js'
+
+const member = (id: string, more: Partial<FleetMember> = {}): FleetMember => ({
+  id,
+  state: 'alive',
+  isSelf: id === 'a1',
+  gossips: true,
+  isDraining: false,
+  reputation: 1,
+  labels: { region: id.slice(0, 1) },
+  ...more,
+})
+
+test('keepers are taken from the sites with the fewest copies, and hidden nodes last', () => {
+  const members = [member('d1', { isHidden: true }), ...['a1', 'a2', 'b1', 'b2', 'c1'].map((id) => member(id))]
+  expect(chooseKeepers(members, NO_NEEDS, [])).toEqual(['b1', 'c1', 'a2', 'b2', 'd1'])
+  expect(chooseKeepers(members, NO_NEEDS, [], ['a1', 'b2'])).toEqual(['b2', 'c1', 'a2', 'b1', 'd1'])
+})

@@ -121,7 +121,7 @@ export const spreadCase: Case = groupCase(
     await group.apply([spec], '--wait')
     const startMs = performance.now()
     group.start('a')
-    // The harness ends a run that takes too long.
+    // It is bounded by the timeout of the case.
     for (;;) {
       const owners = await ownersOfKeys()
       if (['a', 'b', 'c'].every((id) => owners.filter((owner) => owner === id).length >= 2))

@@ -20,5 +20,7 @@ test('workloads and their copies return to a site that was drained', { timeout: 
   })
   const moves = (await a.control.records({ limit: 100 })).filter(({ what, why }) => what === 'move' && why !== undefined)
   expect(moves.map(({ why }) => why)).toContainEqual(expect.stringMatching(/^[ab] has 2 workloads of its spec, and c has none$/))
-  await eventually(() => expect(grants().map(({ keepers = [] }) => keepers.length === 2 && keepers.includes('c'))).toEqual([true, true, true]))
+  await eventually(() =>
+    expect(grants().map(({ keepers = [] }) => keepers.length === 2 && keepers.includes('c'))).toEqual([true, true, true]),
+  )
 })

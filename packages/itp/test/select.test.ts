@@ -47,5 +47,6 @@ test('ten times the nodes and tasks take about ten times the questions, for many
     }
     return count
   }
-  for (const serviceOf of [(at: number) => `s${at >> 2}`, () => 's']) expect(questions(300, serviceOf) / questions(30, serviceOf)).toBeLessThan(15)
+  for (const serviceOf of [(at: number) => `s${at >> 2}`, () => 's'])
+    expect(questions(300, serviceOf) / questions(30, serviceOf)).toBeLessThan(15)
 })

@@ -35,7 +35,18 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
     const kind = spec.driver ?? (spec.machine === undefined ? 'wasm' : 'qemu')
     const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
     for (const name of namesOf(spec))
-      declared.set(name, { revision, isDeleted, isInDoubt, name, spec, isDurable, demand, requirements, rules, tenant: rules.tenantOf(name) })
+      declared.set(name, {
+        revision,
+        isDeleted,
+        isInDoubt,
+        name,
+        spec,
+        isDurable,
+        demand,
+        requirements,
+        rules,
+        tenant: rules.tenantOf(name),
+      })
   }
   return declared
 }

@@ -24,7 +24,8 @@ export function keeperOptions(
     betterKeeper(workload, keepers) {
       const sites = [siteOf(room), ...keepers.map(siteOfPeer)]
       const from = keepers.find((node, at) => sites.indexOf(siteOfPeer(node)) <= at)
-      const isElsewhere = (node: NodeId): boolean => peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
+      const isElsewhere = (node: NodeId): boolean =>
+        peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
       if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
       const to = able(workload).find(isElsewhere)
       return to === undefined ? undefined : { from, to }

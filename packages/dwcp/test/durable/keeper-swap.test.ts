@@ -18,16 +18,20 @@ test('a copy goes to a better node once that can take it, and the former keeper 
 
 const SEEDS = Array.from({ length: 30 }, (_, index) => index + 1)
 
-test.runIf(process.env['DWCP_WHOLE'] === '1').each(SEEDS)('no answer is lost when a node dies during such a change, seed %i', { timeout: 120_000 }, async (seed) => {
-  const lab = await new KeeperLab(seed).open()
-  const victim = NAMES[seed % 3] ?? 'a'
-  lab.better = 'c'
-  lab.weather.delayMs = 100
-  await lab.until(30_000, () => lab.stores.c.copy)
-  await lab.pass(600 * lab.random())
-  lab.kill(victim)
-  await lab.answers(20_000)
-  lab.start(victim)
-  await lab.until(40_000, () => lab.grant?.keepers?.length === 2 && lab.grant.keepers.includes('c'))
-  await lab.answers(10_000)
-})
+test.runIf(process.env['DWCP_WHOLE'] === '1').each(SEEDS)(
+  'no answer is lost when a node dies during such a change, seed %i',
+  { timeout: 120_000 },
+  async (seed) => {
+    const lab = await new KeeperLab(seed).open()
+    const victim = NAMES[seed % 3] ?? 'a'
+    lab.better = 'c'
+    lab.weather.delayMs = 100
+    await lab.until(30_000, () => lab.stores.c.copy)
+    await lab.pass(600 * lab.random())
+    lab.kill(victim)
+    await lab.answers(20_000)
+    lab.start(victim)
+    await lab.until(40_000, () => lab.grant?.keepers?.length === 2 && lab.grant.keepers.includes('c'))
+    await lab.answers(10_000)
+  },
+)

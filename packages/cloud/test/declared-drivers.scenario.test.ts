@@ -21,7 +21,14 @@ test('a declared workload of a third driver starts where that driver is, moves i
   for (const id of ['a', 'b', 'c']) {
     const peers = Object.fromEntries(nodes.map((other) => [other.id, other.address]))
     const drivers = id === 'a' ? [] : [createHostingMemoryDriver({})]
-    const node = await startNode({ id, dataDirectory: join(home, id), plaintext: true, group: { members: ['a', 'b', 'c'] }, peers, drivers })
+    const node = await startNode({
+      id,
+      dataDirectory: join(home, id),
+      plaintext: true,
+      group: { members: ['a', 'b', 'c'] },
+      peers,
+      drivers,
+    })
     nodes.push(node)
     controls.push(startControl(node))
   }

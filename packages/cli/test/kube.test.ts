@@ -7,7 +7,7 @@ import { join } from 'node:path'
 import { json } from 'node:stream/consumers'
 import { hasAuthority, openTrustStore } from '@dwcp/core'
 import { listen } from '@dwcp/core/transfer'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { serveExtender } from '../src/kube/extender.ts'
 import { KubeApi } from '../src/kube/kube-api.ts'
 import { type KubePod, taskOf } from '../src/kube/pod-demand.ts'
@@ -113,8 +113,14 @@ test('the first pod founds the cluster once, and another joins by a token that l
   expect(data['b']).toBeNull()
   using trust = await openTrustStore(pod('b').identity)
   expect(trust.list().members.map(({ nodeId, domain }) => `${nodeId} ${domain}`)).toEqual(['a trusted', 'b trusted'])
+
+  const notices = vi.spyOn(process.stderr, 'write').mockReturnValue(true)
+  onTestFinished(() => notices.mockRestore())
+  await rm(pod('b').identity, { recursive: true })
+  const rejoining = obtainIdentity({ ...pod('b'), signal: stopped.signal }, undefined).catch(() => undefined)
+  await expect.poll(() => notices.mock.calls.join(), WAIT).toMatch(/NAME_TAKEN: .*run "dwcp trust revoke b"/)
   stopped.abort()
-  await inviting
+  await Promise.all([inviting, rejoining])
 
   await rm(identity, { recursive: true })
   const again = new AbortController()

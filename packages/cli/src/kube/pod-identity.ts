@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { messageOf } from '@dwcp/base'
 import { foundCluster, hasAuthority, hasIdentity, joinCluster, openIdentity, openTrustStore } from '@dwcp/core'
+import { isDwcpError } from '@dwcp/interface'
 import { printNotice } from '../output.js'
 import type { PostQuantumFlag } from '../security-flags.js'
 import type { KubeApi } from './kube-api.js'
@@ -42,10 +43,15 @@ export async function obtainIdentity(pod: Pod, founds: string | undefined): Prom
       if (address !== undefined)
         return void (await joinCluster(identity, token, address, { nodeId, signal, ...(postQuantum && { postQuantum }) }))
     } catch (error) {
-      if (!signal.aborted) tell(`${nodeId} cannot join yet: ${messageOf(error)}`)
+      if (!signal.aborted) tell(`${nodeId} cannot join yet: ${messageOf(error)}${remedyFor(error, nodeId)}`)
     }
   }
   throw signal.reason
+}
+
+function remedyFor(error: unknown, nodeId: string): string {
+  if (!isDwcpError(error) || error.details['peerCode'] !== 'ERR_SECURITY_NAME_TAKEN') return ''
+  return `: if its former volume is lost for good, run "dwcp trust revoke ${nodeId}" in a pod that holds the authority`
 }
 
 /** Answers the pods that ask for a token, whenever this one holds the authority, until the signal aborts. */

@@ -11,7 +11,7 @@ const LONGEST_PAGE_MS = 480_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
-/** Their commands need what only `npm run test:kube` and `test:machines` have, two hosts with libvirt, a container image, or Windows. */
+/** Their commands need what only `npm run test:pods` and `test:machines` have, two hosts with libvirt, a container image, or Windows. */
 const UNTYPED = ['kubernetes.md', 'debian.md', 'libvirt.md', 'images.md', 'windows-and-macos.md']
 
 const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (UNTYPED.includes(name) ? [] : `docs/guides/${name}`))

@@ -1,8 +1,7 @@
 // Tests deploy/ against real Kubernetes servers, buildah, OpenTofu and moto, in a network that has only loopback. It needs root, and
 // installs about 3 GB from conda-forge. Arguments go to vitest: `kube` or `aws` runs one half, and installs only what that needs.
-import { existsSync, mkdirSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
-import { condaTool, confined } from './confined.mjs'
+import { condaTool, confined, unpacked } from './confined.mjs'
 import { capture, root, toolEnv } from './workspace.mjs'
 
 const given = process.argv.slice(2)
@@ -27,11 +26,3 @@ if (halves.includes('aws')) {
 const files = halves.map((half) => `scripts/deploy/${half}`)
 const vitest = [process.execPath, join(root, 'scripts', 'test.mjs'), '--project=deploy', '--maxWorkers=1', ...files, ...rest]
 process.exit(confined(vitest, { ...env, PATH: [...folders, toolEnv.PATH].join(delimiter) }))
-
-/** Unpacks a package of Debian, and returns its folder. Installed, it would change this machine's network or its next boot. */
-function unpacked(name) {
-  const cwd = join(root, 'node_modules', '.cache', 'tools', name)
-  mkdirSync(cwd, { recursive: true })
-  if (!existsSync(join(cwd, 'usr'))) capture('sh', ['-c', `apt-get download ${name} && dpkg-deb --extract ${name}_*.deb .`], { cwd })
-  return cwd
-}

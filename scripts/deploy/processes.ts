@@ -16,7 +16,9 @@ export interface Started {
 
 /** Gives a test file a folder, and ways to run programs in it. All of that is gone when the file ends. */
 export function openBench() {
-  if (Object.keys(networkInterfaces()).join() !== 'lo') throw new Error('these tests run only through "npm run test:kube"')
+  // cni0 is the bridge of the pods.
+  if (!/^lo(,cni0)?$/.test(Object.keys(networkInterfaces()).join()))
+    throw new Error('these tests run only through "npm run test:kube" or "npm run test:pods"')
   const home = mkdtempSync(join(tmpdir(), 'dwcp-deploy-'))
   const started: Started[] = []
   afterAll(async () => {

@@ -49,4 +49,4 @@ export {
 } from '@dwcp/itp/trace'
 export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from './fleet/node-filter.js'
 export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
-export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './node/workload-placer.js'
+export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './scheduling/workload-placer.js'

@@ -23,15 +23,15 @@ import { NEWS_WAIT_MS } from '../limits.js'
 import { setBounded } from '../links/bounded-map.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
+import { chooseKeepers } from '../scheduling/choose-keepers.js'
+import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import { stoppedByOf } from '../workloads/stopped.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
-import { chooseKeepers } from './choose-keepers.js'
 import type { FleetDisks } from './fleet-disks.js'
 import type { CarryToCluster, Overflow } from './hand-over-types.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
-import type { PlacementRequest } from './workload-placer.js'
 
 export interface SchedulerParts extends NodeContext, Runtime {
   readonly view: FleetView
@@ -273,7 +273,7 @@ export class Scheduler {
     attempt: (node: NodeId) => Promise<T>,
   ): Promise<T & { readonly placement: PlacementChoice }> {
     const { flags, group, rules, view } = this.#parts
-    const { chooseNode } = await import('./choose-node.js')
+    const { chooseNode } = await import('../scheduling/choose-node.js')
     const serviceOf = (workload: WorkloadId): string => rules.specOf(workload) ?? workload.replace(/~\d+$/, '')
     const placesOf = (service: string): (readonly [WorkloadId, NodeId])[] =>
       view.workloads().flatMap(({ id, migration, node }) => (serviceOf(id) === service ? [[id, migration?.to ?? node] as const] : []))

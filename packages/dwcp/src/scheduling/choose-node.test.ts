@@ -17,7 +17,13 @@ const member = (id: string, freeMilli: number, labels = {}): FleetMember => ({
 })
 
 test('auto takes a keeper, then a node without siblings, then the emptiest, and never a spot machine', () => {
-  const members = [member('a', 1000), member('b', 3000), member('c', 2000), member('r', 4000, { 'dwcp.pool': 'p' }), member('s', 4000, { 'dwcp.spot': '' })]
+  const members = [
+    member('a', 1000),
+    member('b', 3000),
+    member('c', 2000),
+    member('r', 4000, { 'dwcp.pool': 'p' }),
+    member('s', 4000, { 'dwcp.spot': '' }),
+  ]
   const choose = (request: object, isV3 = true): ReturnType<typeof chooseNode> =>
     chooseNode({ isV3, placesOf: () => [['w', 'b']] }, { workload: 'w~1', needs: NO_NEEDS, ...request }, members, () => undefined)
   expect(choose({})).toMatchObject({ node: 'b', refused: { s: 'it is a spot machine' } })

@@ -11,11 +11,13 @@ import { recordOrders } from './flags/order-records.js'
 import { ROLLOUT, rolloutOperations, runRollout } from './flags/rollout.js'
 import { HandOvers } from './handover/hand-overs.js'
 import { type Duty, dutyKey, Election } from './loop/election.js'
+import { HealthWatch } from './loop/health-watch.js'
 import { Member, nodeRules } from './loop/member.js'
 import { type LoopState, loopState, peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
 import { Problems, type StoreUse } from './loop/problems.js'
 import { controlOperations } from './operations/operations.js'
+import { overviewOperation } from './operations/overview.js'
 import { Status } from './operations/read-status.js'
 import { whoIs } from './operations/write-specs.js'
 import type { Peer } from './plan/plan-types.js'
@@ -103,6 +105,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     this.#added = [
       node.operations.add({ ...backups.operations(), 'audit.report': reportOperation(this.#parts) }),
       node.operations.add({ ...controlOperations(this.#parts, this.#election), ...rolloutOperations(this.#parts) }),
+      node.operations.add({ 'control.overview': overviewOperation(this.#parts, this.#election, this.#problems) }),
       node.operations.onChange((change) => this.#onChange(change)),
       this.#refusals,
     ]
@@ -117,6 +120,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       this.#problems.run(),
       this.handOvers.run(),
       new Member(this.#parts).run(),
+      new HealthWatch(this.#parts).run(),
       recordOrders(this.#parts),
       backups.schedule(this.#election),
     ])

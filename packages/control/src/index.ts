@@ -1,12 +1,13 @@
 export type { AuditCheck, AuditEvidence } from './audit/report.js'
 export { type RestoreAuthorityOptions, restoreAuthority } from './backup/authority.js'
-export type { BackupReport } from './backup/backups.js'
+export type { BackupReport, InPlaceReport } from './backup/backups.js'
 export { type Control, type ControlOptions, type ControlStats, startControl } from './control.js'
 export {
   type ApplyOptions,
   type CallOperation,
   ControlClient,
   type DeleteOptions,
+  type RollbackOptions,
   type SpecList,
   type WaitOptions,
 } from './control-client.js'
@@ -15,9 +16,11 @@ export type { Rollout } from './flags/rollout.js'
 export type { Duty, DutyContext } from './loop/election.js'
 export type { LoopState } from './loop/observe.js'
 export type { StoreUse } from './loop/problems.js'
+export type { RollbackReport, SpecHistory, SpecRevision } from './operations/history.js'
 export type { Explanation, SpecStatus } from './operations/read-status.js'
 export type { AwaitedSpec } from './operations/wait-for-specs.js'
 export type { ApplyReport, SpecChange } from './operations/write-specs.js'
+export type { CheckResult, ObservedHealth, Release, ReleaseCalls } from './plan/health-types.js'
 export { type PeerChoice, rankPeers } from './plan/overflow.js'
 export { plan, rehearse } from './plan/plan.js'
 export type {
@@ -35,9 +38,11 @@ export type {
   WorkloadReport,
   WorkloadState,
 } from './plan/plan-types.js'
+export type { SpecDifference } from './specs/differences.js'
 export { readSpecs } from './specs/read-specs.js'
 export type {
   BackupSpec,
+  HealthSpec,
   NodeSpec,
   PeerPrices,
   PeerQuota,

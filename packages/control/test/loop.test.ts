@@ -29,7 +29,7 @@ test('one node starts, revives and ends what is declared, and leaves the rest al
   await control.apply([cart()], { wait: true })
   expect(await ask(a, 'cart')).toEqual([1, 1])
   expect((await control.apply([cart()])).changes).toMatchObject([{ kind: 'workload', name: 'cart', change: 'unchanged' }])
-  await fails(control.apply([cart({ name: 'other' }), cart({ replicas: 2 })]), 'ERR_CONTROL_SPEC', '"replicas" cannot change')
+  await fails(control.apply([cart({ name: 'other' }), cart({ whenFewer: 'wait' })]), 'ERR_CONTROL_SPEC', '"whenFewer" cannot change')
   expect(await control.get()).toMatchObject({ specs: [{ name: 'cart', state: 'running', node: 'a' }], leader: 'a' })
 
   for (let failure = 1; failure <= 6; failure++) {
@@ -116,7 +116,7 @@ test('an upgrade goes one by one, and halts at a program that refuses the state 
   await expect(ask(a, 'cart-0', TRAP)).rejects.toThrow('unreachable')
   await fails(control.wait([cart()]), 'ERR_CONTROL_FAILED', 'cart-0 has failed after its upgrade')
   members.skip(7_200_000)
-  await eventually(async () => expect(await versions()).toEqual([4, 2, 2]))
+  await eventually(async () => expect(await versions()).toEqual([2, 2, 2]))
   await control.apply(carts(counter(2)), { wait: true })
   expect(await ask(a, 'cart-0')).toEqual([4, 2])
 })

@@ -356,7 +356,14 @@ export type {
   RemoteOptions,
 } from './programs/program-types.js'
 export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
-export { callAsTenant, type DeclaredEnv, type DeclaredMachine, type NodeRules, type TenantRules } from './rulebook.js'
+export {
+  callAsTenant,
+  type DeclaredEnv,
+  type DeclaredMachine,
+  type DeclaredWorkload,
+  type NodeRules,
+  type TenantRules,
+} from './rulebook.js'
 export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
 export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {
@@ -401,6 +408,7 @@ export {
 } from './v1.js'
 export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
+export type { CallCounts, FigurePoint, WorkloadFigures } from './workloads/figure-types.js'
 export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, ReportedProblem } from './workloads/health-types.js'
 export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
 export type { EffectUse } from './workloads/owned-programs.js'

@@ -25,6 +25,7 @@ export {
   type PlannedPlace,
   type RebalanceOptions,
   type RebalancePlan,
+  type Selection,
   type TaskOutcome,
   type Unplaceable,
   type Unschedulable,
@@ -46,4 +47,6 @@ export {
   type RecordedTask,
   replayCluster,
 } from '@dwcp/itp/trace'
+export { type FilteredNode, type NodeRequirements, siteOf, whyForbidden, whyIneligible } from './fleet/node-filter.js'
 export { createNodePlacer, PLACEMENT_OBJECTIVES } from './node/node-placer.js'
+export { type PlacementNode, type PlacementRequest, WorkloadPlacer, type WorkloadPlacerOptions } from './scheduling/workload-placer.js'

@@ -128,6 +128,7 @@ function workloadRow({
   const notes = [
     kind,
     condition?.name,
+    durable?.stoppedBy && 'stopped',
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable?.isAsleep && 'asleep',
     durable && `copies ${copiesText(durable)}`,

@@ -27,9 +27,7 @@ const GET_EXAMPLES = `
 Examples:
   dwcp get dwcp://backup.example:${TRANSFER_PORT}/from-laptop/photos . --tls-key k.pem --tls-cert c.pem --tls-ca ca.pem
   dwcp get dwcp://localhost/ everything          all that is served there
-  dwcp get me@nas:backups/photos .               over ssh
-  dwcp get                                       all specs of the group
-  dwcp get cart --json                           one spec`
+  dwcp get me@nas:backups/photos .               over ssh`
 
 export function addTransferCommands(program: Command): void {
   addStoreFlags(addTransferFlags(program.command('serve')))
@@ -68,11 +66,9 @@ export function addTransferCommands(program: Command): void {
       else await (await import('./send-and-get.js')).sendPaths(words, flags)
     })
   addDirectoryFlag(addStoreFlags(addCopyFlags(program.command('get'))))
-    .summary('get files and directories, or list the specs')
+    .summary('get files and directories')
     .usage('[options] <source...> <directory> | [spec]')
-    .description(
-      `Gets files and directories, with names, modes, times and links. ${RESUME} Without a source it lists the specs that were applied, and says how each does.`,
-    )
+    .description(`Gets files and directories, with names, modes, times and links. ${RESUME} Without a source it is dwcp specs.`)
     .argument(
       '[source...]',
       'dwcp://host:port/path or user@host:path, all of one host, and last the local directory. A slash after a path gets its content only.',

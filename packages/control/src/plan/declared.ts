@@ -1,4 +1,5 @@
 import type { NodeResources } from '@dwcp/core'
+import type { NodeRequirements } from '@dwcp/core/placement'
 import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import type { StoredSpec } from './plan-types.js'
@@ -9,6 +10,7 @@ export interface Declared extends Omit<StoredSpec, 'spec'> {
   readonly spec: WorkloadSpec<string>
   readonly isDurable: boolean
   readonly demand: NodeResources
+  readonly requirements: NodeRequirements & { readonly kind: string }
   readonly tenant: string | undefined
   readonly rules: Rules
 }
@@ -26,11 +28,25 @@ export const DEFAULT_DEMAND: NodeResources = resourcesOf(DEMAND)
 export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, Declared> {
   const declared = new Map<string, Declared>()
   const rules = new Rules(specs.map(({ spec }) => spec))
-  for (const { spec, ...stored } of specs) {
+  for (const { isDeleted, isInDoubt, revision, spec } of specs) {
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
-    const isDurable = spec.durable ?? spec.machine === undefined
-    for (const name of namesOf(spec)) declared.set(name, { ...stored, name, spec, isDurable, demand, rules, tenant: rules.tenantOf(name) })
+    const isDurable = spec.durable ?? spec.program !== undefined
+    const kind = spec.driver ?? (spec.machine === undefined ? 'wasm' : 'qemu')
+    const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
+    for (const name of namesOf(spec))
+      declared.set(name, {
+        revision,
+        isDeleted,
+        isInDoubt,
+        name,
+        spec,
+        isDurable,
+        demand,
+        requirements,
+        rules,
+        tenant: rules.tenantOf(name),
+      })
   }
   return declared
 }

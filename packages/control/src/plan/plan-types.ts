@@ -1,5 +1,6 @@
-import type { NodeResources, OffWorkload } from '@dwcp/core'
+import type { FleetLinkStatus, NodeResources, OffWorkload } from '@dwcp/core'
 import type { PeerPrices, PeerQuota, PeerSpec, Spec } from '../specs/spec.js'
+import type { ObservedHealth, Release } from './health-types.js'
 
 /** A spec as the store has it. */
 export interface StoredSpec {
@@ -24,6 +25,8 @@ export interface ObservedNode {
   readonly isUntrusted?: boolean
   /** Whether it needs a relay. It gets a vote only if no other learner can. */
   readonly isHidden?: boolean
+  /** How far the observer trusts it, from 0 to 1. @defaultValue 1 */
+  readonly reputation?: number
 }
 
 /** A workload that the group knows, declared or not. */
@@ -41,11 +44,17 @@ export interface ObservedWorkload {
         readonly condition: 'running' | 'recovering' | 'short of copies' | 'held up' | 'failed'
         /** The last trap of its present program, also if it was revived since. */
         readonly trap?: string | undefined
+        /** Whether `trap` is a fault of the program, and not another reason why it has failed. */
+        readonly hasTrapped?: boolean | undefined
         readonly program?: string | undefined
+        /** Present while its program is stopped. */
+        readonly stoppedBy?: 'order' | 'spec' | undefined
         readonly movingTo?: string | undefined
         readonly demand: NodeResources
       }
     | undefined
+  /** Present for a declared workload whose owner's version checks it and counts its calls. */
+  readonly health?: ObservedHealth | undefined
   /** What it was measured to use, if that is more than its demand. */
   readonly use?: NodeResources | undefined
 }
@@ -83,13 +92,15 @@ export interface Observed {
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
+  /** Whether the flag `enableV3Placement` is on for the observer, which is the default, and the measured links with their forecasts. */
+  readonly placement?: { readonly isV3?: boolean; readonly links?: readonly FleetLinkStatus[] }
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }
 
 /** What the loop has done to a workload. It is kept in the store, for the next leader. */
 export interface Memo {
-  /** The revision of the spec that it is about. After a change of the spec, only `movedMs` and `use` still hold. */
+  /** The revision of the spec that it is about. After a change of the spec, only `movedMs`, `spreadMs`, `use` and `release` still hold. */
   readonly revision: number
   /** The epoch that the name had before the loop last started it. */
   readonly epoch?: number | undefined
@@ -97,9 +108,12 @@ export interface Memo {
   readonly attempts?: number | undefined
   readonly attemptedMs?: number | undefined
   readonly upgradedMs?: number | undefined
+  readonly release?: Release | undefined
   /** When it last moved for room, and what it used then. */
   readonly movedMs?: number | undefined
   readonly use?: NodeResources | undefined
+  /** When it last moved to a place that is only better. That needs no rest afterwards. */
+  readonly spreadMs?: number | undefined
   /** Why the upgrade to the spec's program has halted. */
   readonly halt?: string | undefined
   /** The `halt` that holds while a manual upgrade has given it another program. */
@@ -113,7 +127,7 @@ export interface Memo {
   readonly errors?: { readonly count: number; readonly byNode: Readonly<Record<string, string>>; readonly retryMs: number } | undefined
 }
 
-/** A decision of the planner. `halt`, `give up` and `finish` only change the memo. */
+/** A decision of the planner. `halt`, `give up` and `finish` only change the memo. An `upgrade` goes back if its memo's release is `worse`. */
 export interface Action {
   readonly action: 'start' | 'upgrade' | 'revive' | 'move' | 'end' | 'halt' | 'give up' | 'finish' | 'replace'
   /** The workload, or the voter that is replaced. */
@@ -121,6 +135,8 @@ export interface Action {
   /** Where it happens: the target of a start or a move, the learner that gets the vote, or else the owner. */
   readonly node: string
   readonly why: string
+  /** Set for a move that nothing forces. It is given up if it would pause the workload for longer than usual. */
+  readonly isOptional?: boolean
   /** What to remember of the workload from now on. */
   readonly memo?: Memo
 }
@@ -152,7 +168,7 @@ export type WorkloadState =
 /** The state of a declared workload, and its reason. */
 export interface WorkloadReport {
   readonly state: WorkloadState
-  /** Set for a machine that is `finished` because it was stopped. Lists of specs show it as `stopped`. */
+  /** Set for a workload that is `finished` because it was stopped. Lists of specs show it as `stopped`. */
   readonly isStopped?: true
   readonly why: string
   readonly node?: string | undefined
@@ -165,6 +181,8 @@ export interface Plan {
   readonly since: History['since']
   /** Says for each node why the workload is there, could be there, or cannot be. */
   nodesFor(workload: string): Readonly<Record<string, string>>
+  /** Says what a workload's health check has found, or how the calls of its release compare with those before. */
+  readonly healthOf?: (workload: string) => string | undefined
 }
 
 /** What would come of the workloads if the loop had all the time that it needs. */

@@ -5,6 +5,7 @@ import { readCores } from '@dwcp/interface'
 import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
+import { DriverConfig, driverContradictions } from './driver-specs.js'
 import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
 import { storedBytes, storedDuration } from './stored-amounts.js'
 
@@ -178,9 +179,12 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     name: Name,
     program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
     machine: v.optional(Name),
+    driver: v.optional(Name),
+    config: v.optional(DriverConfig),
     count: v.optional(integer(1, WORKLOADS_MAX)),
     shards: v.optional(integer(1, 256)),
     durable: Flag,
+    stopped: Flag,
     replicas: v.optional(integer(0, 8)),
     whenFewer: v.optional(oneOf('go on', 'wait')),
     demand: Resources,
@@ -191,6 +195,20 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     peers: listOf(ClusterName, 'paris'),
     export: Flag,
     upgradePause: Duration,
+    health: v.optional(
+      fields({
+        method: v.optional(
+          textThat(
+            (text) => /^[\p{L}$][\p{L}\d_$]{0,127}$/u.test(text) && text !== 'fetch',
+            'the name of a public method other than fetch',
+          ),
+        ),
+        port: v.optional(integer(1, 65_535)),
+        timeout: v.optional(durationThat((ms) => ms >= 100 && ms <= 600_000, 'a duration from 100ms to 10min')),
+        grace: Duration,
+        watch: Duration,
+      }),
+    ),
   }),
   peer: PeerSchema,
   backup: fields({
@@ -330,17 +348,22 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (spec.kind === 'backup' && spec.node === undefined && /^(restic:)?\//.test(spec.to))
     return mistakeAt('to', '"node" is missing: say on which machine this directory is')
   if (spec.kind !== 'workload') return []
+  if (spec.driver !== undefined || spec.config !== undefined) return driverContradictions(spec)
   const { program, machine, durable = machine === undefined } = spec
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
+  if (spec.health?.method !== undefined && program === undefined) return mistakeAt('health', '"health.method" is only for classes')
+  if (spec.health?.port !== undefined && machine === undefined) return mistakeAt('health', '"health.port" is only for machines')
   const onlyFor = (key: string): string => {
+    if (key === 'stopped') return 'durable programs and machines, since others would lose their state'
     if (['count', 'shards', 'env'].includes(key)) return 'programs'
     return machine !== undefined && ['replicas', 'whenFewer'].includes(key) ? 'durable machines' : 'durable programs'
   }
   const unfit = [
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
+    ...(durable || machine !== undefined ? [] : ['stopped']),
     ...(machine === undefined ? [] : ['count', 'shards', 'env', 'peers', 'upgradePause']),
   ]
   return Object.entries(spec)

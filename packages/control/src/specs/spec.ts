@@ -6,7 +6,7 @@ export interface SpecResources {
   readonly memory?: string | undefined
 }
 
-/** Declares a workload, or several equal ones. It has either a `program` or a `machine`. */
+/** Declares a workload, or several equal ones. It has one of `program`, `machine` and `driver`. */
 export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly kind: 'workload'
   readonly name: string
@@ -14,12 +14,18 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly program?: Program | undefined
   /** The name of a virtual machine that the nodes have a definition of. */
   readonly machine?: string | undefined
+  /** The kind of a driver that an application has given its nodes. Only nodes with that driver get the workload, which is not durable. */
+  readonly driver?: string | undefined
+  /** The fields that the `driver` gets. Every viewer can read them. */
+  readonly config?: Readonly<Record<string, unknown>> | undefined
   /** Declares this many workloads, named `<name>-0` and so on. */
   readonly count?: number | undefined
   /** Spreads the objects of a class over this many workloads, named `<name>`, `<name>~1` and so on. */
   readonly shards?: number | undefined
-  /** @defaultValue true for a program, and false for a machine */
+  /** @defaultValue true for a program, and otherwise false */
   readonly durable?: boolean | undefined
+  /** Keeps a durable program stopped with its state, or a machine off with its disks. Without the key, it goes on. */
+  readonly stopped?: boolean | undefined
   /** How many other members keep a copy. @defaultValue 1 in a group of three voters or more, otherwise 0 */
   readonly replicas?: number | undefined
   /** Whether answers go out while copies are missing. @defaultValue 'go on' */
@@ -40,6 +46,22 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly export?: boolean | undefined
   /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
   readonly upgradePause?: string | undefined
+  /** What says whether it is well. @defaultValue its share of failed calls, compared with that before an upgrade */
+  readonly health?: HealthSpec | undefined
+}
+
+/** Says how the health of a workload is judged. A release that does worse than the former one is taken back. */
+export interface HealthSpec {
+  /** A method of the main object of a class. The workload is well unless it throws, returns `false` or takes too long. */
+  readonly method?: string | undefined
+  /** A TCP port of a machine's guest. The workload is well while that accepts connections. */
+  readonly port?: number | undefined
+  /** How long a check may take. @defaultValue '2s' */
+  readonly timeout?: string | undefined
+  /** For how long the checks must fail before a release is taken back. @defaultValue '3s' */
+  readonly grace?: string | undefined
+  /** For how long after an upgrade it can be taken back. @defaultValue 10 minutes, and up to a day until it has had 100 calls */
+  readonly watch?: string | undefined
 }
 
 /** What an administrator says about a node. */

@@ -1,18 +1,40 @@
-import { DwcpError, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
+import { siteOf } from '../fleet/node-filter.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
+import type { LoadedWorkloads } from './loaded-workloads.js'
 
-/** The options of the keepers that follow from the node and its group. @param failures - Gets the reason why a workload waits. */
+/** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, room, rules, transport }: DurableParts,
+  { candidates, clock, logger, onChange, peers, room, rules, transport }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
-  failures: Map<WorkloadId, unknown>,
+  loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
+  const { failures } = loaded
+  // An older node cannot read the checkpoint of a stopped program.
+  const able = (workload: WorkloadId): readonly NodeId[] =>
+    candidates(workload).filter((node) => !loaded.get(workload)?.stoppedBy || peers.supports(node, 'stopped-programs'))
+  const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
   return {
     transport,
     ownership,
-    candidates,
+    candidates: able,
+    // A copy that shares its site with another goes to a site that has none. Each answer would wait for the relay of a hidden node.
+    betterKeeper(workload, keepers) {
+      const sites = [siteOf(room), ...keepers.map(siteOfPeer)]
+      const from = keepers.find((node, at) => sites.indexOf(siteOfPeer(node)) <= at)
+      const isElsewhere = (node: NodeId): boolean =>
+        peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
+      if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
+      const to = able(workload).find(isElsewhere)
+      return to === undefined ? undefined : { from, to }
+    },
+    replicasOf: (workload) => rules.declaredOf(workload)?.replicas,
+    isMisplaced(workload, node) {
+      const [wanted = {}, labels] = [rules.declaredOf(workload)?.nodeLabels, peers.labelsOf(node)]
+      return labels !== undefined && Object.entries(wanted).some(([name, value]) => labels[name] !== value)
+    },
     keepsNoCopies: SPOT_LABEL in room.labels,
     isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
     members: () => membersOf(group),

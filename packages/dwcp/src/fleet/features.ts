@@ -43,6 +43,16 @@ const FEATURES = [
   'machine-ports',
   // It reaches hidden nodes through their homes.
   'homes',
+  // It gives the figures of a workload to other nodes.
+  'figures',
+  // It stops and starts programs, and follows `stopped`, `replicas` and `nodeLabels` of a spec.
+  'stopped-programs',
+  // It reads `health` in specs, checks its declared workloads, and counts their calls after an upgrade.
+  'health',
+  // It replaces the state of a durable program by a checkpoint of a backup.
+  'restores-in-place',
+  // Its control plane reads specs with `driver`.
+  'declared-drivers',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -84,9 +84,11 @@ export type FleetRequest =
 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (
     | { readonly kind: 'find'; readonly isStarting: boolean }
-    | { readonly kind: 'program' }
+    | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly archive?: { readonly since?: string } }
+    /** Has the owner of a durable program go on from the checkpoint of a backup. */
+    | { readonly kind: 'restore'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether the node would carry out the effects that a class uses. */
@@ -110,7 +112,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'end'; readonly reason?: string }
     /** These go only to nodes that know disks. */
     | { readonly kind: 'disks' | 'rest' }
-    | { readonly kind: 'stop'; readonly timeoutMs: number }
+    | { readonly kind: 'stop' | 'start'; readonly timeoutMs?: number; readonly isDeclared?: boolean | undefined }
     | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
     | ({ readonly kind: 'env' } & EnvChange)
     /** An order to the driver of the workload, with the arguments of its operation. */
@@ -203,6 +205,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
           keepers: v.array(Name),
           wanted: Amount,
           reason: v.exactOptional(v.string()),
+          stoppedBy: v.exactOptional(v.picklist(['order', 'spec'])),
           lastTrap: v.exactOptional(v.string()),
           program: v.exactOptional(Name),
           isAsleep: v.exactOptional(v.literal(true)),
@@ -251,6 +254,12 @@ const Durable = v.object({
 })
 export const DURABLE_OPTIONS: readonly string[] = Object.keys(Durable.entries)
 
+/** Names an image that is sent beforehand. */
+export const ImageSchema: v.GenericSchema<NonNullable<RunRequest['image']>> = v.object({
+  digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)),
+  lengthBytes: Amount,
+})
+
 export const RunSchema: v.GenericSchema<RunRequest> = v.object({
   kind: v.literal('run'),
   workload: Name,
@@ -258,7 +267,7 @@ export const RunSchema: v.GenericSchema<RunRequest> = v.object({
   module: v.exactOptional(v.custom<Uint8Array<ArrayBuffer>>(isUint8Array)),
   seed: v.exactOptional(v.number()),
   fields: v.exactOptional(v.record(v.string(), v.unknown())),
-  image: v.exactOptional(v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)), lengthBytes: Amount })),
+  image: v.exactOptional(ImageSchema),
   durable: v.exactOptional(Durable),
 })
 

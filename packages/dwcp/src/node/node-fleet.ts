@@ -17,6 +17,7 @@ import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
 import type { Reach } from '../fleet/reach.js'
 import { watchRefusals } from '../fleet/refusals.js'
+import { StateRestores } from '../fleet/state-restores.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
@@ -39,6 +40,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly names: WorkloadNames
   readonly disks: FleetDisks
   readonly checkpoints: Checkpoints
+  readonly restores: StateRestores
   readonly flagExchange: FlagExchange
   readonly doors: () => readonly DoorStatus[]
   /** Finds a workload on the other nodes. */
@@ -149,6 +151,7 @@ export function openFleet(
     names,
     disks,
     flagExchange,
+    restores: new StateRestores({ self: transport.self, calls, launches, durable: runtime.durable }),
     checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, disks: local, clock })),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
@@ -228,13 +231,18 @@ function workloadsHere(
 /** Leaves out what changes with each request. */
 function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): FleetWorkload['durable'] {
   if (durable === undefined) return undefined
-  const { condition, keepers, wanted } = durable
+  const { condition, keepers, stoppedBy, wanted } = durable
   return {
     condition,
     keepers,
     wanted,
-    ...(durable.isAsleep && { isAsleep: true }),
-    ...withoutUndefined({ reason: reason?.slice(0, TEXT_LENGTH_MAX), lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX), program }),
+    ...withoutUndefined({
+      reason: reason?.slice(0, TEXT_LENGTH_MAX),
+      lastTrap: durable.lastTrap?.slice(0, TEXT_LENGTH_MAX),
+      program,
+      stoppedBy,
+      isAsleep: durable.isAsleep,
+    }),
   }
 }
 

@@ -31,6 +31,7 @@ import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
+import { followDeclaredStops } from './declared-stops.js'
 import { LocalDisks } from './local-disks.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
@@ -104,7 +105,14 @@ async function openParts(
   const rules = new Rulebook(closing)
   const { hooks, open: openProgramParts } = prepareProgramParts(options, { clock, logger, own })
   const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks }, own)
-  const room = new Room({ self: id, capacity, labels, kinds: kinds.names, clock })
+  const room = new Room({
+    self: id,
+    capacity,
+    labels,
+    kinds: kinds.names,
+    clock,
+    declaredLabels: (one) => rules.declaredOf(one)?.nodeLabels,
+  })
 
   await mkdir(dataDirectory, { recursive: true })
   await requireOwnershipRecords(dataDirectory, options.group)
@@ -161,7 +169,7 @@ async function openParts(
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
-  const shares = { flags, isV1, counter: new NodeCounter(id), changes, closing, own, clock, logger }
+  const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
@@ -213,6 +221,8 @@ async function openParts(
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
+    labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
+    isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
@@ -224,6 +234,7 @@ async function openParts(
   const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
   const effects = { restored, options, router, rules, away, closing, clock, logger }
   own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
+  followDeclaredStops(context, runtime.table, operations)
   if (options.control) own(await operations.listen(dataDirectory))
   rules.open()
   return node

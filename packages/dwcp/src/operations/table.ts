@@ -1,17 +1,19 @@
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from './env-operations.js'
+import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
 import { IMAGE_OPERATIONS } from './image-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
 import { OBJECT_OPERATIONS } from './object-operations.js'
-import { DISK_OPERATIONS, DISK_PEER_OPERATIONS, STOP_OPERATIONS } from './off-operations.js'
+import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from './off-operations.js'
 import type { Operation } from './operation.js'
 import { ORDER_OPERATIONS } from './order-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
 import { STATE_OPERATIONS } from './state-operations.js'
+import { STOP_OPERATIONS } from './stop-operations.js'
 import { STORE_OPERATIONS } from './store-operations.js'
 import { UPGRADE_OPERATIONS } from './upgrade-operations.js'
 import { WORKLOAD_OPERATIONS } from './workload-operations.js'
@@ -26,6 +28,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...OBJECT_OPERATIONS,
     ...ENV_OPERATIONS,
     ...LOG_OPERATIONS,
+    ...FIGURE_OPERATIONS,
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
@@ -43,7 +46,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS, ...ENV_PEER_OPERATIONS, ...LOG_PEER_OPERATIONS }).map(
     ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
   ),
-  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS }).map(
+  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
   ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),

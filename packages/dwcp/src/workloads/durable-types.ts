@@ -28,6 +28,8 @@ export interface DurableStatus {
   readonly waitsForKeeper?: true
   /** Present while it sleeps, and so takes no thread and no memory. A call, a timer or the result of an effect wakes it. */
   readonly isAsleep?: true
+  /** Present while its program is stopped, by an order or by its spec. `condition` then still tells of its state and its copies. */
+  readonly stoppedBy?: 'order' | 'spec'
   /** The last trap of its present program on this node, also if it was revived since. */
   readonly lastTrap?: string
   /** The nodes whose disks have all that it has answered. The owner is one of them. */

@@ -6,9 +6,8 @@ import { describe, expect, test, vi } from 'vitest'
 import { connectClient, type FleetChange, type FleetMember, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { chooseHost } from '../../src/links/advertised-address.ts'
 import { createPeerList } from '../../src/links/peer-directory.ts'
-import { chooseNode } from '../../src/node/choose-node.ts'
-import { createPlacer } from '../../src/placement.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
+import { chooseNode } from '../../src/scheduling/choose-node.ts'
 import { createCluster } from '../cluster.ts'
 import { openRelay } from '../group/relay.ts'
 import { acquainted, eventually, places, states, TestNodes } from './nodes.ts'
@@ -250,7 +249,7 @@ describe('placement', () => {
       { ...plain, id: 'c', reputation: 0.5 },
       { ...plain, id: 'd' },
     ]
-    const choice = chooseNode(createPlacer(), { workload: 'w', needs: { demand: room, nodeLabels: {} } }, members, () => undefined)
+    const choice = chooseNode({ placesOf: () => [] }, { workload: 'w', needs: { demand: room, nodeLabels: {} } }, members, () => undefined)
     expect(choice).toMatchObject({ node: 'd', refused: { a: 'it is suspect', b: 'it is excluded' } })
   })
 })

@@ -44,6 +44,8 @@ export interface ApiOperations {
   'secret.delete': { args: { workload: string; names: ReadonlyArray<string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
   /** Gives the last `limit` lines that a program has logged on any node. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled. */
   'logs.read': { args: { workload: string; object?: string; level?: "debug" | "info" | "warn" | "error"; sinceMs?: number; since?: string; limit?: number; follow?: boolean }; result: { lines: ReadonlyArray<{ timeMs: number; level: "debug" | "info" | "warn" | "error"; workload: string; object: string; node: string; text: string }>; notes: ReadonlyArray<string> } }
+  /** Gives the calls, failures, latency, memory and processor time of a workload since it began to run on its node. `points` has them for each 5 s of the last 15 minutes. */
+  'figures': { args: { workload: string }; result: { workload: string; node: string; sinceMs: number; calls: number; failures: number; release: { calls: number; failures: number; sinceMs: number }; former?: { calls: number; failures: number }; latency: { boundsMs: ReadonlyArray<number>; counts: ReadonlyArray<number>; sumMs: number }; memoryBytes: number; cpuMs?: number; recentCalls: number; points: ReadonlyArray<{ atMs: number; calls: number; failures: number; medianMs?: number; p99Ms?: number; cpuMilli?: number; memoryBytes: number }> } }
   /** Pauses a virtual machine. It stays paused when it moves. */
   'pause': { args: { workload: string }; result: { condition: string } }
   /** Lets a virtual machine go on that is paused or asleep. */
@@ -58,14 +60,18 @@ export interface ApiOperations {
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */
   'console.type': { args: { workload: string; data: string }; result: null }
-  /** Asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. It stays off until it is started. */
-  'stop': { args: { workload: string; timeoutMs?: number }; result: { node: string; outcome: "shut down" | "plug pulled" | "was off" } }
+  /** Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec. */
+  'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
+  /** Lets a stopped program go on with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`. */
+  'start': { args: { workload: string; isDeclared?: boolean }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "started" | "was running" } }
   /** Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node. */
   'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string }> } }
   /** Describes the fleet as this node sees it, and what is wrong with it. */
   'fleet': { args: Record<string, unknown>; result: { name: string; self: string; nodes: ReadonlyArray<core.FleetMember>; workloads: ReadonlyArray<core.FleetWorkload>; off: ReadonlyArray<core.OffWorkload>; unrelatedDisks: ReadonlyArray<{ id: string; node: string; sizeBytes: number }>; links: ReadonlyArray<core.FleetLinkStatus>; relayed?: ReadonlyArray<core.RelayedLink>; unreachable?: ReadonlyArray<core.UnreachablePair>; group?: { leader?: string; hasMajority: boolean; voters: ReadonlyArray<string>; answering: ReadonlyArray<string> }; down: ReadonlyArray<{ id: string; node: string; isDurable: boolean }>; problems: ReadonlyArray<{ kind: string; message: string; node?: string; workload?: string }> } }
   /** Sends the result of `fleet` as an event, at once and after each change. */
   'fleet-watch': { args: Record<string, unknown>; result: null }
+  /** Says as whom the caller is known. The node's own user has no role, and may do everything. */
+  'whoami': { args: Record<string, unknown>; result: { user?: string; role?: "viewer" | "caller" | "deployer" | "admin"; tenant?: string } }
   /** Asks each node about its links and its certificate, and lists whom this node's trust store has `admitted`. */
   'fleet-security': { args: Record<string, unknown>; result: { nodes: ReadonlyArray<{ id: string; security?: { links: number; withoutTls: ReadonlyArray<string>; hasTrustStore: boolean; certificate?: { fingerprint: string; endsMs: number }; warnings: ReadonlyArray<string> }; whyUnknown?: string }>; admitted?: core.TrustList } }
   /** Gives the flags of the fleet, and what each node does. With `withCounts`, it asks each node for its requests and migrations. */
@@ -121,15 +127,19 @@ export interface ApiOperations {
   /** Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. */
   'program.put': { args: { digest: string; part: number; parts: number; bytes: string }; result: { isStored: boolean } }
   /** Checks specs, and stores all or none of them. With `retry`, the loop forgets their failures. */
-  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  'spec.apply': { args: { specs: ReadonlyArray<Record<string, unknown>>; dryRun?: boolean; retry?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string; differences?: ReadonlyArray<{ key: string; from?: string; to?: string }> }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }> } }
+  /** Gives the kept revisions of a spec, oldest first. */
+  'spec.history': { args: { kind?: string; name: string }; result: { kind: string; name: string; revisions: ReadonlyArray<{ number: number; time?: string; who?: string; rollbackTo?: number; spec: Record<string, unknown>; isCurrent: boolean; changes: ReadonlyArray<{ key: string; from?: string; to?: string }>; halt?: string; isProgramGone?: boolean }> } }
+  /** Applies a former revision of a spec again, as a new one. Without `to`, that is the newest which differs and has not halted. Workloads keep their state. */
+  'spec.rollback': { args: { kind?: string; name: string; to?: number; dryRun?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string; differences?: ReadonlyArray<{ key: string; from?: string; to?: string }> }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }>; to: number } }
   /** Deletes a spec. The loop ends its workloads, and deletes their state. */
-  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string } }
+  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string; destroys?: string } }
   /** Lists the specs, and says how each does. */
   'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; losses?: string }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
   'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string; digest?: string; isDeleted?: boolean }> }; result: Record<string, unknown> }
   /** Says why a workload is where it is, why not elsewhere, and what it waits for. */
-  'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
+  'explain': { args: { name: string }; result: { name: string; state: string; why: string; node?: string; health?: string; nodes: Record<string, string>; records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
   /** Gives the newest records of the audit log, oldest first. */
   'audit.list': { args: { subject?: string; limit?: number }; result: { records: ReadonlyArray<{ serial: number; time: string; node: string; who: string; what: string; subject?: string; why?: string; details?: Record<string, unknown>; error?: string; previous: string }> } }
   /** Checks the chain of the audit log, and that it still leads through a `head` that was noted earlier. */
@@ -142,6 +152,8 @@ export interface ApiOperations {
   'flags.rollout-stop': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
   /** Gives the present or the last rollout. */
   'flags.rollout-status': { args: Record<string, unknown>; result: { rollout?: { state: "running" | "done" | "went back" | "stopped"; steps: ReadonlyArray<{ percentage: number; nodes: ReadonlyArray<string> }>; step: number; waitMs: number; backTo: number; since: number; before: { requests: number; failedRequests: number; migrations: number; failedMigrations: number }; reason?: string } } }
+  /** Gives the state of each declared workload, how the last backups and drills have ended, and the size of the store. */
+  'control.overview': { args: Record<string, unknown>; result: { workloads: ReadonlyArray<{ name: string; spec: string; state: string; why: string; node?: string }>; backups: ReadonlyArray<{ kind: "backup" | "drill"; schedule?: string; tenant?: string; place: string; time?: string; succeeded?: string; error?: string; isOverdue?: boolean }>; store?: { bytes: number; bytesMax: number } } }
   /** Makes a token for the HTTP API. The store keeps only its digest, so it cannot be shown again. */
   'token.create': { args: { name: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; ttlMs?: number }; result: { name: string; token: string; role: "viewer" | "caller" | "deployer" | "admin"; tenant?: string; createdAt: string; createdBy?: string; expiresAt?: string } }
   /** Lists the tokens, without their secrets. */

@@ -19,6 +19,9 @@ export interface DurableSettings {
   readonly note: string
 }
 
+/** Who has stopped a program: a user's `order`, or its `spec`. */
+export type StoppedBy = 'order' | 'spec'
+
 /** The state of a durable workload, and its counters since it was loaded on this node. */
 export interface DurableStats {
   /** `failed` lasts from a trap until `revive`. While the disk is full, writes are tried again. */
@@ -81,6 +84,8 @@ export interface DurableWorkload extends WasmWorkload {
   readonly outline?: Uint8Array
   /** Present while it sleeps. `stats`, `checkpoint`, `copy`, `tryUpgrade` and its keepers do not wake it. */
   readonly sleep?: WorkloadSleep | undefined
+  /** Present while the program is stopped. */
+  readonly stoppedBy?: StoppedBy | undefined
   durableStats(): DurableStats
   /** Calls `listener` whenever `state` or `isAsleep` of `durableStats()` changes. */
   onChange(listener: () => void): Disposable
@@ -95,6 +100,13 @@ export interface DurableWorkload extends WasmWorkload {
   removeDisk(name: string): void
   /** Holds all answers back, or lets them go out again. */
   holdAnswers(isHeld: boolean): void
+  /**
+   * Stops the program until this is called with `undefined`. That is stored in a checkpoint, so it holds wherever the state goes. A stopped
+   * program runs no code, and refuses requests with `ERR_WORKLOAD_STOPPED`. Resolves when all required disks have the checkpoint.
+   *
+   * @throws `ERR_WORKLOAD_STATE` during a move or an upgrade, `ERR_WORKLOAD_DISK_FULL`. Nothing has changed then.
+   */
+  setStopped?(stoppedBy: StoppedBy | undefined): Promise<void>
   /** Takes a checkpoint now. */
   checkpoint(): Promise<void>
   /**
@@ -119,9 +131,10 @@ export interface DurableWorkload extends WasmWorkload {
    * Goes on from a checkpoint that `keepFormer` was given. What has happened since is lost, and held requests are answered with zero bytes.
    *
    * @param checkpoint - Gives its bytes, each time that it is called.
+   * @param options - With `isFromBackup` it may be any whole checkpoint, also one of another workload.
    * @throws `ERR_MIGRATION_STATE_INVALID`, `ERR_WORKLOAD_DISK_FULL`. The present program then goes on.
    */
-  revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void>
+  revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void>
 }
 
 /** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */

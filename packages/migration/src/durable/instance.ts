@@ -45,6 +45,7 @@ export class Instance {
   readonly thread: WorkerThread
   readonly workload: WorkerWasmWorkload
   program: string
+  readonly profile: Profile
   /** Only a class has one, since only its failures can be laid to one request. */
   readonly suspect: Suspect | undefined
   readonly #runtime: Runtime
@@ -78,9 +79,14 @@ export class Instance {
     this.#digest = options.digest ?? new MemoryDigest(hash)
     this.thread = thread
     this.outline = outlineOf(module)
+    this.profile = options.profile
     this.program = programDigest(module)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })
+  }
+
+  get id(): string {
+    return this.#options.id
   }
 
   get module(): Uint8Array {

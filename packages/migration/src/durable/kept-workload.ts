@@ -13,7 +13,7 @@ import type { WasmRequestOptions, WorkloadEnd } from '../wasm/driver/worker-thre
 import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 import { NODE_REQUEST_BYTE } from '../wasm/module/class-module.js'
 import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
-import { failureRecord, kindOf, RECORD_KINDS } from '../wasm/worker/record-format.js'
+import { failureRecord } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
 import type { CheckpointSink } from './checkpoint-copies.js'
 import { CheckpointSchedule } from './checkpoint-schedule.js'
@@ -33,6 +33,7 @@ import { Revivals } from './revivals.js'
 import { SleepCycle } from './sleep-cycle.js'
 import { Sleeper } from './sleeper.js'
 import type { LogRecord, StateDisk } from './state-disk.js'
+import { checkAsDescribed, reloadedAs, unlessStopped } from './stopping.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from './upgrade.js'
 
 interface KeptWorkloadOptions {
@@ -56,7 +57,6 @@ export class KeptWorkload implements DurableWorkload {
   readonly settings: DurableSettings
   readonly finished: Promise<WorkloadEnd>
   readonly #options: Omit<KeptWorkloadOptions, 'records'>
-  readonly #profile: Profile
   readonly #disks: DiskSet
   readonly #schedule: CheckpointSchedule
   readonly #checkpointer: Checkpointer
@@ -69,11 +69,13 @@ export class KeptWorkload implements DurableWorkload {
   readonly #listeners = new Set<() => void>()
   readonly #requests = new OpenRequests({
     ending: this.#ending.signal,
-    ask: (request, options) => this.#cycle.use(({ workload }) => workload.request(request, options), true),
+    ask: (request, options) => this.#cycle.use((instance) => unlessStopped(instance).workload.request(request, options), true),
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
   #lastTrap: string | undefined
+  /** The profile in the last manifest. */
+  #described: Profile | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #closing: Promise<void> | undefined
@@ -86,8 +88,7 @@ export class KeptWorkload implements DurableWorkload {
   constructor(instance: Instance | Sleeper, { records, ...options }: KeptWorkloadOptions) {
     this.id = options.disk.id
     this.#options = options
-    this.#profile = options.disk.state.profile
-    this.settings = this.#profile.settings
+    this.settings = instance.profile.settings
     this.finished = this.#finished.promise
     this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
@@ -100,8 +101,8 @@ export class KeptWorkload implements DurableWorkload {
       checkpointer: this.#checkpointer,
       isMoving: () => this.#move !== undefined,
       adopt: (next) => this.#adopt(next),
-      // The requests are sent again, since a keeper may have a sound copy.
-      onError: (error) => this.fail(error, this.#stopped()),
+      // The requests to a sleeper are sent again, since a keeper may have a sound copy.
+      onError: (error) => this.fail(error, this.sleep && this.#stopped()),
     })
     this.#disks = new DiskSet(options.disk, {
       term: options.epoch,
@@ -116,11 +117,15 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   get position(): { readonly life: string; readonly index: number } {
-    return { life: this.#profile.life, index: this.#disks.gate.safeIndex }
+    return { life: this.#instance.profile.life, index: this.#disks.gate.safeIndex }
   }
 
   get program(): string {
     return this.#instance.program
+  }
+
+  get stoppedBy(): Profile['stoppedBy'] {
+    return this.#instance.profile.stoppedBy
   }
 
   get module(): Uint8Array {
@@ -164,7 +169,6 @@ export class KeptWorkload implements DurableWorkload {
 
   durableStats(): DurableStats {
     const { failure } = this.#instance
-    const { ageMs, count, cost } = this.#schedule
     return {
       ...this.#disks.counters,
       state: this.#state,
@@ -174,10 +178,7 @@ export class KeptWorkload implements DurableWorkload {
       isAsleep: this.sleep !== undefined,
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
-      checkpointAgeMs: ageMs,
-      checkpoints: count,
-      checkpointPages: cost.pages,
-      checkpointPauseMs: cost.pauseMsLongest,
+      ...this.#schedule.stats,
       replayedRecords: this.#replayedRecords,
     }
   }
@@ -212,6 +213,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   handOver(): LogShipping {
+    unlessStopped(this.#instance)
     this.#checkSettled()
     this.#move = 'copying'
     const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#checkpointer.lend, () => (this.#move = 'stopped')]
@@ -221,6 +223,7 @@ export class KeptWorkload implements DurableWorkload {
 
   async revive(): Promise<void> {
     await this.#exclusive(async () => {
+      unlessStopped(this.#instance)
       const { instance } = this.#cycle
       this.#checkSettled()
       if (instance === undefined || instance.failure === null)
@@ -232,27 +235,34 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   async upgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<void> {
-    const report = await this.#replace((former, change) => successorOf(former, { ...change, ...options, module }))
+    const report = await this.#replace((former, change) => successorOf(unlessStopped(former), { ...change, ...options, module }))
     if (report !== undefined) options.onReport?.(report)
   }
 
   async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
     const runtime = { ...this.#options.runtime, logger: silentLogger, onLog: undefined }
     const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records], { isCopy: true }))
-    return tryUpgrade(copy, { runtime, profile: this.#profile, module })
+    return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
   }
 
-  async revert(checkpoint: () => AsyncIterable<Uint8Array>): Promise<void> {
-    await this.#replace((present, change) => predecessorOf(present, checkpoint, change))
+  async revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void> {
+    await this.#replace((present, change) => predecessorOf(present, checkpoint, { ...change, ...options }))
+  }
+
+  async setStopped(stoppedBy: Profile['stoppedBy']): Promise<void> {
+    if (stoppedBy === this.stoppedBy) return this.#disks.safe()
+    await this.#replace((former) => reloadedAs(former, { ...this.#options, disks: this.#disks, stoppedBy }))
   }
 
   async describe(): Promise<WorkloadManifest> {
     const manifest = await this.#cycle.use(({ workload }) => workload.describe())
-    return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#profile) } }
+    this.#described = this.#instance.profile
+    return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#instance.profile) } }
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
+    checkAsDescribed(this.#instance, this.#described)
     this.#move = 'copying'
     try {
       const { epoch: term, runtime } = this.#options
@@ -335,7 +345,7 @@ export class KeptWorkload implements DurableWorkload {
       let successor: Successor | undefined
       this.#isUpgrading = true
       try {
-        const lent = { ...this.#options, profile: this.#profile, log: this.#disks, signal: this.#ending.signal, revivals: this.#revivals }
+        const lent = { ...this.#options, profile: former.profile, log: this.#disks, signal: this.#ending.signal, revivals: this.#revivals }
         successor = await follow(former, { ...lent, checkpointer: this.#checkpointer, holdBack: () => this.#requests.holdBack() })
         if (successor.next !== former) await this.#checkpointer.takeFirst(successor.next)
         this.#lastTrap = undefined
@@ -345,7 +355,7 @@ export class KeptWorkload implements DurableWorkload {
         return successor.report
       } catch (error) {
         await successor?.next.close()
-        if (former.isRetired) await this.#reload(former)
+        if (former.isRetired) await this.#cycle.reload(former)
         throw error
       } finally {
         this.#isUpgrading = false
@@ -388,9 +398,9 @@ export class KeptWorkload implements DurableWorkload {
       instance.isRetired = true
       this.#lastTrap = end.error.message
       this.#revivals.addNote(end.error.details['note'] ?? instance.suspect?.note)
-      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#profile.limits.maxClients)
+      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#instance.profile.limits.maxClients)
       const record = failureRecord(end.error.message, shown)
-      void this.#tasks.run(() => this.#reload(instance, record))
+      void this.#tasks.run(() => this.#cycle.reload(instance, record))
     })
     // If the worker dies, `ended` reports it.
     if (this.#isStarted) this.#run(instance).catch(() => undefined)
@@ -398,26 +408,11 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   #run(instance: Instance): Promise<void> {
+    if (instance.profile.stoppedBy !== undefined) return Promise.resolve(this.#cycle.start())
     const starting = instance.workload.start()
     if (!this.#ending.signal.aborted) this.#revivals.watch(instance, this.#disks.index)
     this.#cycle.start()
     return starting
-  }
-
-  /**
-   * Goes back to the last recorded slice.
-   *
-   * @param failure - The record of a failure, in case the worker could not send one.
-   */
-  async #reload(retired: Instance, failure?: Uint8Array): Promise<void> {
-    await retired.close()
-    if (retired !== this.#instance || this.#ending.signal.aborted) return
-    if (failure !== undefined && kindOf(this.#disks.records.at(-1)?.data) !== RECORD_KINDS.failure) this.#disks.append(failure)
-    try {
-      this.#adopt(await recover(this.#options.runtime, this.#options.disk, this.#disks.records))
-    } catch (error) {
-      this.fail(error)
-    }
   }
 
   /** The error with which requests are refused while the log cannot grow. */

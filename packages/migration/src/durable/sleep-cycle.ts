@@ -1,6 +1,6 @@
 import { Notifier, type SerialQueue, TIMER_MS_MAX } from '@dwcp/base'
 import { wasmError } from '../wasm/errors.js'
-import { sleepRecord } from '../wasm/worker/record-format.js'
+import { kindOf, RECORD_KINDS, sleepRecord } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
 import type { SleepMark } from './checkpoint-format.js'
 import type { Checkpointer } from './checkpointer.js'
@@ -131,6 +131,23 @@ export class SleepCycle {
     })
   }
 
+  /**
+   * Goes back to the last recorded slice.
+   *
+   * @param failure - The record of a failure, in case the worker could not send one.
+   */
+  async reload(retired: Instance, failure?: Uint8Array): Promise<void> {
+    const { disk, disks, ending, runtime } = this.#parts
+    await retired.close()
+    if (retired !== this.current || ending.aborted) return
+    if (failure !== undefined && kindOf(disks().records.at(-1)?.data) !== RECORD_KINDS.failure) disks().append(failure)
+    try {
+      this.#parts.adopt(await recover(runtime, disk, disks().records))
+    } catch (error) {
+      this.#parts.onError(error)
+    }
+  }
+
   /** Call this when the workload ends. */
   stop(): void {
     clearTimeout(this.#timer)
@@ -165,7 +182,9 @@ export class SleepCycle {
     const { hasTimeOfDay, isBusy, sinceMs, waitMs } = await instance.thread.call('idleness', undefined)
     const [askedMs, { index }] = [performance.now(), disks()]
     // The result of an effect may come at any time, so a program that waits for one is given as long as for a call.
-    if (!isUnused() || waitMs < runtime.sleepAfterMs || sinceMs < (isBusy ? runtime.sleepAfterMs : this.#restMs)) return
+    const isIdle = waitMs >= runtime.sleepAfterMs && sinceMs >= (isBusy ? runtime.sleepAfterMs : this.#restMs)
+    const isStopped = instance.profile.stoppedBy !== undefined && instance.failure === null
+    if (!isUnused() || !(isIdle || isStopped)) return
     const note = runtime.sleepNoteOf?.(disk.id)
     const mark: SleepMark = { outline: Buffer.from(instance.outline).toString('base64'), hasTimeOfDay, isBusy, ...(note && { note }) }
     const isStill = (): boolean => isUnused() && disks().index === index
@@ -179,7 +198,7 @@ export class SleepCycle {
       throw error
     }
     if (!isStill()) return
-    const sleeper = new Sleeper(disk, mark, { outline: instance.outline, sinceMs: sinceMs + performance.now() - askedMs })
+    const sleeper = new Sleeper(disk, mark, { outline: instance.outline, sinceMs: sinceMs + (isStopped ? 0 : performance.now() - askedMs) })
     // A timer may have begun a slice whose record is on its way. That slice is dropped, as in a crash, and runs again after waking.
     instance.isRetired = true
     instance.thread.onRecord = undefined

@@ -5,6 +5,7 @@ import { decodeRecord, kindOf, RECORD_KINDS, sleepRecord, sleepStepMs } from '..
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
 import type { CheckpointPart, SleepMark } from './checkpoint-format.js'
 import { damaged } from './disk-health.js'
+import type { Profile } from './durable-settings.js'
 import type { LocalDisk } from './local-disk.js'
 import type { LogRecord } from './state-disk.js'
 
@@ -22,6 +23,8 @@ export class Sleeper implements WorkloadSleep {
   readonly failure = null
   readonly lastCheck = undefined
   readonly replayedRecords = 0
+  readonly id: string
+  readonly profile: Profile
   readonly outline: Uint8Array
   readonly program: string
   readonly note: string | undefined
@@ -55,6 +58,8 @@ export class Sleeper implements WorkloadSleep {
     const { host, memoryBytes, profile, program } = disk.state
     const { budget, mailbox, nowMs, sinceMs, slices, wakeMs = 0 } = decodeHostState(host, profile.limits)
     const recorded = (known.records ?? []).map(({ data }) => decodeRecord(data))
+    this.id = disk.id
+    this.profile = profile
     this.#disk = disk
     this.#mark = mark
     this.outline = known.outline ?? new Uint8Array(Buffer.from(mark.outline, 'base64'))
@@ -100,6 +105,7 @@ export class Sleeper implements WorkloadSleep {
 
   /** Lets the program's clock go on. @param leadMs - How long before its next timer the program is woken, so that the timer is on time. */
   start(leadMs: number): void {
+    if (this.profile.stoppedBy !== undefined) return
     const look = (): void => {
       const waitMs = this.#wakeMs - this.#stats.nowMs - this.sinceMs - leadMs
       if (waitMs <= 0) return this.#host?.wake()

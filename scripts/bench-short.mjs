@@ -23,6 +23,7 @@ const SLOW = [
   'backup',
   'handover',
   'sockets',
+  'sleepers',
   'ports',
   'images',
 ]

@@ -35,6 +35,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   ports: () => import('../suites/ports.js'),
   requests: () => import('../suites/requests.js'),
   programs: () => import('../suites/programs.js'),
+  sleepers: () => import('../suites/sleepers.js'),
   sockets: () => import('../suites/sockets.js'),
   images: () => import('../suites/images.js'),
   dev: () => import('../suites/dev.js'),

@@ -6,8 +6,9 @@ import { CELLS, SHADES, svgOf } from './picture.ts'
 /** What each painter hears: a stroke, or who is present now. */
 export type News = { cell: number; colour: number; by: string; strokes: number } | { present: string[] }
 
-/** Each name makes a board of its own. */
+/** Each name makes a board of its own, which lies on the disk while nobody paints. */
 export default class Board {
+  static sleeps = true
   cells = Array.from({ length: CELLS }, () => 0)
   strokes = 0
   painters = new Set<Painter>()

@@ -3,6 +3,8 @@ import { env, Feed } from '@dwcp/core/program'
 import page from './page/index.html'
 
 export default class Room {
+  /** Each room has a heap of its own, and lies on the disk while nothing happens in it. Its sockets stay open meanwhile. */
+  static sleeps = true
   said = new Feed<{ name: string; text: string }>()
 
   /** Answers the requests of `--http`. */

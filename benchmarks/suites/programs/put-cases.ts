@@ -2,7 +2,7 @@ import { entropyBitsPerByte, randomBytes } from '../../harness/data.js'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { Case, Contender, Measurement, OpenCase, SuiteContext } from '../../harness/suite.js'
 import type { Load } from '../requests/load-process.js'
-import { callMany, Stage, storeOf } from './stage.js'
+import { callMany, type ProgramName, Stage, storeOf } from './stage.js'
 import { canRunWorkerd, startWorkerd } from './workerd.js'
 
 const SEED = 38
@@ -43,19 +43,28 @@ export function httpCase(name: string, clients: number): Case {
   }
 }
 
-export const typedCase: Case = {
-  name: 'typed client, 64 calls open',
-  ...PUTS,
-  warmups: 2,
-  async open(context) {
-    const stage = new Stage()
-    const contenders: Contender[] = []
-    for (const { name, program, kind } of PROGRAMS) {
-      const { port } = await stage.node(program)
-      contenders.push(putting(name, await startLoad(stage, { kind, port, clients: 1, openEach: 64 }), context))
-    }
-    return opened(stage, contenders)
-  },
+export const typedCase: Case = typedCaseOf('typed client, 64 calls open', PROGRAMS)
+
+export const awakeCase: Case = typedCaseOf('calls to an object that is awake', [
+  { name: 'class', program: 'sleeping-store', kind: 'class' },
+  { name: 'shared heap', program: 'store', kind: 'class' },
+])
+
+function typedCaseOf(caseName: string, programs: readonly { name: string; program: ProgramName; kind: Load['kind'] }[]): Case {
+  return {
+    name: caseName,
+    ...PUTS,
+    warmups: 2,
+    async open(context) {
+      const stage = new Stage()
+      const contenders: Contender[] = []
+      for (const { name, program, kind } of programs) {
+        const { port } = await stage.node(program)
+        contenders.push(putting(name, await startLoad(stage, { kind, port, clients: 1, openEach: 64 }), context))
+      }
+      return opened(stage, contenders)
+    },
+  }
 }
 
 export const moveCase: Case = {

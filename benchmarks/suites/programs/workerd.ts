@@ -76,7 +76,7 @@ export async function startWorkerd(
   folder: string,
   worker: string = WORKER,
 ): Promise<AsyncDisposable & { readonly port: number; readonly pid: number }> {
-  await mkdir(folder)
+  await mkdir(folder, { recursive: true })
   await writeFile(join(folder, 'worker.js'), worker)
   await writeFile(join(folder, 'workerd.capnp'), CONFIGURATION)
   const words = ['serve', 'workerd.capnp', '--control-fd=1']

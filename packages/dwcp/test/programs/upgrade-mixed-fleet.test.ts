@@ -60,5 +60,14 @@ test.skipIf(RELEASED === '' || !existsSync(BUILDER))(
     expect(await room.use()).toEqual(used(4))
     await node.program<Room>('early').later()
     await expect(node.upgrade('early', former)).rejects.toThrow('built by a newer DWCP')
+
+    await writeFile(file, SOURCE.replace('#count = 0', 'static sleeps = true; #count = 0'))
+    const sleeping = await buildProgram(file)
+    await node.upgrade('late', sleeping)
+    expect(await room.use()).toEqual(used(5))
+    const other = await stage.node('b', {}, await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href))
+    await expect(other.run(sleeping, { id: 'new' })).rejects.toThrow('dwcp.sleep')
+    await expect(node.migrate('late', other.address)).rejects.toThrow('abi 3')
+    expect(await room.use()).toEqual(used(6))
   },
 )

@@ -2,7 +2,8 @@ import { readdirSync } from 'node:fs'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
-import { decodeResult, encodeCall, encodeEnv } from '@dwcp/program/wire'
+import { decodeFeedEvents, decodeResult, encodeCall, encodeEnv, encodeFeedRead } from '@dwcp/program/wire'
+import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 import { MOVED, newDirectory, openStore, run, started } from '../durable/store-lab.ts'
@@ -63,6 +64,41 @@ test('a keeper follows an upgrade by its changes alone, and its replay arrives a
   await next.close()
   expect(readdirSync(folder).filter((name) => name !== 'wal')).toHaveLength(2)
   expect(await call(await started(b.recover('w', 3)), 'crowd-0', 'list')).toEqual(['crowd-0', 'v2'])
+})
+
+test('a backup and a hand-over have the sleepers, and only the backup gives its feeds new positions', async () => {
+  await using a = await openStore()
+  await using b = await openStore()
+  const source = await runRooms(a)
+  await call(source, 'ann', 'add', 'tea')
+  const copies: DurableWorkload[] = []
+  await source.copy(async (bytes) => void copies.push(await b.restore(bytes, { id: 'restored', epoch: 1 })))
+  const shipping = source.handOver()
+  await shipping.send(async (bytes) => void copies.push(await b.restore(bytes, { id: 'w', epoch: 1, life: 'the same' })))
+  await Promise.all([call(source, 'ann', 'add', 'jam'), call(source, 'bob', 'counts')])
+  await shipping.stop()
+  const [restored, handedOver] = copies as [DurableWorkload, DurableWorkload]
+  const receiving = handedOver.handOver()
+  await receiving.replay(shipping.take())
+  expect(await handedOver.digest()).toBe(await source.digest())
+  await receiving.resume()
+  const oldestOf = async (copy: DurableWorkload): Promise<number> => {
+    await copy.start()
+    const payload = encodeFeedRead({ object: 'ann', feed: 'said', from: 'oldest' })
+    return decodeFeedEvents(await copy.request({ client: 'reader', sequence: 1, payload })).from
+  }
+  expect([(await oldestOf(restored)) > 1e15, await oldestOf(handedOver)]).toEqual([true, 0])
+  expect([await call(restored, 'ann', 'list'), await call(handedOver, 'ann', 'list')]).toEqual([['tea'], ['tea', 'jam']])
+})
+
+test.runIf(IS_WHOLE)('a timer that holds the thread too long is dropped when the shard is loaded again', { timeout: 180_000 }, async () => {
+  await using store = await openStore(undefined, { stopTimeoutMs: 5000 })
+  const workload = await run(store, await buildRoom(['static sleeps', 'static isUnbounded = true\n  static sleeps']))
+  await ask(workload, encodeEnv({}))
+  await Promise.all([call(workload, 'ann', 'add', 'tea'), call(workload, 'bob', 'add', 'jam')])
+  await expect(call(workload, 'ann', 'spin', 500)).rejects.toMatchObject({ code: 'ERR_PROGRAM_STOPPED' })
+  await expect(call(workload, 'bob', 'spin')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_TRAPPED' })
+  expect([await call(workload, 'ann', 'list'), await call(workload, 'bob', 'list')]).toEqual([['tea'], ['jam']])
 })
 
 test('a full shard refuses what would grow, reads and deletes, and has more room after an upgrade with a higher limit', async () => {

@@ -1,0 +1,87 @@
+import { join } from 'node:path'
+import { connectClient } from '@dwcp/core'
+import type { Peer } from '../../harness/process.js'
+import type { Case, Measurement } from '../../harness/suite.js'
+import { lower, opened } from '../durable/cases.js'
+import { GROUP, until } from '../durable/nodes.js'
+import { quietPort } from '../durable/wires.js'
+import type SleepingCart from '../programs/classes/sleeping-cart.js'
+import { callMany, moduleOf, Stage } from '../programs/stage.js'
+import { diskBytes, ITEMS, itemsOf, KIND, startCartNode } from './carts.js'
+
+const [MEMORY, DISK, PAUSE] = ["the owner's memory", 'disk for a cart', 'pause of an upgrade']
+const [RESTART, TAKE_OVER] = ['first answer after a restart', 'first answer after a take-over']
+const PATIENCE_MS = 120_000
+
+export const millionCase: Case = {
+  name: 'a million carts with one keeper',
+  metrics: [lower(MEMORY, 'MiB'), lower(DISK, 'B'), lower(RESTART, 'ms'), lower(TAKE_OVER, 'ms'), lower(PAUSE, 'ms')],
+  async open({ note, short }) {
+    const count = short ? 50 : Number(process.env['DWCP_SLEEPING_CARTS'] ?? 1_000_000)
+    note('a million carts: both first answers count from the SIGKILL of the owner, so a take-over includes the 3 s of takeOverMs')
+    note('a million carts: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use')
+    const run = (): Promise<Measurement> => measure(count, short ? 1 : 20)
+    return opened({ kind: `${count} carts, each ${KIND}`, bytes: 0 }, [{ name: 'dwcp', ours: true, slow: true, timeoutMs: 600_000 + 10 * count, run }])
+  },
+}
+
+/** @param rounds - How often each of the carts in use is called before the restart. */
+async function measure(count: number, rounds: number): Promise<Measurement> {
+  await using stage = new Stage()
+  const root = stage.folder
+  const ports = new Map(await Promise.all(GROUP.map(async (id) => [id, await quietPort()] as const)))
+  const addresses = [...ports].map(([id, port]) => [id, `127.0.0.1:${port}`] as const)
+  const nodes = new Map<string, Peer>()
+  const start = async (id: string): Promise<void> => {
+    const peers = Object.fromEntries(addresses.filter(([other]) => other !== id))
+    const listen = { host: '127.0.0.1', port: ports.get(id) ?? 0 }
+    nodes.set(id, await startCartNode(stage, { id, dataDirectory: join(root, id), listen, peers, group: { members: GROUP } }))
+  }
+  const findOwner = (): Promise<readonly [string, Peer]> =>
+    until('the carts have all their copies', async () => {
+      for (const [id, node] of nodes) if (await node.ask({ method: 'isOwner' })) return [id, node] as const
+      return undefined
+    })
+  await Promise.all(GROUP.map(start))
+  await nodes.get('a')?.ask({ method: 'run', argument: await moduleOf('sleeping-cart') })
+  const client = stage.hold(await connectClient({ nodes: addresses.map(([, address]) => address), plaintext: true }))
+  const cartOf = (cart: number) => client.program<SleepingCart>('carts', `cart-${cart}`, { timeoutMs: PATIENCE_MS })
+  const inUse = Math.min(1000, count)
+  const usedCart = (number: number): number => Math.floor(((number % inUse) * count) / inUse)
+  /** @returns how long the call took. */
+  const check = async (cart: number): Promise<number> => {
+    const beganMs = performance.now()
+    if ((await cartOf(cart).total()) !== ITEMS * (cart + 1)) throw new Error(`cart ${cart} has not kept its items`)
+    return performance.now() - beganMs
+  }
+  /** @returns how long it took until a cart answered. */
+  const kill = async (startsAtOnce: boolean): Promise<number> => {
+    const [id, owner] = await findOwner()
+    const beganMs = performance.now()
+    await owner[Symbol.asyncDispose]()
+    const starting = startsAtOnce ? start(id) : undefined
+    await check(count - 1)
+    const answeredMs = performance.now() - beganMs
+    await (starting ?? start(id))
+    return answeredMs
+  }
+
+  const [id, owner] = await findOwner()
+  await callMany(count, (cart) => cartOf(cart).add(itemsOf(cart), cart + 1))
+  let residentBytes = 0
+  for (let round = 0; round < rounds; round++) {
+    await callMany(inUse, (number) => check(usedCart(number)))
+    residentBytes = Math.max(residentBytes, await owner.ask({ method: 'residentBytes' }))
+  }
+  const sizes = { [MEMORY]: residentBytes / 2 ** 20, [DISK]: diskBytes(join(root, id)) / count }
+  const firstAnswers = { [RESTART]: await kill(true), [TAKE_OVER]: await kill(false) }
+
+  const [[, last], next] = await Promise.all([findOwner(), moduleOf('next-sleeping-cart')])
+  let [pauseMs, isUpgraded] = [0, false]
+  const calling = async (): Promise<void> => {
+    for (let number = 0; !isUpgraded; number++) pauseMs = Math.max(pauseMs, await check(usedCart(number)))
+  }
+  await Promise.all([calling(), last.ask({ method: 'upgrade', argument: next }).finally(() => (isUpgraded = true))])
+  await callMany(inUse, (number) => check(usedCart(number)))
+  return { ...sizes, ...firstAnswers, [PAUSE]: pauseMs }
+}

@@ -150,7 +150,7 @@ export class Objects {
   /** Fires the timer of an object. One that stops the object is dropped, and one that cannot run now is put off. */
   fire(sleeper: Sleeper): void {
     const result = this.run(sleeper, {})
-    if (!isRefusal(result)) return
+    if (!isRefusal(result) || !Number.isFinite(sleeper.wakeMs)) return
     if (result.retryMs === undefined && result.note !== undefined) return this.giveUp(sleeper, result.note)
     this.records.setWake(sleeper, result.retryMs ?? this.#host.now() + FULL_RETRY_MS)
     this.touch(sleeper)

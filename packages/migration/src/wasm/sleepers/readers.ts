@@ -103,7 +103,7 @@ export class Readers {
   #check(reader: Reader, name: string, reads: readonly Read[]): string[] {
     const sleeper = this.#objects.named(name)
     this.#objects.blame(sleeper)
-    const result = sleeper && this.#objects.run(sleeper, { request: nodeRequest('reads', reads) })
+    const result = sleeper && this.#objects.run(sleeper, { request: nodeRequest('reads', reads), isOwed: true })
     const isAnswered = result !== undefined && !isRefusal(result) && result[0] === 'J'.charCodeAt(0)
     const outcomes: unknown[] = isAnswered ? JSON.parse(result.toString('utf8', 1)) : reads.map(([number]) => [number])
     return reads.slice(0, outcomes.length).flatMap((read, at) => {

@@ -181,7 +181,7 @@ export class Shard {
     else if (this.lacksEnv) host.answer(-1, tooMany(NO_ENV))
     else {
       const ticket = host.hold()
-      const result = this.#objects.call(name, { request, ticket })
+      const result = this.#objects.call(name, { request, ticket, isOwed: kind === 'F' })
       if (isRefusal(result)) host.answer(ticket, refusalAnswer(result))
       else if (ticket < 0) host.answer(ticket, result)
     }

@@ -299,8 +299,21 @@ export class WorkerWorkload {
   /** Lets a class that sleeps save its objects. That is a slice, so that a replay does it at the same place. */
   #save(): Program {
     const program = this.#require(this.#program)
-    if (program.isUnsaved) this.#slice(program, program.nowMs, 0)
-    return program
+    try {
+      if (program.isUnsaved) this.#slice(program, program.nowMs, 0)
+      return program
+    } catch (error) {
+      this.#require(this.#loop).stop()
+      this.#onTrapped(error)
+      throw error
+    }
+  }
+
+  readonly #onTrapped = (error: unknown): void => {
+    this.#sendUnsent()
+    this.#lines.undoSlice()
+    this.#recorder?.fail(error)
+    this.#events.post({ kind: 'trapped', error: plainError(error) })
   }
 
   #slice(program: Program, nowMs: number, budget: number): void {
@@ -379,12 +392,7 @@ export class WorkerWorkload {
         this.#slice(program, nowMs, units)
       },
       onFinished: () => this.#events.post({ kind: 'finished' }),
-      onTrapped: (error) => {
-        this.#sendUnsent()
-        this.#lines.undoSlice()
-        this.#recorder?.fail(error)
-        this.#events.post({ kind: 'trapped', error: plainError(error) })
-      },
+      onTrapped: this.#onTrapped,
     })
   }
 

@@ -240,7 +240,7 @@ export interface HostedWorkload extends Workload {
   readonly module?: Uint8Array
   /**
    * Present if `module` may have to be read from the disk: the same without code and data, and so with only its imports and the custom
-   * sections of DWCP. It is the same object while the workload sleeps and wakes, and another one after an upgrade.
+   * sections of DWCP. It is the same object while the workload sleeps and wakes, and has other bytes for another module.
    */
   readonly outline?: Uint8Array
   /** Present while it sleeps, and so takes no thread and no memory. A request wakes it. */

@@ -1,7 +1,6 @@
 export { inspectCheckpoint } from './durable/checkpoint-copies.js'
 export { programDigest } from './durable/checkpoint-format.js'
 export { durableSettings, settingsOf } from './durable/durable-settings.js'
-export { type DurableStoreOptions, openDurableStore } from './durable/durable-store.js'
 export type {
   AddDiskOptions,
   CheckpointSummary,
@@ -14,6 +13,7 @@ export type {
   StoredWorkload,
   UpgradeOptions,
 } from './durable/durable-types.js'
+export { type DurableStoreOptions, openDurableStore } from './durable/owner/durable-store.js'
 export type { DiskContent, LogPosition, LogRecord, StateDisk, StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'
 export type { KeepersOptions } from './keepers/context.js'
 export { Keepers, type KeepersStatus } from './keepers/keepers.js'

@@ -39,6 +39,7 @@ export const isFull = (error: unknown): boolean => isSystemError(error, 'ENOSPC'
  */
 const THREAD = `
 const fs = require('node:fs')
+const { isArrayBuffer } = require('node:util/types')
 const { parentPort, workerData } = require('node:worker_threads')
 const steps = {
   create: (path) => fs.openSync(path, 'w+', 0o600),
@@ -62,7 +63,7 @@ parentPort.on('message', (list) => {
     let result
     for (const [name, ...values] of list) result = steps[name](...values)
     // This thread seldom collects garbage, and would keep up to 64 MiB of written bytes.
-    const spent = list.flatMap(([name, , bytes]) => (name === 'write' && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []))
+    const spent = list.flatMap(([name, , bytes]) => (name === 'write' && isArrayBuffer(bytes.buffer) ? [bytes.buffer] : []))
     parentPort.postMessage({ result: result ?? 0, spent }, spent)
   } catch (error) {
     parentPort.postMessage({ error, code: error.code })

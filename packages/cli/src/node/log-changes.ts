@@ -24,7 +24,7 @@ async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSig
   const known = new Set<string>()
   for await (const change of changes) {
     if (change.kind === 'workload') {
-      const status = node.workloads().find(({ id }) => id === change.workload)
+      const [status] = node.workloads(change.workload)
       if (status !== undefined) logWorkload(status)
     } else if (change.kind === 'link') {
       const [link] = node.links(change.peer)

@@ -121,7 +121,7 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   stored(id: WorkloadId): StoredWorkload | undefined {
-    return this.kept.store.list().find((each) => each.id === id)
+    return this.kept.store.list(id).find((each) => each.id === id)
   }
 
   /** The digest of a workload's module, if this node has a readable copy. */

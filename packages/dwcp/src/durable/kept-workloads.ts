@@ -41,7 +41,7 @@ export class KeptWorkloads implements AsyncDisposable {
     this.#shared = shared
     const { programs } = shared
     this.store = {
-      list: () => [...programs.list(), ...(this.#copies?.list() ?? [])],
+      list: (only) => [...programs.list(only), ...(this.#copies?.list() ?? [])],
       find: async (id) => (await programs.find(id)) ?? this.#copies?.find(id),
       disk: (id) => ({
         append: (records) => (this.#copies && this.has(id) ? this.#copies : programs).disk(id).append(records),

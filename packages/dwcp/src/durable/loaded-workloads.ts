@@ -91,7 +91,7 @@ export class LoadedWorkloads {
     const workload = this.get(id) ?? this.#replicaOf(id)
     const stats: Partial<DurableStats> | undefined = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
-    const wanted = 1 + ((workload ?? this.#store.list().find((each) => each.id === id))?.settings?.replicas ?? 0)
+    const wanted = 1 + ((workload ?? this.#store.list(id).find((each) => each.id === id))?.settings?.replicas ?? 0)
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
       if (stats.state !== 'running') return stats.state === 'failed' ? 'failed' : 'held up'

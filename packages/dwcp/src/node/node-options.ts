@@ -274,7 +274,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   drain(options?: DrainOptions): Promise<DrainReport>
   /** The lines that a program has logged on any node, oldest first. @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `signal.reason` */
   logs(workload: WorkloadId, options?: LogOptions): AsyncIterable<LogLine>
-  workloads(): readonly WorkloadStatus[]
+  /** @param only - Leaves out all workloads of other names. */
+  workloads(only?: WorkloadId): readonly WorkloadStatus[]
   /** The ports that this node publishes for machines, wherever they run, and how many of their connections pass through it. */
   doors(): readonly DoorStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */

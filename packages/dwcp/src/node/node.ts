@@ -12,6 +12,7 @@ import type { ShardRouter } from '../programs/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../programs/shards.js'
 import { joinReports } from '../programs/upgrade-reports.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { fleetOrders } from './fleet-orders.js'
 import { handOverAccess } from './hand-over-access.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
@@ -74,6 +75,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     return last !== undefined && !view.isMember(last)
   }
   const shards = new ShardOrders({ scheduler, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
+  const statusesOf = (only: WorkloadId | undefined): readonly WorkloadStatus[] =>
+    only === undefined ? table.statuses() : parts.runtime.ownership.known(only) ? [table.status(only)] : []
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
@@ -198,7 +201,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         throw error
       }
     },
-    workloads: () => table.statuses().map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
+    workloads: (only) => statusesOf(only).map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
     doors: parts.fleet.doors,
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)

@@ -81,10 +81,12 @@ test.runIf(IS_WHOLE)('a sleeper is upgraded, tried and handed over as one that i
   const [first, counter] = [await run(a), new Counter()]
   await counter.raise(first)
   await asleep(first)
+  const { outline } = first
   await first.tryUpgrade(NEXT_KV)
   await first.upgrade(NEXT_KV)
   await asleep(first)
   expect(first.module).toEqual(NEXT_KV)
+  expect(first.outline).not.toEqual(outline)
   const shipping = first.handOver()
   let copy = first
   await shipping.send(async (bytes) => void (copy = await b.restore(bytes, { id: 'w', epoch: 1, life: 'same' })))

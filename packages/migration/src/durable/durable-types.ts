@@ -171,7 +171,8 @@ export interface DurableTarget extends WorkloadTarget {
 
 /** The durable workloads on one node's disk: those that it runs, and those that it keeps for others. */
 export interface DurableStore extends AsyncDisposable {
-  list(): readonly StoredWorkload[]
+  /** @param only - Lets a store leave out all workloads of other names. */
+  list(only?: string): readonly StoredWorkload[]
   /** What the disk has of a workload, once the records that it was given are written. */
   find(id: string): Promise<StoredWorkload | undefined>
   /** The disk to which a keeper writes what the owner sends. It refuses writes while the workload is loaded here. */

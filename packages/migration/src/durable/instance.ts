@@ -77,8 +77,8 @@ export class Instance {
     this.#options = options
     this.#digest = options.digest ?? new MemoryDigest(hash)
     this.thread = thread
-    this.outline = outlineOf(module)
     this.program = programDigest(module)
+    this.outline = outlineOf(module, this.program)
     this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })
   }
@@ -91,7 +91,7 @@ export class Instance {
   replaceModule(module: Uint8Array, maxMemoryBytes: number): void {
     this.#options = { ...this.#options, module, maxMemoryBytes }
     this.program = programDigest(module)
-    this.outline = outlineOf(module)
+    this.outline = outlineOf(module, this.program)
     this.workload.replaceModule(module, maxMemoryBytes)
   }
 

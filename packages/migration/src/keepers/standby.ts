@@ -72,7 +72,7 @@ export class Standby {
   }
 
   get #listed(): StoredWorkload | undefined {
-    return this.#options.store.list().find(({ id }) => id === this.#grant.workload)
+    return this.#options.store.list(this.#grant.workload).find(({ id }) => id === this.#grant.workload)
   }
 
   get #isOwnerQuiet(): boolean {

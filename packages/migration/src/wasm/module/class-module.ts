@@ -63,9 +63,13 @@ export function customSection(module: Uint8Array, name: string): Uint8Array | un
   return undefined
 }
 
-/** A module with only the imports and the custom sections of DWCP, for which {@link moduleTraits} gives the same. */
-export function outlineOf(module: Uint8Array): Uint8Array {
-  const outline = new ByteWriter().raw(module.subarray(0, HEAD_BYTES))
+/**
+ * A module with only the imports and the custom sections of DWCP, for which {@link moduleTraits} gives the same. It has the module's
+ * digest in a section too, so that two outlines are equal only if their modules are.
+ */
+export function outlineOf(module: Uint8Array, digest: string): Uint8Array {
+  const own = new ByteWriter().text('digest').text(digest).finish()
+  const outline = new ByteWriter().raw(module.subarray(0, HEAD_BYTES)).u8(SECTION.custom).varint(own.length).raw(own)
   for (const id of [SECTION.import, SECTION.custom])
     for (const section of sectionsOf(module, id)) {
       const content = module.subarray(section.offset, section.offset + section.leftBytes)

@@ -1,12 +1,12 @@
 import { unlessAborted } from '@dwcp/base'
 import type { ExportControl, StateChunk } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import type { CheckpointEnd } from '../wasm/worker/recorder.js'
-import type { DiskSet } from './disk-set.js'
-import type { Instance } from './instance.js'
-import { type LogEndState, logChunks } from './log-parts.js'
-import { firstBatch } from './log-records.js'
-import { MemoryDigest } from './memory-digest.js'
+import type { CheckpointEnd } from '../../wasm/worker/recorder.js'
+import type { DiskSet } from '../disk-set.js'
+import type { Instance } from '../instance.js'
+import { type LogEndState, logChunks } from '../log-parts.js'
+import { firstBatch } from '../log-records.js'
+import { MemoryDigest } from '../memory-digest.js'
 
 /**
  * Exports a durable workload with a checkpoint, the records that follow it, and the place where its log ends. The target continues that

@@ -1,9 +1,9 @@
 import { Deferred } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import type { WasmRequestOptions } from '../wasm/driver/worker-thread.js'
-import { NODE_REQUEST_BYTE } from '../wasm/module/class-module.js'
-import type { WorkloadRequest } from '../wasm/worker/client-requests.js'
-import type { RequestName } from '../wasm/worker/slice-input.js'
+import type { WasmRequestOptions } from '../../wasm/driver/worker-thread.js'
+import { NODE_REQUEST_BYTE } from '../../wasm/module/class-module.js'
+import type { WorkloadRequest } from '../../wasm/worker/client-requests.js'
+import type { RequestName } from '../../wasm/worker/slice-input.js'
 
 type Progress = Pick<WasmRequestOptions, 'onHeld'>
 

@@ -5,23 +5,23 @@ import { join } from 'node:path'
 import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { checkRun } from '../wasm/driver/wasm-driver.js'
-import type { WasmDriverOptions } from '../wasm/driver/wasm-options.js'
-import { wasmError } from '../wasm/errors.js'
-import { wasmLimits } from '../wasm/worker/worker-limits.js'
-import { reborn, summaryOf } from './checkpoint-copies.js'
-import { decodeParts } from './checkpoint-format.js'
-import { DiskHealth } from './disk-health.js'
-import { DiskTarget } from './disk-target.js'
-import { durableSettings } from './durable-settings.js'
-import type { CheckpointSummary, DurableSettings, DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from './durable-types.js'
-import { Instance, type Runtime } from './instance.js'
+import { checkRun } from '../../wasm/driver/wasm-driver.js'
+import type { WasmDriverOptions } from '../../wasm/driver/wasm-options.js'
+import { wasmError } from '../../wasm/errors.js'
+import { wasmLimits } from '../../wasm/worker/worker-limits.js'
+import { reborn, summaryOf } from '../checkpoint-copies.js'
+import { decodeParts } from '../checkpoint-format.js'
+import { DiskHealth } from '../disk-health.js'
+import { DiskTarget } from '../disk-target.js'
+import { durableSettings } from '../durable-settings.js'
+import type { CheckpointSummary, DurableSettings, DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from '../durable-types.js'
+import { Instance, type Runtime } from '../instance.js'
+import { LocalDisk } from '../local-disk.js'
+import { MemoryDigest } from '../memory-digest.js'
+import { recover } from '../recovery.js'
+import { Sleeper } from '../sleeper.js'
+import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from '../state-disk.js'
 import { KeptWorkload } from './kept-workload.js'
-import { LocalDisk } from './local-disk.js'
-import { MemoryDigest } from './memory-digest.js'
-import { recover } from './recovery.js'
-import { Sleeper } from './sleeper.js'
-import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from './state-disk.js'
 
 /** Options of {@link openDurableStore}. */
 export interface DurableStoreOptions extends WasmDriverOptions {
@@ -88,8 +88,9 @@ class FileStore implements DurableStore {
     for (const name of await readdir(this.#directory)) if (name.endsWith('.image') && !used.has(name)) await rm(join(this.#directory, name))
   }
 
-  list(): readonly StoredWorkload[] {
-    return [...this.#entries.values()].flatMap(({ disk }) => describe(disk) ?? [])
+  list(only?: string): readonly StoredWorkload[] {
+    const entries = only === undefined ? [...this.#entries.values()] : [this.#entries.get(only)]
+    return entries.flatMap((entry) => (entry && describe(entry.disk)) ?? [])
   }
 
   async find(id: string): Promise<StoredWorkload | undefined> {

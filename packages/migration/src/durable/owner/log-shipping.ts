@@ -1,8 +1,8 @@
-import { wasmError } from '../wasm/errors.js'
-import type { CheckpointSink } from './checkpoint-copies.js'
-import type { DiskSet } from './disk-set.js'
-import type { LogShipping } from './durable-types.js'
-import type { Instance } from './instance.js'
+import { wasmError } from '../../wasm/errors.js'
+import type { CheckpointSink } from '../checkpoint-copies.js'
+import type { DiskSet } from '../disk-set.js'
+import type { LogShipping } from '../durable-types.js'
+import type { Instance } from '../instance.js'
 
 interface ShippingOptions {
   readonly ending: AbortSignal

@@ -100,7 +100,7 @@ export class LoadedWorkloads {
     const workload = this.get(id) ?? this.#replicaOf(id)
     const stats: Partial<DurableStats> | undefined = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
-    const { settings } = workload ?? this.#store.list().find((each) => each.id === id) ?? {}
+    const { settings } = workload ?? this.#store.list(id).find((each) => each.id === id) ?? {}
     const wanted = 1 + (this.#parts.rules.declaredOf(id)?.replicas ?? settings?.replicas ?? 0)
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'

@@ -81,10 +81,12 @@ test.runIf(IS_WHOLE)('a sleeper is upgraded, tried and handed over as one that i
   const [first, counter] = [await run(a), new Counter()]
   await counter.raise(first)
   await asleep(first)
+  const { outline } = first
   await first.tryUpgrade(NEXT_KV)
   await first.upgrade(NEXT_KV)
   await asleep(first)
   expect(first.module).toEqual(NEXT_KV)
+  expect(first.outline).not.toEqual(outline)
   const shipping = first.handOver()
   let copy = first
   await shipping.send(async (bytes) => void (copy = await b.restore(bytes, { id: 'w', epoch: 1, life: 'same' })))
@@ -114,4 +116,21 @@ test.runIf(IS_WHOLE)('files that were damaged are written anew before a sleep, a
 
 test('sleepAfterMs must not be negative', async () => {
   await expect(openStore(undefined, { sleepAfterMs: -1 })).rejects.toThrow('sleepAfterMs')
+})
+
+test.runIf(IS_WHOLE)('a stopped program sleeps, also after a restart, and its clock stands still until it is started', async () => {
+  await using store = await openStore(undefined, QUICK)
+  const [first, counter] = [await run(store), new Counter()]
+  await counter.raise(first)
+  await asleep(first)
+  await first.setStopped?.('order')
+  await asleep(first)
+  const { nowMs } = await first.stats()
+  await first.close()
+  const second = await started(store.recover('w', 1))
+  expect([second.stoppedBy, second.durableStats().isAsleep]).toEqual(['order', true])
+  expect(await second.stats()).toMatchObject({ running: false, nowMs })
+  await expect(counter.raise(second)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_STOPPED' })
+  await second.setStopped?.(undefined)
+  await counter.raise(second)
 })

@@ -150,7 +150,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
   whoami: () => [{}],
   ...Object.fromEntries(
-    ['stop', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [order, ({ name }: Aim) => [{ workload: name }]]),
+    ['stop', 'start', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [order, ({ name }: Aim) => [{ workload: name }]]),
   ),
 }
 

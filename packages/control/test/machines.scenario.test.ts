@@ -50,7 +50,7 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await reaches(/^running/)
   expect(existsSync(fileOf(other.node.id, ''))).toBe(false)
 
-  for (const operation of ['stop', 'delete-disks', 'run-machine'])
+  for (const operation of ['stop', 'start', 'delete-disks', 'run-machine'])
     await expect(asTenant('other', operation, { workload: NAME, machine: NAME })).rejects.toThrow(`there is no workload ${NAME}`)
   await expect(asTenant('acme', 'run-machine', { machine: 'db', id: 'acme/more' })).rejects.toThrow('there is no workload acme/more')
   await asTenant('acme', 'stop', { workload: NAME, timeoutMs: 0 })
@@ -59,6 +59,25 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await reaches(/^stopped/)
   expect(all.map(({ node }) => pidOn(node.id))).toEqual([0, 0])
   expect(await asTenant('acme', 'run-machine', { machine: NAME, on: home.node.id })).toMatchObject({ owner: other.node.id })
+  await reaches(/^running/)
+
+  // The key and the order each lift only their own stop. The firmware ignores the power button, so the wait for it is cut short.
+  const declare = (more = {}) => a.control.apply([{ kind: 'workload', name: NAME, machine: 'db', ...more }])
+  const asked: unknown[] = []
+  const orders = other.node.workload(NAME, 'qemu')?.orders ?? {}
+  Object.assign(orders, { 'power-button': async (args: unknown) => void asked.push(args) })
+  await declare({ stopped: true })
+  await reaches(/^stopped: its spec says/)
+  expect([asked.length, all.map(({ node }) => pidOn(node.id))]).toEqual([1, [0, 0]])
+  await expect(asTenant('acme', 'start', { workload: NAME })).rejects.toMatchObject({ code: 'ERR_CORE_STOPPED' })
+  await expect(asTenant('acme', 'run-machine', { machine: NAME })).rejects.toMatchObject({ code: 'ERR_CORE_STOPPED' })
+  await declare()
+  await reaches(/^running/)
+  await asTenant('acme', 'stop', { workload: NAME, timeoutMs: 0 })
+  await declare({ stopped: true })
+  await declare()
+  await reaches(/^stopped: it was stopped/)
+  expect(await asTenant('acme', 'start', { workload: NAME })).toEqual({ node: other.node.id, outcome: 'started' })
   await reaches(/^running/)
 
   // The loop makes no blank disk for one that is gone.

@@ -1,4 +1,5 @@
 // Stopping programs, and changing the copies and the labels of running ones, on real members of a group.
+import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import type { WorkloadSpec } from '../src/index.ts'
@@ -124,6 +125,20 @@ test('the key and the order each lift only their own stop, for all workloads of 
   await control.delete(name)
   await control.wait([cart({ name })])
   expect(node.workloads().map(({ state }) => state)).toEqual(['ended', 'ended'])
+})
+
+test('a backup of a stopped program comes back stopped', LONG, async () => {
+  const members = new Members('a')
+  const [a, x, to] = [await members.start('a'), await new Members('x').start('x'), join(members.home, 'backups')]
+  await a.control.apply([cart()], { wait: true })
+  await ask(a)
+  await order(a, 'stop')
+  await a.node.operations.call('backup.run', { to })
+  await x.node.operations.call('backup.restore', { from: to, isConfirmed: true })
+  await x.control.wait([cart()])
+  await expect(ask(x)).rejects.toMatchObject(STOPPED)
+  await order(x, 'start')
+  expect(await ask(x)).toEqual([2, 1])
 })
 
 test('replicas and labels change while it answers, and no copy goes before another has come', LONG, async () => {

@@ -53,6 +53,7 @@ interface Calls {
   readonly workloads: { readonly takes: undefined; readonly gives: readonly WorkloadStatus[] }
   readonly end: { readonly takes: { readonly workload: string }; readonly gives: undefined }
   readonly upgrade: { readonly takes: { readonly workload: string; readonly program: string }; readonly gives: undefined }
+  readonly order: { readonly takes: { readonly operation: string; readonly workload: string }; readonly gives: unknown }
   /** The leader of the group, as far as this node knows. */
   readonly leader: { readonly takes: undefined; readonly gives: string | undefined }
   readonly lead: { readonly takes: { readonly to: string }; readonly gives: undefined }

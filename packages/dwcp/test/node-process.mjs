@@ -78,6 +78,7 @@ const calls = {
   },
   workloads: async () => node.workloads(),
   end: async ({ workload }) => node.end(workload),
+  order: async ({ operation, workload }) => node.operations.call(operation, { workload }),
   upgrade: async ({ workload, program }) => void (await node.upgrade(workload, await moduleOf(program))),
   leader: async () => node.group.status().leader,
   lead: async ({ to }) => node.group.transferLeadership(to),

@@ -12,13 +12,16 @@ let failure
 /** By open file: what was written and not yet synced. */
 const unsynced = new WeakMap()
 
+/** The folders whose writes count. */
+const COUNTED = new RegExp(`/(${process.env['DWCP_TEST_WRITES'] ?? 'ownership|journal'})(/|$)`)
+
 const die = () => process.kill(process.pid, 'SIGKILL')
 
 function counted(name, act, half) {
   return async function (...parameters) {
-    // Only the journal counts. The shared state and the addresses of peers are written at moments that the network chooses.
+    // The shared state and the addresses of peers are written at moments that the network chooses.
     const path = this?.fd >= 0 ? readlinkSync(`/proc/self/fd/${this.fd}`) : String(parameters[0])
-    if (!/\/(ownership|journal)(\/|$)/.test(path) || path.includes('addresses.json')) return act.apply(this, parameters)
+    if (!COUNTED.test(path) || path.includes('addresses.json')) return act.apply(this, parameters)
     const mine = ++done
     names.push(name)
     const isFailing = failure !== undefined && mine >= failure.at && mine < failure.at + failure.count

@@ -150,7 +150,10 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
   whoami: () => [{}],
   ...Object.fromEntries(
-    ['stop', 'start', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [order, ({ name }: Aim) => [{ workload: name }]]),
+    ['stop', 'start', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [
+      order,
+      ({ name }: Aim) => [{ workload: name }],
+    ]),
   ),
 }
 

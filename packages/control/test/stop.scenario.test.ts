@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import type { WorkloadSpec } from '../src/index.ts'
-import { COUNT, counter } from './counter.ts'
+import { COUNT, counter, TRAP } from './counter.ts'
 import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
 import type Ticker from './ticker.ts'
 
@@ -125,6 +125,25 @@ test('the key and the order each lift only their own stop, for all workloads of 
   await control.delete(name)
   await control.wait([cart({ name })])
   expect(node.workloads().map(({ state }) => state)).toEqual(['ended', 'ended'])
+})
+
+test('a program that has failed is no problem while it is stopped, and moves', LONG, async () => {
+  const members = new Members('a')
+  const [a, b] = [await members.start('a'), await members.start('b')]
+  await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
+  await eventually(() => a.node.run(counter(1), { id: 'cart', durable: true }))
+  await ask(a)
+  await expect(a.node.request('cart', TRAP)).rejects.toThrow('unreachable')
+  await eventually(() => order(a, 'stop'))
+  expect(await a.node.operations.call('status')).toMatchObject({
+    problems: expect.not.arrayContaining([expect.objectContaining({ workload: 'cart' })]),
+  })
+  await expect(order(a, 'revive')).rejects.toMatchObject(STOPPED)
+  expect(await eventually(() => a.node.migrate('cart', 'b'))).toMatchObject({ condition: 'stopped' })
+  await order(b, 'start')
+  expect(b.node.workloads()).toMatchObject([{ durable: { condition: 'failed' } }])
+  await order(b, 'revive')
+  expect(await ask(b)).toEqual([2, 1])
 })
 
 test('a backup of a stopped program comes back stopped', LONG, async () => {

@@ -153,7 +153,7 @@ class Planner {
     if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
     if (isStopped(workload, seen)) {
       // It can still move, once it has stopped.
-      if (report.stoppedBy !== undefined && report.condition !== 'failed') this.#idle.set(name, { workload, seen })
+      if (report.stoppedBy !== undefined) this.#idle.set(name, { workload, seen })
       return void this.#reports.set(name, stopReport(workload, seen))
     }
     if (this.#rollouts.haltOnTrap(workload)) return

@@ -21,7 +21,7 @@ export function stopReport(workload: Declared, { keepers, node, report }: Observ
   if (stoppedBy === undefined) return { node, state: 'waiting', why: `its spec says "stopped", and ${node} is to stop it` }
   if (stoppedBy === 'spec' && !spec.stopped)
     return { node, state: 'starting', why: `its spec no longer says "stopped", and ${node} is to start it` }
-  if (condition !== 'running' && condition !== 'failed') return { node, state: 'degraded', why: `it is stopped, and ${condition}` }
+  if (condition !== 'running') return { node, state: 'degraded', why: `it is stopped, and ${condition}` }
   const until = spec.stopped
     ? 'its spec says "stopped"'
     : `it was stopped, and stays so until "dwcp start ${spec.shards ? spec.name : name}"`

@@ -102,9 +102,12 @@ export class LoadedWorkloads {
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
     const { settings } = workload ?? this.#store.list().find((each) => each.id === id) ?? {}
     const wanted = 1 + (this.#parts.rules.declaredOf(id)?.replicas ?? settings?.replicas ?? 0)
+    const stoppedBy = this.get(id)?.stoppedBy
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
-      if (stats.state !== 'running') return stats.state === 'failed' ? 'failed' : 'held up'
+      if (stats.state === 'disk full') return 'held up'
+      // The trap of a stopped program needs no action before its start.
+      if (stats.state === 'failed' && stoppedBy === undefined) return 'failed'
       return keepers.length < wanted ? 'short of copies' : 'running'
     }
     const durable = {
@@ -113,7 +116,7 @@ export class LoadedWorkloads {
       wanted,
       unsafeBytes,
       checkpointAgeMs,
-      ...withoutUndefined({ lastTrap: stats?.lastTrap, stoppedBy: this.get(id)?.stoppedBy }),
+      ...withoutUndefined({ lastTrap: stats?.lastTrap, stoppedBy }),
     }
     if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
     if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }

@@ -32,6 +32,7 @@ test('a move whose manifest is from before a stop is refused, since its target w
   const workload = await run(store)
   expect((await workload.describe()).requires).not.toHaveProperty('stopped')
   await workload.setStopped?.('spec')
-  await expect(workload.export({} as never)[Symbol.asyncIterator]().next()).rejects.toThrow('while its move was being prepared')
+  const chunks = workload.export({} as never)[Symbol.asyncIterator]()
+  await expect(chunks.next()).rejects.toThrow('while its move was being prepared')
   expect((await workload.describe()).requires).toHaveProperty('stopped')
 })

@@ -308,7 +308,9 @@ function changesOf(
     return {
       spec,
       change,
-      ...(adopted.length > 0 && { note: `running already, and taken over with the options of its start but for "replicas" and "nodeLabels": ${some(adopted)}` }),
+      ...(adopted.length > 0 && {
+        note: `running already, and taken over with the options of its start but for "replicas" and "nodeLabels": ${some(adopted)}`,
+      }),
     }
   })
   if (count > WORKLOADS_MAX)

@@ -29,9 +29,9 @@ import { ShardRouter } from '../programs/shard-router.js'
 import { Rulebook } from '../rulebook.js'
 import { openNodeState } from '../state/node-state.js'
 import { nodesIn } from '../workloads/crash-recovery.js'
+import { followDeclaredStops } from '../workloads/declared-stops.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
-import { followDeclaredStops } from './declared-stops.js'
 import { LocalDisks } from './local-disks.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
@@ -234,7 +234,10 @@ async function openParts(
   const restored = (signal: AbortSignal): Promise<void> => untilRestored(context, signal)
   const effects = { restored, options, router, rules, away, closing, clock, logger }
   own(runtime.table.programs.attend((program) => void runEffects(program, effects)))
-  followDeclaredStops(context, runtime.table, operations)
+  const give = (order: string, workload: WorkloadId): Promise<unknown> =>
+    operations.call(order, { workload, isDeclared: true }, { signal: closing, user: `node:${node.id}` })
+  const reviewStop = followDeclaredStops({ ...context, table: runtime.table, give })
+  context.changes.follow((change) => change.kind === 'workload' && reviewStop(change.workload))
   if (options.control) own(await operations.listen(dataDirectory))
   rules.open()
   return node

@@ -1,13 +1,15 @@
-import { withoutUndefined } from '@dwcp/base'
+// An order and a spec each stop a workload, and each lifts only its own stop.
+import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { isLaterShard, laterShards } from '../programs/shards.js'
+import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
+import { stoppedByOf } from '../workloads/stopped.js'
+import { startMachine, stopMachine } from './off-operations.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
 import { Amount, Flag, Text } from './schemas.js'
-import { startMachine } from './start-machine.js'
-import { stopMachine } from './stop-machine.js'
-import { isDeclaredStopped, requireNotDeclaredStopped, setStopped } from './stop-program.js'
 
 /** How long a machine gets to shut down. It is what systemd gives a service. */
 const STOP_TIMEOUT_MS = 90_000
@@ -42,7 +44,7 @@ export const STOP_OPERATIONS: Operations = {
     },
     async handle(args, context) {
       const [{ isDeclared, workload }, node] = [args, context.node.id]
-      if (isDeclared && !(await isDeclaredStopped(workload, context)))
+      if (isDeclared && !(await isDeclaredStopped(context.context.rules, workload, context.signal)))
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
       if (!isProgram(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
       const own = async (): Promise<boolean> => !(await setStopped(workload, (now) => (isDeclared ? (now ?? 'spec') : 'order'), context))
@@ -67,7 +69,8 @@ export const STOP_OPERATIONS: Operations = {
     },
     async handle(args, context) {
       const { isDeclared, workload } = args
-      await requireNotDeclaredStopped(workload, context)
+      const isBySpec = stoppedByOf(context.runtime.table.find(workload)) === 'spec'
+      await requireNotDeclaredStopped(context.context.rules, workload, context.signal, isBySpec)
       // Only the node that was asked knows the caller's role, with which a machine is started.
       if (context.principal === undefined && !isDeclared && isIdleName(workload, context)) {
         const { isNew = true, owner = context.node.id } = await startMachine({ machine: workload }, context)
@@ -131,4 +134,44 @@ async function orderAll(
   if (!isDwcpError(cause) || errors.length === workloads.length) throw cause
   const message = `${errors.length} of the ${workloads.length} workloads of ${workload} did not ${order} (${order} ${workload} again): ${cause.message}`
   throw new DwcpError(cause.code, message, { cause, details: cause.details, retryable: cause.retryable })
+}
+
+/**
+ * Stops or starts a durable program of this node, and resolves when all its keepers know of it.
+ *
+ * @param decide - Is told who has stopped the program, and says who has from now on.
+ * @returns whether it was stopped before.
+ */
+async function setStopped(
+  workload: WorkloadId,
+  decide: (now: StoppedBy | undefined) => StoppedBy | undefined,
+  context: OperationContext,
+): Promise<boolean> {
+  const { fleet, runtime, signal } = context
+  let wasStopped = false
+  const changed = (await runtime.durable.open()).setStopped(workload, (now) => {
+    const next = decide(now)
+    wasStopped = now !== undefined
+    if (next !== now) requireSettled(workload, context)
+    if (next !== undefined && !wasStopped) requireNewerKeepers(workload, context)
+    return next
+  })
+  await unlessAborted(signal, changed)
+  fleet.publisher.publish()
+  return wasStopped
+}
+
+function requireSettled(workload: WorkloadId, { runtime: { durable, migrator } }: OperationContext): void {
+  if (migrator.phase(workload) === undefined && !durable.current?.holds.has(workload)) return
+  const options = { details: { workload }, retryable: true }
+  throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, options)
+}
+
+/** An older keeper would refuse the checkpoint, which would cost its copy. */
+function requireNewerKeepers(workload: WorkloadId, { fleet: { view }, node, runtime }: OperationContext): void {
+  const keepers = runtime.ownership.known(workload)?.keepers ?? []
+  const older = keepers.find((one) => one !== node.id && view.isAlive(one) && !view.supports(one, 'stopped-programs'))
+  if (older === undefined) return
+  const message = `${older} keeps a copy of ${workload}, and its older version cannot keep a stopped program: upgrade it. Nothing was done`
+  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: older, workload } })
 }

@@ -5,10 +5,10 @@ import { parseAddress } from '../links/peer-directory.js'
 import type { RunOptions, StartedWorkload } from '../node/node-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { startMachine } from './off-operations.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Status, Text } from './schemas.js'
-import { startMachine } from './start-machine.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40

@@ -68,8 +68,7 @@ export class KeptWorkload implements DurableWorkload {
     full: () => this.#full,
   })
   #lastTrap: string | undefined
-  /** The profile in the last manifest. */
-  #described: Profile | undefined
+  #manifestProfile: Profile | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #instance: Instance
@@ -235,13 +234,13 @@ export class KeptWorkload implements DurableWorkload {
 
   async describe(): Promise<WorkloadManifest> {
     const manifest = await this.#use(({ workload }) => workload.describe())
-    this.#described = this.#instance.profile
+    this.#manifestProfile = this.#instance.profile
     return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#instance.profile) } }
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
-    checkAsDescribed(this.#instance, this.#described)
+    checkAsDescribed(this.#instance, this.#manifestProfile)
     this.#move = 'copying'
     try {
       const { epoch: term, runtime } = this.#options

@@ -11,6 +11,9 @@ const MAX_SHOWN = 200
 export function Problems({ problems }: { readonly problems: readonly Problem[] }): VNode | null {
   const [isOpen, setOpen] = useState(false)
   if (problems.length === 0) return null
+  // Many problems of one kind must not hide the only one of another.
+  const firsts = new Set(new Map(problems.toReversed().map((one) => [one.kind, one])).values())
+  const sorted = problems.toSorted((one, other) => Number(firsts.has(other)) - Number(firsts.has(one)))
   return (
     <section class="problems gone" aria-label="Problems">
       <div class="heading">
@@ -22,7 +25,7 @@ export function Problems({ problems }: { readonly problems: readonly Problem[] }
         )}
       </div>
       <ul class="scroll" aria-live="polite">
-        {problems.slice(0, isOpen ? MAX_SHOWN : FIRST_SHOWN).map((problem) => (
+        {sorted.slice(0, isOpen ? MAX_SHOWN : FIRST_SHOWN).map((problem) => (
           <li key={problem.message}>
             <a href={pageOf(problem)}>
               <span class="badge">{problem.kind}</span> <span>{problem.message}</span>

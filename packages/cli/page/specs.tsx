@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { byUrgency, toneOf } from '../src/dashboard/spec-tones.js'
+import { formatCount } from '../src/units.js'
 import { usePaged } from './paging.js'
 import { Bar, Panel, State } from './panel.js'
 import { hrefOf } from './route.js'
@@ -29,7 +30,7 @@ export function Specs({ view: { declared, rows } }: { readonly view: View }): VN
       empty={declared.value === undefined ? '' : shown.length === 0 && whyNone}
       footer={pager}
     >
-      <Table columns={['Name', 'State', 'Running', 'Node', 'Why']}>
+      <Table columns={['Name', 'State', 'As declared', 'Node', 'Why']}>
         {shown.map((listed) => {
           const { kind, name, state, why, running = 0, workloads } = listed
           const nodes = nodesOf(listed)
@@ -47,7 +48,7 @@ export function Specs({ view: { declared, rows } }: { readonly view: View }): VN
               <td>
                 {workloads !== undefined && (
                   <span class="share">
-                    <Bar part={running} whole={workloads} tone={toneOf(state)} /> {running}/{workloads}
+                    <Bar part={running} whole={workloads} tone={toneOf(state)} /> {formatCount(running)}/{formatCount(workloads)}
                   </span>
                 )}
               </td>

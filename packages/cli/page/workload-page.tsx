@@ -43,7 +43,7 @@ export function WorkloadPage({ view, name }: PageProps): VNode {
   const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
   const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders
   const canMove = isLive && hosted?.migration === undefined
-  const Output = (row?.kind ?? listed?.spec['machine']) === undefined ? Logs : Console
+  const Output = row?.kind === 'qemu' || listed?.spec['machine'] !== undefined ? Console : Logs
   return (
     <>
       <Title name={name} state={row?.state} parent={listed && !own ? listed.name : undefined}>

@@ -48,9 +48,17 @@ export function Workloads({ view: { fleet, isLive, mayDeploy }, rows, title = 'W
                 <td>
                   {node} {hosted?.migration && <span class="badge migration">→ {hosted.migration.to}</span>}
                 </td>
-                <td class="muted">{hosted?.durable && copiesText(hosted.durable)}</td>
-                <td class="number">{hosted && formatCores(hosted.demand.cpuMilli)}</td>
-                <td class="number">{hosted && formatBytes(hosted.demand.memoryBytes)}</td>
+                {hosted ? (
+                  <>
+                    <td class="muted">{hosted.durable && copiesText(hosted.durable)}</td>
+                    <td class="number">{formatCores(hosted.demand.cpuMilli)}</td>
+                    <td class="number">{formatBytes(hosted.demand.memoryBytes)}</td>
+                  </>
+                ) : (
+                  <td class="muted cut" colSpan={3} title={why}>
+                    {why}
+                  </td>
+                )}
                 <td class="number">
                   {hosted && mayDeploy && (
                     <button

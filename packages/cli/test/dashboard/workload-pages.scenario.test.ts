@@ -117,6 +117,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
       nodes: [{ id: 'a', state: 'alive', gossips: true, labels: {} }],
       workloads: [...names.map((id) => ({ ...common, id })), { ...common, id: 'vm', kind: 'qemu', outlivesNode: true }],
       links: [],
+      problems: [...names.slice(0, 16).map((message) => ({ kind: 'spec', message })), { kind: 'backup', message: 'a backup has failed' }],
       group: { hasMajority: true, leader: 'a', voters: ['a'], answering: ['a'] },
     }
     const halted = { state: 'halted', why: 'its release does worse' }
@@ -138,6 +139,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await page.setViewportSize({ width: 360, height: 700 })
     const overflow = (): Promise<number> => page.evaluate('document.documentElement.scrollWidth - innerWidth')
     await see('.totals', /999 of 1,000 running\s*1 halted/)
+    await see('[aria-label=Problems]', /17 problems.*a backup has failed/)
     await see('[aria-label="Not declared"] tbody', /^vm/)
     expect(await overflow()).toBeLessThanOrEqual(0)
     await page.locator('[aria-label=Specs]').getByText('room', { exact: true }).press('Enter')

@@ -22,6 +22,11 @@ import { isDiskFull } from '../disk-health.js'
 import { DiskSet } from '../disk-set.js'
 import { type Profile, requirementsOf } from '../durable-settings.js'
 import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from '../durable-types.js'
+import type { Instance, Runtime } from '../instance.js'
+import type { LocalDisk } from '../local-disk.js'
+import { recover } from '../recovery.js'
+import { predecessorOf } from '../revert.js'
+import { Revivals } from '../revivals.js'
 import { Sleeper } from '../sleeper.js'
 import type { LogRecord, StateDisk } from '../state-disk.js'
 import { checkAsDescribed, reloadedAs, unlessStopped } from '../stopping.js'
@@ -69,8 +74,7 @@ export class KeptWorkload implements DurableWorkload {
     full: () => this.#full,
   })
   #lastTrap: string | undefined
-  /** The profile in the last manifest. */
-  #described: Profile | undefined
+  #manifestProfile: Profile | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #closing: Promise<void> | undefined
@@ -251,13 +255,13 @@ export class KeptWorkload implements DurableWorkload {
 
   async describe(): Promise<WorkloadManifest> {
     const manifest = await this.#cycle.use(({ workload }) => workload.describe())
-    this.#described = this.#instance.profile
+    this.#manifestProfile = this.#instance.profile
     return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#instance.profile) } }
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
-    checkAsDescribed(this.#instance, this.#described)
+    checkAsDescribed(this.#instance, this.#manifestProfile)
     this.#move = 'copying'
     try {
       const { epoch: term, runtime } = this.#options

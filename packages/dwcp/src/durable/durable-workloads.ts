@@ -22,6 +22,7 @@ import type { ForeignArrival } from '../workloads/handed-over.js'
 import { requireNotStopped } from '../workloads/stopped.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
+import { endOwned } from './end-owned.js'
 import { type FormerState, FormerStates } from './former-states.js'
 import { Holds } from './holds.js'
 import { keeperOptions } from './keeper-options.js'
@@ -314,7 +315,7 @@ export class DurableWorkloads implements AsyncDisposable {
       this.loaded.ending.add(id)
       using _ending = disposable(() => void this.loaded.ending.delete(id))
       await this.loaded.release(id)
-      await this.#untilKnown(() => ownership.end(grant, reason))
+      await this.#untilKnown(() => endOwned(ownership, grant, reason))
       this.loaded.failures.delete(id)
       await this.kept.store.remove(id)
       await this.formerStates.forget(id)

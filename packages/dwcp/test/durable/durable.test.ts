@@ -86,6 +86,21 @@ test('a workload whose files are damaged or missing does not begin anew, and goe
   expect(statusOn(a)?.state).toBe('ended')
 })
 
+test('a workload whose only copy is lost can be ended while its node takes a new epoch to try it again', async () => {
+  const nodes = new TestNodes()
+  const options = { group: { members: ['a'] } }
+  let a = await nodes.start('a', options)
+  await a.run(program, STORE)
+  await a.close()
+  rmSync(join(nodes.home, 'a', 'durable'), { recursive: true })
+  a = await nodes.start('a', options)
+  await eventually(() => expect(statusOn(a)?.durable?.condition).toBe('failed'))
+  // The node's own attempt may be faster, and has the same effect.
+  const attempt = a.ownership.succeed('store', a.ownership.known('store')?.epoch ?? 0).catch(() => undefined)
+  await Promise.all([a.end('store'), attempt])
+  expect((await a.ownership.current('store'))?.ended).toBeDefined()
+})
+
 test('a trap is reported as a change, and revive lets the workload go on', async () => {
   // Its step is: if (receive(0, 8) >= 0) unreachable; return 1
   const sections = [

@@ -47,6 +47,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   soak: () => import('../suites/soak.js'),
   upgrade: () => import('../suites/upgrade.js'),
   control: () => import('../suites/control.js'),
+  releases: () => import('../suites/releases.js'),
   cloud: () => import('../suites/cloud.js'),
   tenants: () => import('../suites/tenants.js'),
   membership: () => import('../suites/membership.js'),

@@ -3,6 +3,7 @@ import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, onTestFinished, test } from 'vitest'
 import { readSpecs, type Spec } from '../src/index.ts'
+import { OPTIONS, startHost } from './machine-hosts.ts'
 import { eventually, Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 180_000 }
@@ -102,6 +103,13 @@ test('a health method decides in place of the calls', LONG, async () => {
   expect(await call(a, 'cart', 'version')).toBe(1)
 })
 
+test('a machine whose port does not answer is degraded', OPTIONS, async () => {
+  const a = await startHost(new Members('a'), 'a')
+  a.define({ ports: [] })
+  await eventually(() => a.control.apply([{ kind: 'workload', name: 'cart', machine: 'db', health: { port: 80, timeout: '100ms' } }]))
+  await reaches(a, /^degraded: it is not well: the port 80 has not answered within 0.1 s/)
+})
+
 // An upgrade waits for 10 s before it ends a call.
 test.runIf(IS_WHOLE).each([
   ['for ever', 'new Promise(() => {})'],
@@ -110,7 +118,7 @@ test.runIf(IS_WHOLE).each([
   const members = new Members('a')
   const a = await members.start('a')
   const keys = { health: { method: 'isWell' } }
-  await a.control.apply(await specsOf(members, `${GOOD}; static interruptible = ['isWell']; isWell() {}`, keys), { wait: true })
+  await a.control.apply(await specsOf(members, `${GOOD}; isWell() {}`, keys), { wait: true })
   const hanging = await specsOf(members, `${BAD}; isWell() { return ${answer} }`, keys)
   await expect(a.control.apply(hanging, { wait: true })).rejects.toThrow(/isWell has not answered within 2 s; the release was taken back/)
   expect(await call(a, 'cart', 'version')).toBe(1)

@@ -17,6 +17,7 @@ const counts = (failures: number, calls: number) => ({ calls, failures })
 class Fleet {
   readonly programs = new Map<string, string>()
   readonly reached = new Set<string>()
+  readonly stopped = new Set<string>()
   readonly memos = new Map<string, Memo>()
   /** The error with which going back fails. */
   refusal: Error | undefined
@@ -58,7 +59,7 @@ class Fleet {
     const more = this.#draw(program === 'v2' ? calls : 0, share)
     if (note) note.after = counts(note.after.failures + more.failures, note.after.calls + more.calls)
     const health = { calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
-    return { node: 'a', epoch: 1, keepers: ['a'], report: { condition: 'running', program, demand: NOTHING }, health }
+    return { node: 'a', epoch: 1, keepers: ['a'], report: { condition: 'running', program, demand: NOTHING, stoppedBy: this.stopped.has(name) ? 'order' : undefined }, health }
   }
 
   #carryOut(action: Action): void {
@@ -144,6 +145,14 @@ test('a release that cannot go back halts and says so, and stays once it is no l
   fleet.revision++
   expect(fleet.run(5000, 50, 1).workloads.get('w-0')?.state).toBe('running')
   expect(programsOf(fleet)).toEqual(['v2'])
+})
+
+test('stopping the workload that has shown the failures does not lift the halt', () => {
+  const fleet = new Fleet(2, { calls: 100, share: 0 })
+  fleet.run(3000, 50, 1)
+  fleet.stopped.add('w-0')
+  expect(fleet.run(3000, 50, 1).workloads.get('w-1')?.state).toBe('halted')
+  expect([...fleet.reached]).toEqual(['w-0'])
 })
 
 test('failures that are spread thinly count together, and one bad workload is not hidden by good ones', () => {

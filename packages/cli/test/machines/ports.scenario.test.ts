@@ -88,6 +88,11 @@ describe.runIf(canRunGuest)('a Linux guest with ports', { timeout: LIMIT_MS }, (
     await expect(once(connect(portOf(b, 81), '127.0.0.1').resume(), 'close')).rejects.toThrow(/ECONNRESET/)
   })
 
+  test('tells a health check on which ports it listens', async () => {
+    const probe = (port: number) => a.workload('guest', 'qemu')?.orders?.['probe']?.({ port }, AbortSignal.timeout(SOON.timeout))
+    expect([await probe(6379), await probe(81)]).toEqual([true, false])
+  })
+
   test('gives its address by DHCP, and knows the names of machines', async () => {
     const script = `printf '#!/bin/sh\\necho "got $ip/$mask $router $dns $mtu"' >/lease; chmod +x /lease; udhcpc -fqn -O mtu -s /lease`
     expect(await shell(script)).toContain('got 10.0.2.15/24 10.0.2.2 10.0.2.3 9000')

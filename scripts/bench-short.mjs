@@ -20,6 +20,7 @@ const SLOW = [
   'flags',
   'upgrade',
   'control',
+  'releases',
   'backup',
   'handover',
   'sockets',

@@ -110,6 +110,17 @@ test('a machine whose port does not answer is degraded', OPTIONS, async () => {
   await reaches(a, /^degraded: it is not well: the port 80 has not answered within 0.1 s/)
 })
 
+test.runIf(IS_WHOLE)('a release stays whose calls have given a field another type', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  await a.control.apply(await specsOf(members, `${GOOD}; items = new Set()`), { wait: true })
+  await call(a, 'cart', 'add')
+  await a.control.apply(await specsOf(members, `${BAD}; items = new Set(); fill() { this.items = new Map() }`), { wait: true })
+  await call(a, 'cart', 'fill')
+  await callOften(50, a, 'cart', 'version')
+  await reaches(a, /^halted: .*cannot go back, .* expects another type in items/)
+})
+
 // An upgrade waits for 10 s before it ends a call.
 test.runIf(IS_WHOLE).each([
   ['for ever', 'new Promise(() => {})'],

@@ -59,7 +59,13 @@ class Fleet {
     const more = this.#draw(program === 'v2' ? calls : 0, share)
     if (note) note.after = counts(note.after.failures + more.failures, note.after.calls + more.calls)
     const health = { calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
-    return { node: 'a', epoch: 1, keepers: ['a'], report: { condition: 'running', program, demand: NOTHING, stoppedBy: this.stopped.has(name) ? 'order' : undefined }, health }
+    return {
+      node: 'a',
+      epoch: 1,
+      keepers: ['a'],
+      report: { condition: 'running', program, demand: NOTHING, stoppedBy: this.stopped.has(name) ? 'order' : undefined },
+      health,
+    }
   }
 
   #carryOut(action: Action): void {
@@ -172,7 +178,7 @@ test('the former code gets no state that it would lose or misread', () => {
   expect(whyUnfit({ ...release, converted: ['a'] }, tried)).toContain('has converted a')
   expect(whyUnfit(release, { ...tried, dropped: ['b'] })).toContain('would drop b')
   expect(whyUnfit(release, { ...tried, added: ['b'] })).toContain('no longer has b')
-  expect(whyUnfit(release, { ...tried, warnings: ['a is still a Map'] })).toContain('still a Map')
-  const harmless = { ...tried, added: ['a'], changed: ['c'], warnings: ['as always'] }
-  expect(whyUnfit({ ...release, converted: ['c'], warnings: ['as always'] }, harmless)).toBeUndefined()
+  expect(whyUnfit(release, { ...tried, mistyped: ['a'] })).toContain('another type in a')
+  const harmless = { ...tried, added: ['a'], changed: ['c'], mistyped: ['d'], warnings: ['2 calls were under way'] }
+  expect(whyUnfit({ ...release, converted: ['c'], mistyped: ['d'] }, harmless)).toBeUndefined()
 })

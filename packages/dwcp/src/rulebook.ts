@@ -25,6 +25,8 @@ export interface DeclaredWorkload {
   readonly stopped?: boolean | undefined
   readonly replicas?: number | undefined
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
+  /** The method of its health check. A call of it that hangs must not hold up the upgrade that mends it. */
+  readonly healthMethod?: string | undefined
 }
 
 /** What the specs say about the `env` of a workload. */

@@ -21,6 +21,8 @@ export interface UpgradeReport {
   readonly changed: readonly string[]
   /** The fields whose former values are gone. */
   readonly dropped: readonly string[]
+  /** The fields whose former values are not of the type that the new constructor gives them. Absent if there are none. */
+  readonly mistyped?: readonly string[] | undefined
   /** The `transient` fields, which begin afresh at each upgrade. */
   readonly transient: readonly string[]
   /** The schedules that go on, by the method that they run. */

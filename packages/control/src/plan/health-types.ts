@@ -10,9 +10,9 @@ export interface Release {
   /** Whether the former program had trapped, and whether it was failing its health check. */
   readonly hadTrapped?: boolean | undefined
   readonly wasUnwell?: boolean | undefined
-  /** The fields that the new program has converted or dropped, and the warnings of the upgrade. */
+  /** The fields that the new program has converted or dropped, and those that it has got with another type than it expects. */
   readonly converted?: readonly string[] | undefined
-  readonly warnings?: readonly string[] | undefined
+  readonly mistyped?: readonly string[] | undefined
   /** Why the new program does worse. Once one workload has this, all that got the program go back. */
   readonly worse?: string | undefined
   readonly isBack?: boolean | undefined

@@ -47,7 +47,7 @@ export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   hadTrapped: Flag,
   wasUnwell: Flag,
   converted: Texts,
-  warnings: Texts,
+  mistyped: Texts,
   worse: Text,
   isBack: Flag,
   stuck: Text,

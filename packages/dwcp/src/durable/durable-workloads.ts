@@ -273,7 +273,7 @@ export class DurableWorkloads implements AsyncDisposable {
       if (isDeclared && workload.program === program) return {}
       requireNotStopped(workload)
       const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
-      const report = await this.formerStates.upgrade(this.loaded.require(id), module)
+      const report = await this.formerStates.upgrade(this.loaded.require(id), module, rules.declaredOf(id)?.healthMethod)
       table.changed(id)
       logUpgrade(logger, id, report)
       return { report, note }

@@ -107,7 +107,7 @@ export class FormerStates implements Disposable {
   }
 
   /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
-  async upgrade(workload: DurableWorkload, module: Uint8Array): Promise<UpgradeReport | undefined> {
+  async upgrade(workload: DurableWorkload, module: Uint8Array, interruptible?: string): Promise<UpgradeReport | undefined> {
     const { clock, logger } = this.#parts
     const { id, program: formerProgram } = workload
     const earlier = this.#statesOf(id)
@@ -120,7 +120,7 @@ export class FormerStates implements Disposable {
       )
     }
     let report: UpgradeReport | undefined
-    await workload.upgrade(module, { keepFormer, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
+    await workload.upgrade(module, { keepFormer, interruptible, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
       await this.#remove(path)
       throw error
     })

@@ -40,12 +40,14 @@ export function joinReports(reports: readonly (UpgradeReport | undefined)[]): Up
     for (const { method, count } of all.flatMap(of)) counts.set(method, (counts.get(method) ?? 0) + count)
     return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
   }
+  const mistyped = names((report) => report.mistyped ?? [])
   return {
     objects: all.reduce((sum, { objects }) => sum + objects, 0),
     kept: names(({ kept }) => kept),
     added: names(({ added }) => added),
     changed: names(({ changed }) => changed),
     dropped: names(({ dropped }) => dropped),
+    ...(mistyped.length > 0 && { mistyped }),
     transient: names(({ transient }) => transient),
     keptSchedules: work(({ keptSchedules }) => keptSchedules),
     endedTimers: work(({ endedTimers }) => endedTimers),

@@ -56,6 +56,8 @@ export interface UpgradeOptions {
    * 3.0.0 has built, which would repeat its idempotency keys after a `revert`.
    */
   readonly keepFormer?: (checkpoint: AsyncIterable<Uint8Array>, index: number) => Promise<void>
+  /** A method whose calls may be cut off, as if the new class listed it as `interruptible`. */
+  readonly interruptible?: string | undefined
   /** Is given the report of a class when the upgrade has succeeded. */
   readonly onReport?: (report: UpgradeReport) => void
 }

@@ -20,6 +20,7 @@ const EnteredSchema = v.pipe(
       added: Names,
       changed: Names,
       dropped: Names,
+      mistyped: v.optional(Names),
       transient: Names,
       keptSchedules: Work,
       endedTimers: Work,

@@ -52,7 +52,8 @@ export function successorOf(former: Instance, options: Change & NewProgram & Upg
     former.isRetired = true
     former.limit = 'upgradeTimeoutMs'
     if (canRewind(former)) await options.keepFormer?.(encodeParts(former.checkpoint(options.epoch)), options.log.index)
-    const { refused, report, obstacles } = await carry(former, next, firstPart)
+    const { refused, report, obstacles: working } = await carry(former, next, firstPart)
+    const obstacles = working.filter((method) => method !== options.interruptible)
     if (obstacles.length > 0) throw stillBusy(former, busy, options, `, or let the new class allow that with ${allowing(obstacles)}`)
     await next.thread.call('record', { failure: null, refused })
     next.limit = 'stopTimeoutMs'

@@ -68,6 +68,7 @@ function compare(name: string, fresh: object, value: unknown): void {
     if (was === undefined || was === is) return
     if (fresh instanceof Feed)
       throw new Error(`${name} was ${was} and is a Feed now, which the former value would hide; ${remedyFor(name)}`)
+    noted.mistyped.add(name)
     noted.warnings.add(`${name} is still ${was}, although the new constructor makes it ${is}; upgraded(former) can convert it`)
   }
 }

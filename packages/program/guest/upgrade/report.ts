@@ -4,23 +4,25 @@ import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
 /** With these, the report fits into one reply. */
 const [MAX_NAMES, MAX_LENGTH] = [100, 300]
 
-export const noted: Readonly<Record<'kept' | 'added' | 'changed' | 'dropped' | 'transient' | 'warnings', Set<string>>> = {
+export const noted: Readonly<Record<'kept' | 'added' | 'changed' | 'dropped' | 'mistyped' | 'transient' | 'warnings', Set<string>>> = {
   kept: new Set(),
   added: new Set(),
   changed: new Set(),
   dropped: new Set(),
+  mistyped: new Set(),
   transient: new Set(),
   warnings: new Set(),
 }
 
 export function notedLists(): Pick<UpgradeReport, keyof typeof noted> {
   const list = (names: Set<string>): string[] => [...names].slice(0, MAX_NAMES).map((name) => name.slice(0, MAX_LENGTH))
-  const { kept, added, changed, dropped, transient, warnings } = noted
+  const { kept, added, changed, dropped, mistyped, transient, warnings } = noted
   return {
     kept: list(kept),
     added: list(added),
     changed: list(changed),
     dropped: list(dropped),
+    ...(mistyped.size > 0 && { mistyped: list(mistyped) }),
     transient: list(transient),
     warnings: list(warnings),
   }

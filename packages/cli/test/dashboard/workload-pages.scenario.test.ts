@@ -106,6 +106,14 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await page.keyboard.type('t\n')
     await see('dialog', 'shop/cart is deleted')
     await see('main', 'No workload is named shop/cart')
+
+    await node.operations.call('run', { program: 'kv', id: 'loose' })
+    await page.goto(`${page.url().split('#')[0]}#/workloads/loose`)
+    await page.getByRole('button', { name: 'End…' }).click()
+    await see('dialog:has(input:focus)', 'loose would end on a')
+    await page.keyboard.type('loose\n')
+    await see('dialog', 'loose has ended')
+    expect(node.workloads().filter(({ id, state }) => id === 'loose' && state === 'running')).toEqual([])
   })
 
   test('of a thousand workloads, the broken one comes first, each is found by keyboard, and a narrow window has room', async () => {

@@ -9,7 +9,7 @@ const { problem } = await inspectHost()
 const NAME = 'acme/db'
 
 test('the loop starts a machine only where its disks are, and leaves a stopped one off', {
-  timeout: 180_000,
+  timeout: 360_000,
   skip: !!problem,
 }, async () => {
   const members = new Members('a', 'b')

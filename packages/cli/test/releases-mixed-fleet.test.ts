@@ -1,6 +1,7 @@
 // A member of the last release counts no calls, and cannot read `health`. `npm run test:released` runs this.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import type { Explanation } from '@dwcp/control'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
@@ -24,7 +25,7 @@ test.skipIf(RELEASED === '')('a rollout goes on beside a released member, which 
   await apply('2')
   expect([await on('call', 'cart-0', 'version'), await on('call', 'cart-1', 'version')]).toEqual(['2\n', '2\n'])
   // An older leader notes no release, and a newer one says whose calls are missing.
-  const { leader } = JSON.parse(await on('specs', '--json'))
-  const { health = 'none' } = JSON.parse(await on('explain', 'cart', '--json'))
-  expect(health).toMatch(leader === 'new' ? /the older version of old counts no calls/ : /^none$/)
+  const { health = '', records }: Explanation = JSON.parse(await on('explain', 'cart', '--json'))
+  const isNoted = records.some(({ details, node, what }) => what === 'upgrade' && node === 'new' && details?.['node'] === 'old')
+  expect(health.includes('the older version of old counts no calls')).toBe(isNoted)
 })

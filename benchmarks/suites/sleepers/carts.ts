@@ -6,7 +6,7 @@ import { type Peer, startPeer } from '../../harness/process.js'
 import type { Stage } from '../programs/stage.js'
 
 export const ITEMS = 3
-export const KIND = `with a Date and a Map of ${ITEMS} items, whose names differ from cart to cart`
+export const KIND: string = `with a Date and a Map of ${ITEMS} items, whose names differ from cart to cart`
 
 /** Words of 4 to 11 letters that follow from the cart's number. */
 export function itemsOf(cart: number): string[] {

@@ -63,7 +63,9 @@ async function measure(start: Start, count: number): Promise<Measurement> {
       const [body, beganMs] = [itemsOf(cart).join(), performance.now()]
       const total = await new Promise<string>((resolve, reject) => {
         const options = { host: '127.0.0.1', port: server.port, agent, method: 'POST', path: `/objects/cart-${cart}` }
-        request(options, (response) => resolve(text(response))).on('error', reject).end(body)
+        request(options, (response) => resolve(text(response)))
+          .on('error', reject)
+          .end(body)
       })
       timesMs.push(performance.now() - beganMs)
       if (Number(total) !== times * ITEMS) throw new Error(`cart ${cart} has answered ${total}`)

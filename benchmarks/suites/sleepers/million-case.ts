@@ -16,12 +16,17 @@ const PATIENCE_MS = 120_000
 export const millionCase: Case = {
   name: 'a million carts with one keeper',
   metrics: [lower(MEMORY, 'MiB'), lower(DISK, 'B'), lower(RESTART, 'ms'), lower(TAKE_OVER, 'ms'), lower(PAUSE, 'ms')],
-  async open({ note, short }) {
+  async open(context) {
+    const { short } = context
     const count = short ? 50 : Number(process.env['DWCP_SLEEPING_CARTS'] ?? 1_000_000)
-    note('a million carts: both first answers count from the SIGKILL of the owner, so a take-over includes the 3 s of takeOverMs')
-    note('a million carts: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use')
+    context.note('a million carts: both first answers count from the SIGKILL of the owner, so a take-over includes the 3 s of takeOverMs')
+    context.note(
+      'a million carts: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use',
+    )
     const run = (): Promise<Measurement> => measure(count, short ? 1 : 20)
-    return opened({ kind: `${count} carts, each ${KIND}`, bytes: 0 }, [{ name: 'dwcp', ours: true, slow: true, timeoutMs: 600_000 + 10 * count, run }])
+    return opened({ kind: `${count} carts, each ${KIND}`, bytes: 0 }, [
+      { name: 'dwcp', ours: true, slow: true, timeoutMs: 600_000 + 10 * count, run },
+    ])
   },
 }
 

@@ -12,7 +12,10 @@ export async function buildRoom(...changes: readonly (readonly [from: string, to
   try {
     const source = changes.reduce((text, [from, to]) => text.replace(from, to), readFileSync(new URL('room.ts', import.meta.url), 'utf8'))
     writeFileSync(join(folder, 'room.ts'), source)
-    return await buildProgram(join(folder, 'room.ts'), { maxSteps: source.includes('static isUnbounded') ? Number.MAX_SAFE_INTEGER : 300_000, maxHeapBytes: 16 << 20 })
+    return await buildProgram(join(folder, 'room.ts'), {
+      maxSteps: source.includes('static isUnbounded') ? Number.MAX_SAFE_INTEGER : 300_000,
+      maxHeapBytes: 16 << 20,
+    })
   } finally {
     rmSync(folder, { recursive: true })
   }

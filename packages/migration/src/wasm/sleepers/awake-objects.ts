@@ -195,6 +195,7 @@ export class AwakeObjects {
     heap.owner = sleeper.id
     sleeper.diff = this.release(heap, this.groundOf(sleeper))
     this.#records.write(sleeper)
-    if (isFirst && !isLearnt && sleeper.name !== '' && sleeper.diff.length <= MAX_SAMPLE_BYTES) this.#versions.learn(sleeper.base, sleeper.diff)
+    if (isFirst && !isLearnt && sleeper.name !== '' && sleeper.diff.length <= MAX_SAMPLE_BYTES)
+      this.#versions.learn(sleeper.base, sleeper.diff)
   }
 }

@@ -1,6 +1,8 @@
 // The functions that a module may import, with their signatures (docs/reference/wasm-abi.md).
 
 export const WASI_MODULE = 'wasi_snapshot_preview1'
+/** How much of a line counts that a program logs. */
+export const MAX_LOG_BYTES = 4096
 
 /** What every version of DWCP offers in the module `dwcp`. */
 export const FIRST_FUNCTIONS: ReadonlyMap<string, string> = new Map([

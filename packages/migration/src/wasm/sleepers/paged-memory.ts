@@ -3,8 +3,8 @@ import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
+import type { PageTracker, ProgramMemory } from '../module/program-memory.js'
 import { PAGE_BYTES } from '../page-lists.js'
-import type { PageTracker, ProgramMemory } from '../worker/program-memory.js'
 
 /** Where a file has the pages with which a memory begins. */
 export interface ImageFile {

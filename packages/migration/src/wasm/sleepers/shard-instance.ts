@@ -4,7 +4,6 @@ import { moduleTraits } from '../module/class-module.js'
 import { type EngineInstance, engine, type Imports } from '../module/engine-types.js'
 import { type CheckedModule, checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY } from '../module/module-patch.js'
-import { DEFAULT_MAX_MEMORY_BYTES } from '../worker/worker-limits.js'
 import { PagedMemory, type PagingOptions } from './paged-memory.js'
 import { Shard } from './shard.js'
 import { hostOver } from './shard-host.js'
@@ -17,6 +16,9 @@ export interface ShardInstance extends EngineInstance {
   /** Reads the state, so `pages` must be complete at the first call. */
   readonly shard: () => Shard
 }
+
+/** The size of a shard that no node limits. */
+const MAX_BYTES = 2 ** 31
 
 /** @throws `ERR_MIGRATION_UNSUPPORTED`, or what the engine throws. */
 export function instantiateShard({ bytes, maximumPages }: CheckedModule, imports: Imports, paging?: PagingOptions): ShardInstance {
@@ -58,10 +60,10 @@ export function instantiateSleepers(
 ): { readonly exports: Readonly<Record<string, unknown>>; upgrade(next: Uint8Array): UpgradeReport } {
   checkBytes('module', module)
   checkObject('imports', imports)
-  const instance = instantiateShard(checkModule(module, DEFAULT_MAX_MEMORY_BYTES, { skipsCode: true }), imports)
+  const instance = instantiateShard(checkModule(module, MAX_BYTES, { skipsCode: true }), imports)
   const upgrade = (next: Uint8Array): UpgradeReport => {
     if (!moduleTraits(next).sleeps) throw new Error(NO_WAY_BACK)
-    const [shard, build] = [instance.shard(), { module: next, maxMemoryBytes: DEFAULT_MAX_MEMORY_BYTES, firstPart: undefined }]
+    const [shard, build] = [instance.shard(), { module: next, maxMemoryBytes: MAX_BYTES, firstPart: undefined }]
     shard.save()
     const { report, commit } = shard.prepareUpgrade(build, { objects: 1000, ms: Number.POSITIVE_INFINITY })
     commit()

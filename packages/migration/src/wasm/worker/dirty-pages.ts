@@ -1,8 +1,8 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
 import type { DirtyTracker } from '@dwcp/native-rdma/memory'
 import type { EngineMemory } from '../module/engine-types.js'
+import type { PageTracker, ProgramMemory } from '../module/program-memory.js'
 import { PAGE_BYTES, pageRange, union } from '../page-lists.js'
-import type { PageTracker, ProgramMemory } from './program-memory.js'
 
 type Reader = 'export' | 'checkpoint'
 

@@ -1,6 +1,8 @@
 import { decodeBounded } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import { invalidState } from '../errors.js'
+import { SECRET_KEY_BYTES, type SecretRandomState } from '../secret-random.js'
+import type { RandomState } from '../seeded-random.js'
 import {
   ANSWERS_PER_CLIENT,
   type Answer,
@@ -11,8 +13,6 @@ import {
   TICKETS,
   type WorkloadRequest,
 } from './client-requests.js'
-import { SECRET_KEY_BYTES, type SecretRandomState } from './secret-random.js'
-import type { RandomState } from './seeded-random.js'
 
 /** The state of a workload that is not in its memory. */
 export interface HostState {

@@ -1,4 +1,4 @@
-import { WASI_FUNCTIONS } from '../module/host-functions.js'
+import { MAX_LOG_BYTES, WASI_FUNCTIONS } from '../module/host-functions.js'
 
 /** What WASI needs of a program's host. */
 export interface WasiHost {
@@ -9,7 +9,6 @@ export interface WasiHost {
   log(text: string): void
 }
 
-export const MAX_LOG_BYTES = 4096
 const ERRNO = { success: 0, badf: 8, nosys: 52 } as const
 const IOVEC_BYTES = 8
 

@@ -1,7 +1,7 @@
 import { type DirtyTracker, trackDirtyPages } from '@dwcp/native-rdma/memory'
-import type { EngineMemory } from '../module/engine-types.js'
-import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PAGE_BYTES } from '../page-lists.js'
+import type { EngineMemory } from './engine-types.js'
+import { WASM_PAGE_BYTES } from './module-check.js'
 
 /** Finds the written pages. A memory that notes its writes itself needs no `backend`. */
 export type PageTracker = Pick<DirtyTracker, 'collect' | 'close'> & Partial<Pick<DirtyTracker, 'backend'>>

@@ -82,7 +82,7 @@ test('counts the calls over a socket among the figures of the workload, and not 
   await expect(ann.fail()).rejects.toMatchObject({ code: 'ERR_PROGRAM_THREW' })
   await expect(Reflect.get(ann, 'nothing')()).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
   await vi.waitFor(() => expect(said).toHaveLength(3), WAIT)
-  expect(counts()).toEqual([calls + 5, failures + 1])
+  expect(counts()).toEqual([calls + 5, failures + 2])
 })
 
 test('fails only the call that runs without end', async () => {

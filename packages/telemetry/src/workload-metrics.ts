@@ -35,7 +35,7 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
   {
     name: 'dwcp_workload_failures_total',
     type: 'counter',
-    help: 'The calls that have thrown, given a status from 500 on, or got no answer.',
+    help: 'The calls that have thrown, named no method of the class, given a status from 500 on, or got no answer in 30 s.',
     labels: ['workload'],
     read: each(({ failures }) => failures),
     panel: graph('Failures by workload', top(rate('dwcp_workload_failures_total', 'workload')), 'workload', 'reqps'),
@@ -78,7 +78,7 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
   {
     name: 'dwcp_workload_cpu_seconds_total',
     type: 'counter',
-    help: 'The time for which each program has run, or the CPU time of a machine’s process.',
+    help: 'The time for which each program has run, except for what has ended in a trap, or the CPU time of a machine’s process.',
     labels: ['workload'],
     read: each(({ cpuMs }) => cpuMs && cpuMs / 1000),
     panel: graph('Cores by workload', top(rate('dwcp_workload_cpu_seconds_total', 'workload')), 'workload'),

@@ -1,6 +1,6 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 
-/** A call fails if its method throws or is stopped, if `fetch` gives a status from 500 on, or if the workload gives no answer. */
+/** A call fails if its method throws, is stopped or is missing, if `fetch` gives a status from 500 on, or without an answer in 30 s. */
 export interface CallCounts {
   readonly calls: number
   readonly failures: number

@@ -8,22 +8,33 @@ import { innerPayload } from './shard-count.js'
 
 type Metered = Pick<HostedWorkload, 'module'>
 
-/** A request, and what has become of it. */
-export interface EndedRequest {
+/** A request that a workload has been handed. */
+export interface BegunRequest {
+  readonly workload: Metered
   readonly payload: Uint8Array
+  readonly startMs: number
+  /** How many points the node had added by then. */
+  readonly round: number
+}
+
+/** What has become of a request. */
+interface Outcome {
   /** Absent if the workload has given none. */
   readonly answer?: Uint8Array | undefined
   readonly hasFailed: boolean
   readonly durationMs: number
 }
 
+/** Clients and gateways give up after this time, unless they are told otherwise. */
+const OVERDUE_MS = 30_000
+const NO_MEMBER = Buffer.from('E{"code":"ERR_PROGRAM_NO_MEMBER"')
 const [JSON_CALL, FEED_READ, FEED_WAITS] = Buffer.from('JFW')
 /** The name of the method follows that of the object, which is shorter than this. */
 const HEAD_BYTES = 8192
 const SOCKETS = Buffer.from(`","${SOCKETS_METHOD}","`)
 const JOIN = 'join'.charCodeAt(0)
 /** The notice with the result of a call over a socket. Inside a text of JSON its quotes would be escaped. */
-const RESULT = /\["result",\d+,"(E\{\\"code\\":\\"ERR_PROGRAM_(?:THREW|STOPPED))?/g
+const RESULT = /\["result",\d+,"(E\{\\"code\\":\\"ERR_PROGRAM_(?:THREW|STOPPED|NO_MEMBER))?/g
 
 /** Measures each workload of a node. The figures of one go when it leaves the node's memory. */
 export class Meters {
@@ -32,24 +43,34 @@ export class Meters {
   readonly #meters = new WeakMap<Metered, Meter>()
   /** A workload that is busy or stands still answers late, and is not asked again meanwhile. */
   readonly #asked = new WeakSet<Metered>()
+  /** The oldest comes first. */
+  readonly #open = new Set<BegunRequest>()
+  #round = 0
 
   constructor(node: NodeId, clock: Clock) {
     this.#node = node
     this.#clock = clock
   }
 
-  /** What only waits for events is no call: it would thin out the failures and hide the latency. */
-  note(workload: Metered, { answer, durationMs, hasFailed, payload }: EndedRequest): void {
-    const meter = this.#meterOf(workload)
-    if (!hasFailed && traitsOf(workload).source !== undefined) {
-      const request = innerPayload(payload)
-      const [letter] = request
-      if (letter === undefined || letter === FEED_READ || letter === FEED_WAITS) return
-      const at = letter === JSON_CALL ? bytesOf(request).subarray(0, HEAD_BYTES).indexOf(SOCKETS) : -1
-      if (at >= 0 && request[at + SOCKETS.length] !== JOIN) return answer && countResults(meter, bytesOf(answer))
-    }
-    meter.count(1, Number(hasFailed))
+  begin(workload: Metered, payload: Uint8Array, startMs: number): BegunRequest {
+    const request = { workload, payload, startMs, round: this.#round }
+    this.#open.add(request)
+    return request
+  }
+
+  /** A method that does not exist counts as a failure, since a release may have removed it. */
+  end(request: BegunRequest, { answer, durationMs, hasFailed }: Outcome): void {
+    const meter = this.#meterOf(request.workload)
+    const isOverdue = !this.#open.delete(request)
+    if (!hasFailed && !isCall(request)) return answer && countResults(meter, bytesOf(answer))
+    const isMissing = answer !== undefined && answer[0] === NO_MEMBER[0] && NO_MEMBER.equals(answer.subarray(0, NO_MEMBER.length))
+    if (!isOverdue) meter.count(1, Number(hasFailed || isMissing))
     meter.time(durationMs)
+  }
+
+  /** Forgets a request, unless it has ended. Its client asks again, or was told that the workload is stopped. */
+  withdraw(request: BegunRequest): void {
+    this.#open.delete(request)
   }
 
   figures(id: WorkloadId, workload: Metered): WorkloadFigures {
@@ -64,6 +85,8 @@ export class Meters {
   async run(workloads: () => readonly HostedWorkload[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await sleepUntilAborted(this.#clock, POINT_MS, signal)
+      this.#round++
+      this.#failOverdue()
       for (const workload of signal.aborted ? [] : workloads()) void this.#addPoint(workload)
     }
   }
@@ -75,6 +98,15 @@ export class Meters {
     const use = await workload.stats().catch(() => undefined)
     this.#asked.delete(workload)
     if (use !== undefined) this.#meterOf(workload).measured(use)
+  }
+
+  /** A release that answers nothing must not look like one without calls. */
+  #failOverdue(): void {
+    for (const request of this.#open) {
+      if ((this.#round - request.round - 1) * POINT_MS < OVERDUE_MS) return
+      this.#open.delete(request)
+      if (isCall(request)) this.#meterOf(request.workload).count(1, 1)
+    }
   }
 
   async #addPoint(workload: HostedWorkload): Promise<void> {
@@ -95,6 +127,16 @@ export class Meters {
 }
 
 const bytesOf = ({ buffer, byteOffset, length }: Uint8Array): Buffer => Buffer.from(buffer, byteOffset, length)
+
+/** What only waits for events is no call: it would thin out the failures and hide the latency. Calls over sockets count by their results. */
+function isCall({ payload, workload }: BegunRequest): boolean {
+  if (traitsOf(workload).source === undefined) return true
+  const request = innerPayload(payload)
+  const [letter] = request
+  if (letter === undefined || letter === FEED_READ || letter === FEED_WAITS) return false
+  const at = letter === JSON_CALL ? bytesOf(request).subarray(0, HEAD_BYTES).indexOf(SOCKETS) : -1
+  return at < 0 || request[at + SOCKETS.length] === JOIN
+}
 
 function countResults(meter: Meter, answer: Buffer): void {
   if (!answer.includes('["result",')) return

@@ -1,7 +1,7 @@
 import { channel, tracingChannel } from 'node:diagnostics_channel'
-import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Clock, NodeId, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase, MigrationReport } from '@dwcp/migration'
-import { Meters } from './meters.js'
+import { type BegunRequest, Meters } from './meters.js'
 
 /** What a node has done since its start. */
 export interface NodeCounts {
@@ -44,12 +44,6 @@ export interface ArrivalEvent {
   readonly from: NodeId
 }
 
-interface BegunRequest {
-  readonly workload: Pick<HostedWorkload, 'module'>
-  readonly payload: Uint8Array
-  readonly startMs: number
-}
-
 const answers = channel('dwcp:answer')
 const arrivals = channel('dwcp:arrival')
 const migrations = tracingChannel<unknown, MigrationTrace>('dwcp:migration')
@@ -79,12 +73,12 @@ export class NodeCounter {
 
   /** Returns what {@link NodeCounter.endRequest} takes. */
   beginRequest(workload: BegunRequest['workload'], payload: Uint8Array): BegunRequest {
-    return { workload, payload, startMs: nowMs() }
+    return this.meters.begin(workload, payload, nowMs())
   }
 
-  endRequest({ payload, startMs, workload }: BegunRequest, hasFailed: boolean, hasThrown = false, answer?: Uint8Array): void {
-    const durationMs = nowMs() - startMs
-    this.meters.note(workload, { payload, answer, durationMs, hasFailed: hasFailed || hasThrown })
+  endRequest(begun: BegunRequest, hasFailed: boolean, hasThrown = false, answer?: Uint8Array): void {
+    const durationMs = nowMs() - begun.startMs
+    this.meters.end(begun, { answer, durationMs, hasFailed: hasFailed || hasThrown })
     this.counts.requests++
     if (hasFailed) this.counts.failedRequests++
     if (answers.hasSubscribers) answers.publish({ node: this.#node, durationMs, hasFailed, hasThrown } satisfies AnswerEvent)

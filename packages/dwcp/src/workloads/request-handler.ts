@@ -133,6 +133,7 @@ export class RequestHandler {
       if (!isDwcpError(error, 'ERR_CORE_STOPPED')) counter.endRequest(begun, true)
       tell(waiters, workload, { kind: 'refused', ...refusalFor(error) })
     } finally {
+      counter.meters.withdraw(begun)
       this.#held.delete(local, client, waiters)
     }
   }
@@ -169,6 +170,7 @@ export class RequestHandler {
       if (excessBytes <= 0) caller.reply(reply)
       else refuse(tooLong(answer, answer.length - excessBytes, 'a client of a former version'))
     } catch (error) {
+      if (hasStopped(error) || isDwcpError(error, 'ERR_CORE_STOPPED')) counter.meters.withdraw(begun)
       if (isDwcpError(error, 'ERR_WORKLOAD_MOVED') && this.#parts.find(workload) !== local) return this.#answerSingle(caller, ask)
       if (hasStopped(error)) return this.#whereabouts.letWait(caller, workload, sequence)
       if (!isDwcpError(error, 'ERR_CORE_STOPPED')) counter.endRequest(begun, true)

@@ -2,7 +2,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { eventually, Members, stateOf } from './members.ts'
 
 const { problem } = await inspectHost()
@@ -94,7 +94,8 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await home.node.end('idle')
   await asTenant('acme', 'delete-disks', { workload: NAME, on: home.node.id })
   await a.control.apply([{ kind: 'node', name: other.node.id, drain: true }])
-  await eventually(async () => expect(await stateOf(a, other.node.id)).toMatch(/^drained/))
+  // The move starts a QEMU on each node, which takes half a minute on a very busy host. One that fails is repeated only after 30 s.
+  await vi.waitFor(async () => expect(await stateOf(a, other.node.id)).toMatch(/^drained/), { timeout: 150_000, interval: 200 })
   expect(existsSync(fileOf(home.node.id, 'disk-0.qcow2'))).toBe(true)
   await eventually(() => expect(a.node.fleet.off()).toMatchObject([{ id: NAME, node: home.node.id, isStopped: true }]))
 

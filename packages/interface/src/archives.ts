@@ -29,6 +29,11 @@ export type ArchiveChain = readonly AsyncIterable<Uint8Array>[]
 export interface ArchiveRestoreOptions {
   /** The identities of the disks that the restored ones replace. */
   readonly replaces: readonly string[]
+  /**
+   * Lets the restored disks take the place of those that are here, in one step that a crash cannot split. `noteFor` makes their note
+   * from that of the archive. @defaultValue disks that are here refuse the restore
+   */
+  readonly inPlace?: { noteFor(archived: string | undefined): string }
   /** Whether it is only a drill, which reads back what it writes. @defaultValue false */
   readonly isTrial?: boolean
   readonly signal: AbortSignal

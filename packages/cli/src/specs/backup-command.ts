@@ -118,10 +118,11 @@ async function restoreInPlace(flags: BackupFlags): Promise<void> {
     await callWithPlace('backup.restore-in-place', { ...flags, ...more }, (given) => (answer = given))
     return answerWith<InPlaceReport>(answer, 'time', 'replaces', 'stays')
   }
-  const linesOf = (head: string, { replaces, stays, time }: InPlaceReport): readonly string[] => [
+  const linesOf = (head: string, { note, replaces, stays, time }: InPlaceReport): readonly string[] => [
     `${head} from the backup of ${time}:${replaces.length === 0 ? ' nothing' : ''}`,
     ...replaces.map((what) => `  ${what}`),
     ...stays.map((what) => `not restored: ${what}`),
+    ...(note === undefined ? [] : [note]),
   ]
   const output = outputFor(flags.json)
   const planned = yes && !dryRun ? undefined : await call({ dryRun: true })

@@ -3,7 +3,6 @@ import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { type Bytes, damaged, readPieces } from './directory.js'
 import type { Part } from './manifest.js'
@@ -17,11 +16,15 @@ export async function archivesOf(backup: OpenBackup, { name }: Part): Promise<re
   return (await backup.files(name)).map(readPieces)
 }
 
-/** @throws `ERR_CONTROL_BACKUP` unless this node can take the disks. `jurisdiction` is where it is declared to be. */
-export function requireHome({ node }: Parts, id: string, { jurisdictions }: Part, jurisdiction: string | undefined): void {
-  const refuse = (what: string): Error => backupError(`${id} is a machine, so give the order on a node that ${what}`)
-  if (!node.fleet.nodes().some(({ isSelf, kinds }) => isSelf && kinds?.includes(MACHINE))) throw refuse('was started with --machines')
-  if (jurisdictions?.includes(jurisdiction ?? '') === false) throw refuse(`is declared to be in ${jurisdictions.join(' or ')}`)
+/** Why this node cannot take a machine's disks, as the rest of a sentence about it. `jurisdiction` is where the node is declared to be. */
+export function whyNotHome(
+  { node }: Parts,
+  jurisdictions: readonly string[] | undefined,
+  jurisdiction: string | undefined,
+): string | undefined {
+  const refuse = (what: string): string => `is a machine, so give the order on a node that ${what}`
+  if (!node.fleet.nodes().some(({ isSelf, kinds }) => isSelf && kinds?.includes(MACHINE))) return refuse('was started with --machines')
+  return jurisdictions?.includes(jurisdiction ?? '') === false ? refuse(`is declared to be in ${jurisdictions.join(' or ')}`) : undefined
 }
 
 /**
@@ -31,7 +34,7 @@ export function requireHome({ node }: Parts, id: string, { jurisdictions }: Part
  * @returns what its user has to know. One that does not boot is no failure, since its disks are back.
  */
 export async function restoreMachine(
-  { node }: Parts,
+  parts: Parts,
   {
     archives,
     id,
@@ -40,20 +43,32 @@ export async function restoreMachine(
   }: { readonly id: string; readonly part: Part; readonly archives: readonly Bytes[]; readonly isThere: boolean },
   signal: AbortSignal,
 ): Promise<readonly string[]> {
+  const { node } = parts
   const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal)
   if (part.isOff) return notes
   const { machine, ...needs } = await node.backups.machines.startOf(id)
   const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })
+  const failure = await bootMachine(parts, id, run, signal)
+  return failure === undefined ? notes : [...notes, failure]
+}
+
+/** Boots a restored machine by `run`, on the best other node if its own has no room. @returns why it is off, if it is */
+export async function bootMachine(
+  { node }: Parts,
+  id: string,
+  run: () => Promise<unknown>,
+  signal: AbortSignal,
+): Promise<string | undefined> {
   try {
     await run().catch(async (error: unknown) => {
       if (!isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
       await node.fleet.migrate(id, 'auto', { signal })
       await run()
     })
-    return notes
+    return undefined
   } catch (error) {
     signal.throwIfAborted()
-    return [...notes, `the machine ${id} is restored, but off: ${messageOf(error)}`]
+    return `the machine ${id} is restored, but off: ${messageOf(error)}`
   }
 }
 

@@ -1,4 +1,4 @@
-// Restores a workload or a tenant where it runs. No workload is ended for that: its owner swaps the state in one durable step, as in an
+// Restores a workload or a tenant where it runs. No program is ended for that: its owner swaps the state in one durable step, as in an
 // upgrade. So a crash leaves each with its former or its restored state, and the loop never finds one missing.
 
 import { messageOf } from '@dwcp/base'
@@ -8,7 +8,7 @@ import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { whoIs, writeSpecs } from '../operations/write-specs.js'
-import { namesOf, type Spec } from '../specs/spec.js'
+import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { Contents } from '../store/contents.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
 import { some } from '../store/leftovers.js'
@@ -17,6 +17,7 @@ import { counterKey } from '../store/store-quota.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { lendPieces } from './directory.js'
 import { MACHINE } from './machines.js'
+import { machineStep, whyNoHome } from './machines-in-place.js'
 import { timeOf, workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
 import { restoreStore, startUnderOwnName } from './restore.js'
@@ -34,6 +35,8 @@ export interface InPlaceOutcome {
   readonly workloads: readonly string[]
   readonly replaces: readonly string[]
   readonly stays: readonly string[]
+  /** What the user has to know about the machines. */
+  readonly note?: string | undefined
 }
 
 /** One change. All are worked out and checked before the first is made. */
@@ -41,6 +44,8 @@ interface Step {
   readonly subject: string
   readonly what: string
   readonly run: () => Promise<unknown>
+  /** Follows when all steps are made. */
+  readonly finish?: () => Promise<unknown>
 }
 
 type WorkloadPart = ReturnType<typeof workloadsIn>[number]
@@ -76,11 +81,15 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     throw backupError(`the backup ${id} has no workload ${workload}; it has ${some(all.map((part) => part.workload)) || 'none'}`)
 
   const stays: string[] = []
+  const notes: string[] = []
   const restored: Step[] = []
   // The first shard comes last, since clients find the program by it.
   for (const part of found.toSorted((one, other) => Number(other.workload.includes('~')) - Number(one.workload.includes('~')))) {
-    const why = whyNotRestored(parts, part, all, running)
-    if (why === undefined) restored.push(await stepFor(parts, backup, part, signal))
+    const spec =
+      contents.declared.get(part.workload)?.spec ??
+      saved.specs.filter((one) => one.kind === 'workload').find((one) => namesOf(one).includes(part.workload))
+    const why = whyNotRestored(parts, part, spec, all, running)
+    if (why === undefined) restored.push(await stepFor(parts, { backup, part, spec }, (text) => notes.push(text), signal))
     else if (workload === undefined) stays.push(`${part.workload}: ${why}`)
     else throw backupError(`${part.workload} cannot be restored in place: ${why}`)
   }
@@ -118,7 +127,8 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
       throw backupError(`the restore of ${id} has stopped at ${subject}: ${messageOf(error)}.${done} Repeat the command to restore all`)
     }
   }
-  return { workloads, replaces: steps.map(({ what }) => what), stays }
+  for (const { finish } of order.dryRun ? [] : steps) await finish?.()
+  return { workloads, replaces: steps.map(({ what }) => what), stays, ...(notes.length > 0 && { note: notes.join('; ') }) }
 }
 
 /** A declared workload needs nothing of the backup's store, which may be large. */
@@ -150,17 +160,25 @@ async function keysOf(store: Store, prefix: string, signal: AbortSignal): Promis
 }
 
 function whyNotRestored(
-  { contents, node }: Parts,
+  parts: Parts,
   part: WorkloadPart,
+  spec: WorkloadSpec | undefined,
   all: readonly WorkloadPart[],
   running: readonly string[],
 ): string | undefined {
+  const { contents, node } = parts
   const name = part.workload
   const declared = contents.declared.get(name)
-  if (part.kind === MACHINE) return 'it is a machine; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
   if (declared?.isDeleted) return 'it is being deleted; restore it when dwcp specs no longer lists it'
   const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
   if (handOver !== undefined) return handOver.why
+  if (part.kind === MACHINE) {
+    if (spec === undefined)
+      return 'it is a machine without a spec; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
+    if (spec.machine === undefined || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
+      return 'what has that name now is no machine; delete that first, or restore a copy with --as'
+    return whyNoHome(parts, part)
+  }
   const isProgram = declared === undefined || (declared.isDurable && declared.spec.program !== undefined)
   if (!isProgram || (running.includes(name) && node.ownership.known(name)?.keepers === undefined))
     return 'what has that name now is no durable program; delete that first, or restore a copy with --as'
@@ -174,16 +192,23 @@ function whyNotRestored(
 }
 
 /** Verifies the checkpoint, and checks that its owner can take it. */
-async function stepFor(parts: Parts, backup: OpenBackup, part: WorkloadPart, signal: AbortSignal): Promise<Step> {
+async function stepFor(
+  parts: Parts,
+  { backup, part, spec }: { readonly backup: OpenBackup; readonly part: WorkloadPart; readonly spec: WorkloadSpec | undefined },
+  note: (text: string) => void,
+  signal: AbortSignal,
+): Promise<Step> {
   const { node, store } = parts
   const name = part.workload
-  const file = await backup.file(part.name)
-  const checkpoint = { lengthBytes: part.bytes, stream: () => lendPieces(file) }
   const owner = await store
     .use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined))
     .catch((error: unknown) => {
       throw backupError(`${name} cannot be restored in place: ${messageOf(error)}`)
     })
+  if (part.kind === MACHINE && spec !== undefined)
+    return { subject: name, ...(await machineStep(parts, { backup, part, spec }, note, signal)) }
+  const file = await backup.file(part.name)
+  const checkpoint = { lengthBytes: part.bytes, stream: () => lendPieces(file) }
   return {
     subject: name,
     what: owner === undefined ? `${name}, which does not run` : `the state of ${name} on ${owner}`,

@@ -9,7 +9,7 @@ import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../sto
 import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
 import { type Bytes, damaged, lendPieces, readPieces } from './directory.js'
-import { archivesOf, drillMachine, MACHINE, requireHome, restoreMachine } from './machines.js'
+import { archivesOf, drillMachine, MACHINE, restoreMachine, whyNotHome } from './machines.js'
 import { hasPart, type Part, workloadsIn } from './manifest.js'
 import { descendFrom } from './origin.js'
 import type { OpenBackup, Progress } from './place.js'
@@ -126,9 +126,7 @@ export async function restoreWorkload(
     const grant = await store.use(signal, () => node.ownership.current(id))
     // A declared machine that has lost its disks gets them back under its own name.
     if ((contents.declared.has(id) && part.kind !== MACHINE) || (grant !== undefined && grant.ended === undefined))
-      throw backupError(
-        `the name ${id} is taken: choose another with --as${part.kind === MACHINE ? '' : ', or replace its state with --in-place'}`,
-      )
+      throw backupError(`the name ${id} is taken: choose another with --as, or replace its state with --in-place`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     bindings.push(...bindingOf(id, part, grant?.epoch))
   }
@@ -194,7 +192,8 @@ async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string,
   const stored = (await specs.range({ prefix: NODE_SPECS })).entries.map(({ value }) => parseJson(value))
   const rules = new Rules(stored.map((one) => isRecord(one) && one['spec']))
   if (part.kind === MACHINE) {
-    requireHome(parts, id, part, rules.node(node.id)?.jurisdiction)
+    const why = whyNotHome(parts, jurisdictions, rules.node(node.id)?.jurisdiction)
+    if (why !== undefined) throw backupError(`${id} ${why}`)
     return { id, file, lengthBytes: part.bytes, options, nodes: [], machine: { part, archives: await archivesOf(backup, part) } }
   }
   const fit: string[] = []

@@ -12,6 +12,7 @@ import { RETRY_MS } from '../limits.js'
 import { asAdministrator } from '../membership/group-members.js'
 import type { Secrets } from '../settings/secrets.js'
 import type { BackupAccess, CheckpointReport, MachineBackups } from './backup-types.js'
+import { noteText, parseNote } from './local-disks.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
@@ -71,15 +72,23 @@ function machineBackups({ kinds, options: { id: self } }: NodeContext, { checkpo
     },
     inspect: inspectArchive,
     rehearse: rehearseArchives,
-    async restore(workload, archives, signal) {
+    async holders(workload) {
+      const { all, answered, newest } = await disks.survey(workload)
+      return all
+        .filter(({ node }) => answered.has(node))
+        .map((one) => ({ node: one.node, isNewest: newest.includes(one), isOff: one.isOff, isStopped: one.isStopped }))
+    },
+    async restore(workload, archives, signal, inPlace) {
       const store = kinds.require(MACHINE_KIND).archives
       if (store === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${self} restores no backups`)
       const { all, answered, newest } = await disks.survey(workload)
       const holder = newest.find(({ node, sizeBytes }) => answered.has(node) && sizeBytes > 0)?.node
-      if (holder !== undefined)
+      if (holder !== undefined && inPlace === undefined)
         throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: delete them first, or choose another name with --as`)
-      const replaces = [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
-      const notes = await store.restore(workload, archives, { replaces, signal })
+      // The list is cut off when it gets long, so the disks that exist come first.
+      const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
+      const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
+      const notes = await store.restore(workload, archives, { replaces, signal, ...(inPlace && { inPlace: { noteFor } }) })
       await disks.local.read(workload)
       return notes
     },

@@ -31,8 +31,22 @@ export interface MachineBackups {
   inspect(archive: AsyncIterable<Uint8Array>): Promise<ArchiveReport>
   /** Restores a machine into `directory`, and reads it back. @returns false if this host cannot run machines */
   rehearse(archives: ArchiveChain, directory: string, signal: AbortSignal): Promise<boolean>
-  /** Makes a machine that is off on this node. @returns sentences about what its user has to know @throws `ERR_CORE_DISKS` */
-  restore(workload: WorkloadId, archives: ArchiveChain, signal: AbortSignal): Promise<readonly string[]>
+  /** Asks which nodes have disks of a machine, or know that it was stopped. Silent nodes are left out. */
+  holders?(
+    workload: WorkloadId,
+  ): Promise<readonly { readonly node: NodeId; readonly isNewest: boolean; readonly isOff: boolean; readonly isStopped: boolean }[]>
+  /**
+   * Makes a machine that is off on this node.
+   * @param inPlace - Lets it replace the disks that the machine has. After a failure or a crash, either those or the restored ones count.
+   * @returns sentences about what its user has to know
+   * @throws `ERR_CORE_DISKS`
+   */
+  restore(
+    workload: WorkloadId,
+    archives: ArchiveChain,
+    signal: AbortSignal,
+    inPlace?: { readonly isStopped: boolean },
+  ): Promise<readonly string[]>
   /** The name of the definition of a machine that is off, and the options of `run` that it last had. */
   startOf(workload: WorkloadId): Promise<CheckpointReport['options'] & { readonly machine: string }>
 }

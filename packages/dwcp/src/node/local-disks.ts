@@ -45,6 +45,12 @@ const FAULTS: readonly EndCause[] = ['failed', 'lost', 'not-started']
 /** The text that a driver keeps for a workload with these needs. */
 export const noteText = (note: Note): string => JSON.stringify(note)
 
+/** Reads what {@link noteText} has written. Disks without a note need nothing. */
+export function parseNote(kind: string, text: string | undefined): Note {
+  const parsed = v.safeParse(NoteSchema, text)
+  return parsed.success ? parsed.output : { needs: withKind(NO_NEEDS, kind), isStopped: false }
+}
+
 /**
  * The disks on this node, as its drivers report them. A workload that is off has no owner, except while it moves: it is then opened as a
  * workload that never runs, so that the engine and the ownership protocol treat it as any other.
@@ -87,7 +93,7 @@ export class LocalDisks implements Disposable {
   /** What it takes to start a workload again. Unlike `records`, this also knows one that has no disks. */
   async startOf(workload: WorkloadId): Promise<(Pick<Note, 'needs'> & Pick<WorkloadDisks, 'fields'>) | undefined> {
     const found = await this.#find(workload)
-    return found && { needs: this.#noteOf(found.kind, found.disks).needs, fields: found.disks.fields }
+    return found && { needs: parseNote(found.kind, found.disks.note).needs, fields: found.disks.fields }
   }
 
   /** Reads all disks again, since their user may have deleted or restored some. */
@@ -117,7 +123,7 @@ export class LocalDisks implements Disposable {
     const { room, table } = this.#parts
     const found = await this.#find(workload)
     if (found === undefined) return false
-    const needs = table.has(workload) ? room.needsOf(workload) : this.#noteOf(found.kind, found.disks).needs
+    const needs = table.has(workload) ? room.needsOf(workload) : parseNote(found.kind, found.disks.note).needs
     await found.store.writeNote(workload, noteText({ needs, isStopped }))
     await this.read(workload)
     return true
@@ -200,15 +206,10 @@ export class LocalDisks implements Disposable {
     return undefined
   }
 
-  #noteOf(kind: string, { note }: WorkloadDisks): Note {
-    const parsed = v.safeParse(NoteSchema, note)
-    return parsed.success ? parsed.output : { needs: withKind(NO_NEEDS, kind), isStopped: false }
-  }
-
   #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
     const { room, table } = this.#parts
     const { note: _text, problem: told, ...known } = disks
-    const note = this.#noteOf(kind, disks)
+    const note = parseNote(kind, disks.note)
     // A workload without disks is bound to no node, so it is remembered only to stay off.
     if (disks.sizeBytes === 0 && !note.isStopped && !disks.isIncomplete) return undefined
     const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined

@@ -36,6 +36,8 @@ export interface DiskMark {
   readonly stamps?: readonly FileStamp[] | undefined
   /** Set while an arrival writes to a copy. */
   readonly isArriving?: boolean | undefined
+  /** Set while restored disks, which are whole, are moved into the directory. */
+  readonly isRestored?: boolean | undefined
 }
 
 /** What a QEMU was started for. A later change of the definition's file does not apply to it. */
@@ -53,6 +55,7 @@ const Mark = v.object({
   isToRun: v.optional(v.boolean()),
   stamps: v.optional(v.array(v.object({ written: v.string(), inode: v.string() }))),
   isArriving: v.optional(v.boolean()),
+  isRestored: v.optional(v.boolean()),
 })
 const RecordSchema = v.object({
   version: v.literal(1),

@@ -17,6 +17,7 @@ import { nextGeneration, writeLineage } from '../lineage.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader, PIECE_BYTES } from './archive-format.js'
+import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { type ServedImage, serveImage } from './image-server.js'
 import { within } from './named-files.js'
 
@@ -35,7 +36,10 @@ export async function restoreMachine(
   options: ArchiveRestoreOptions,
 ): Promise<string[]> {
   using _claim = site.claim(id)
-  const files = site.filesOf(id)
+  const { inPlace, replaces } = options
+  const own = site.filesOf(id)
+  if (inPlace) await settleSwap(own)
+  const files = inPlace ? stageOf(own) : own
   if (files.hasDisks && !(await files.readMark())?.isArriving)
     throw machineError('ERR_MACHINE_DISKS', `this node has disks of ${id}: delete them first (dwcp delete-disks ${id})`)
   const [whole, ...changes] = archives
@@ -73,13 +77,15 @@ export async function restoreMachine(
       head = await writeDisks(later, partOf, options)
     }
     for (const disk of head.disks) await rename(partOf(disk), join(files.directory, disk.name))
-    if (definition !== undefined) await adopt(files, id, definition, head, options.replaces)
-    return notes
+    if (definition !== undefined)
+      await adopt(files, id, definition, inPlace ? { ...head, note: inPlace.noteFor(head.note) } : head, replaces)
   } catch (error) {
     for (const path of files.presentDisks()) await rm(path)
     await files.remove()
     throw options.signal.reason ?? error
   }
+  if (inPlace) await swapDisks(own)
+  return notes
 }
 
 /** This node's definition, with what the machine had from its start. */

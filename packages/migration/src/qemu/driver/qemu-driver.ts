@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import { checkString, messageOf } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
+import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
 import { readDisks, requireDefinedDisks } from '../disk-bitmaps.js'
 import { createDisks, growDisks, requireFormerDisks } from '../drives/disk-images.js'
@@ -131,7 +132,8 @@ async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
     for (const name of await readdir(site.directory)) {
       const files = new MachineFiles(join(site.directory, name))
       const qemu = await QemuProcess.find(files)
-      if (SCRATCH.test(name)) {
+      if (name.endsWith(RESTORING)) await settleSwap(new MachineFiles(files.directory.slice(0, -RESTORING.length)))
+      else if (SCRATCH.test(name)) {
         await qemu?.end()
         await rm(files.directory, { recursive: true })
       } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site.network))

@@ -14,23 +14,47 @@ export function specOrders(listed: ListedSpec, rows: readonly WorkloadRow[], rev
     ...(state === 'halted' && { preview: async () => ['The loop forgets why it has halted, and tries the same spec again.'] }),
     give: () => api.call('spec.retry', { name }).then(() => `The loop tries ${name} again.`),
   }
+  let shown: { readonly basis?: string } = {}
   const remove: Order = {
     verb: 'Delete',
     subject: name,
     destroysState: true,
-    preview: async () => (await api.call('spec.delete', { name, dryRun: true })).effects,
-    give: async () => `${name} is deleted, and the loop ends it. ${(await api.call('spec.delete', { name })).stays ?? ''}`,
+    async preview() {
+      const { basis, effects } = await api.call('spec.delete', { name, dryRun: true })
+      shown = basis === undefined ? {} : { basis }
+      return effects
+    },
+    give: async () => `${name} is deleted, and the loop ends it. ${(await api.call('spec.delete', { name, ...shown })).stays ?? ''}`,
   }
 
   return [
-    ...(state === 'halted' || state === 'failed' ? [retry] : []),
+    ...(state === 'halted' || state === 'failed' ? [whileUnchanged(retry, listed)] : []),
     ...(hasFormer ? [rollbackOrder(name)] : []),
     ...stopOrStart(
       name,
       rows.filter(({ spec }) => spec === name),
-    ),
+    ).map((order) => whileUnchanged(order, listed)),
     remove,
   ]
+}
+
+/** A yes covers only the spec that its question was about: the `listed` one, or else the one that was stored when it was asked. */
+function whileUnchanged(order: Order, listed?: ListedSpec): Order {
+  const { give, preview, subject: name } = order
+  if (preview === undefined) return order
+  const read = async (): Promise<string> => JSON.stringify((await api.call('spec.list', { kind: 'workload', name })).specs[0]?.spec)
+  let shown = ''
+  return {
+    ...order,
+    async preview() {
+      shown = listed ? JSON.stringify(listed.spec) : await read()
+      return preview()
+    },
+    async give() {
+      if ((await read()) !== shown) throw new Error(`The spec ${name} has changed since you were asked, so nothing was done.`)
+      return give()
+    },
+  }
 }
 
 /** Lists the orders for a workload that no spec names. */
@@ -55,7 +79,7 @@ export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
 export function rollbackOrder(name: string, revision?: Revision): Order {
   // The order names the revision that the user was shown.
   let to = 0
-  return {
+  return whileUnchanged({
     verb: 'Roll back',
     subject: name,
     async preview() {
@@ -66,7 +90,7 @@ export function rollbackOrder(name: string, revision?: Revision): Order {
       return [`The spec returns to revision ${to}. Durable workloads keep their state.`, ...differences, ...warning]
     },
     give: () => api.call('spec.rollback', { name, to }).then(() => `The spec is that of revision ${to} again, and the loop rolls it out.`),
-  }
+  })
 }
 
 /** Gives the order that starts these workloads if one of them is stopped or off, or else the one that stops them, if they can be. */

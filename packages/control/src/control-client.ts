@@ -44,6 +44,8 @@ export interface SpecList {
 export interface DeleteOptions extends WaitOptions {
   /** @defaultValue 'workload' */
   readonly kind?: string
+  /** The `basis` of a dry run of `spec.delete`. Nothing is deleted if what that has shown has changed. */
+  readonly basis?: string | undefined
   /** Gets a sentence about what the deletion does not reach, such as the backups of a schedule. */
   readonly onStays?: ((what: string) => void) | undefined
   /** Gets the workloads whose state the deletion destroys, with their nodes. */
@@ -118,10 +120,10 @@ export class ControlClient {
     checkString('name', name)
     checkOptions(options)
     if ('dryRun' in options && options.dryRun) throw new TypeError('delete has no option dryRun: call the operation spec.delete with it')
-    const { kind = 'workload', signal } = options
+    const { basis, kind = 'workload', signal } = options
     const { destroys, stays } = await this.#call<{ readonly stays?: string; readonly destroys?: string }>(
       'spec.delete',
-      { kind, name },
+      { kind, name, ...(basis !== undefined && { basis }) },
       { signal },
     )
     if (destroys !== undefined) options.onDestroys?.(destroys)

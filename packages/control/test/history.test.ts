@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ControlClient } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
@@ -115,4 +116,28 @@ test("a tenant's rollback keeps to its quota, and its oldest programs make room 
   await expect(shop.history('cart')).rejects.toMatchObject({ code: 'ERR_CONTROL_UNKNOWN' })
   await expect(shop.rollback('cart', { to: 1 })).rejects.toMatchObject({ code: 'ERR_CONTROL_UNKNOWN' })
   await expect(shop.rollback('shop', { kind: 'tenant' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
+})
+
+test('a deletion and a restore do only what their dry runs have shown', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const declare = (count: number): Promise<unknown> => control.apply([{ ...cart, program: counter(1), count }], { wait: true })
+  const call = async (name: string, args: object): Promise<{ basis: string }> =>
+    (await node.operations.call(name, { ...args })) as { basis: string }
+  const restore = (args: object): Promise<{ basis: string }> => call('backup.restore-in-place', { workload: 'cart', ...args })
+  const preview = (): Promise<{ basis: string }> => call('spec.delete', { name: 'cart', dryRun: true })
+  await declare(2)
+  await call('backup.run', { to: join(members.home, 'backups') })
+  await declare(1)
+  const [deletion, planned] = [await preview(), await restore({ dryRun: true })]
+  expect(planned).toMatchObject({ workloads: ['cart-0'], stays: [expect.stringMatching(/does not declare.*: cart-1$/)] })
+
+  await declare(2)
+  await node.request('cart-1', COUNT)
+  await expect(control.delete('cart', { basis: deletion.basis })).rejects.toMatchObject({ code: 'ERR_CONTROL_REPLACED' })
+  await expect(restore({ basis: planned.basis })).rejects.toThrow('has changed since you were asked')
+  expect([...(await node.request('cart-1', COUNT)).payload]).toEqual([2, 1])
+  await restore({ basis: (await restore({ dryRun: true })).basis })
+  expect([...(await node.request('cart-1', COUNT)).payload]).toEqual([1, 1])
+  await control.delete('cart', { basis: (await preview()).basis, wait: true })
 })

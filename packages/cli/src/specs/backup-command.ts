@@ -113,7 +113,7 @@ async function restore(flags: BackupFlags): Promise<void> {
 async function restoreInPlace(flags: BackupFlags): Promise<void> {
   const { dryRun = false, tenant, workload, yes } = flags
   if ((workload ?? tenant) === undefined) throw usageError('--in-place needs --workload or --tenant')
-  const call = async (more: Pick<BackupFlags, 'at' | 'dryRun'>): Promise<InPlaceReport> => {
+  const call = async (more: Pick<BackupFlags, 'at' | 'dryRun'> & { readonly basis?: string }): Promise<InPlaceReport> => {
     let answer: unknown
     await callWithPlace('backup.restore-in-place', { ...flags, ...more }, (given) => (answer = given))
     return answerWith<InPlaceReport>(answer, 'time', 'replaces', 'stays')
@@ -132,7 +132,7 @@ async function restoreInPlace(flags: BackupFlags): Promise<void> {
     await confirm(`${lines.map(harmless).join('\n')}\nAll that was written there since will be lost.`, 'nothing was restored')
   }
   // A backup that is written while the user reads must not take the place of the one that was shown.
-  const done = await call(planned === undefined ? {} : { at: planned.time })
+  const done = await call(planned === undefined ? {} : { at: planned.time, basis: planned.basis })
   output.tell(linesOf(`${output.palette.green('✓')} restored`, done), done)
 }
 

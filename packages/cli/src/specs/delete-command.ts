@@ -32,25 +32,31 @@ function deleteSpec(name: string, flags: DeleteFlags): Promise<void> {
   return withControl(flags, async (control, output, caller) => {
     const preview = (): Promise<unknown> => caller.call('spec.delete', { kind, name, dryRun: true })
     if (dryRun) return printDryRun(await preview(), output)
+    let basis: string | undefined
     // The question goes to the standard error, so a script that has redirected that would wait without a word.
     if (!yes && !json && process.stdin.isTTY && process.stderr.isTTY) {
-      const effects = await preview().then(
-        (answer) => answerWith<DryRun>(answer, 'effects').effects,
+      const shown: Omit<DryRun, 'isDryRun'> = await preview().then(
+        (answer) => answerWith<DryRun>(answer, 'effects'),
         // An older node has no dry run.
         (error: unknown) =>
           isDwcpError(error, 'ERR_CORE_OLDER_NODE')
-            ? [`the ${kind} spec ${name} would be deleted, with all the state of its workloads`]
+            ? { effects: [`the ${kind} spec ${name} would be deleted, with all the state of its workloads`] }
             : Promise.reject(error),
       )
-      await confirm(`${effects.map(harmless).join('\n')}\nDelete ${harmless(name)}?`, 'nothing was deleted')
+      basis = shown.basis
+      await confirm(`${shown.effects.map(harmless).join('\n')}\nDelete ${harmless(name)}?`, 'nothing was deleted')
     }
     let stays: string | undefined
     let destroys: string | undefined
-    await control.delete(name, { kind, onStays: (what) => (stays = what), onDestroys: (what) => (destroys = what) })
-    if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
-    output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
-    if (destroys !== undefined) output.line(`  this destroys the state of ${destroys}`)
-    if (stays !== undefined) output.line(`  ${output.palette.yellow(stays)}`)
+    await control.delete(name, { kind, basis, onStays: (what) => (stays = what), onDestroys: (what) => (destroys = what) })
+    try {
+      if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
+      output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)
+    } finally {
+      // The deletion goes on if the wait fails.
+      if (destroys !== undefined) output.line(`  this destroys the state of ${destroys}`)
+      if (stays !== undefined) output.line(`  ${output.palette.yellow(stays)}`)
+    }
     output.record({ kind, name, deleted: true, stays, destroys })
   })
 }

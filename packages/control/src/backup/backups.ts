@@ -165,10 +165,10 @@ export class Backups {
 
       'backup.restore-in-place': defineOperation({
         summary:
-          'Replaces the state of a `workload`, or else the state and the keys of a `tenant`, by those of the last backup before `at`. All that was written since is lost.',
+          'Replaces the state of a `workload`, or else the state and the keys of a `tenant`, by those of the last backup before `at`. All that was written since is lost. With the `basis` of a dry run, it refuses if it would replace anything else.',
         ...local,
-        args: v.object({ ...Source, at: Text, workload: Text, dryRun: v.optional(v.boolean()) }),
-        result: v.object({ ...Report.entries, replaces: Names, stays: Names }),
+        args: v.object({ ...Source, at: Text, workload: Text, dryRun: v.optional(v.boolean()), basis: Text }),
+        result: v.object({ ...Report.entries, replaces: Names, stays: Names, basis: v.string() }),
         handle: async (args, call) => {
           if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
           const from = await this.#from(args, call.signal)

@@ -7,6 +7,7 @@ import type { TransactionStep } from '@dwcp/core/consensus'
 import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
+import { checkBasis } from '../operations/basis.js'
 import { whoIs, writeSpecs } from '../operations/write-specs.js'
 import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { Contents } from '../store/contents.js'
@@ -28,6 +29,7 @@ export interface InPlaceOrder {
   readonly workload?: string | undefined
   readonly tenant?: string | undefined
   readonly dryRun?: boolean | undefined
+  readonly basis?: string | undefined
 }
 
 /** What a restore in place has replaced, or would replace, and what it leaves as it is. */
@@ -37,6 +39,8 @@ export interface InPlaceOutcome {
   readonly stays: readonly string[]
   /** What the user has to know about the machines. */
   readonly note?: string | undefined
+  /** An order with this is refused if it would replace anything else. */
+  readonly basis: string
 }
 
 /** One change. All are worked out and checked before the first is made. */
@@ -94,6 +98,10 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     else throw backupError(`${part.workload} cannot be restored in place: ${why}`)
   }
   const workloads = restored.map(({ subject }) => subject)
+  // The spec may have had a higher count when the backup was taken.
+  const isSibling = (name: string): boolean => name.replace(/-\d+$/, '') === workload && !contents.declared.has(name)
+  const surplus = all.map((part) => part.workload).filter((name) => isSibling(name) && !isMeant(name))
+  if (surplus.length > 0) stays.push(`what the spec does not declare now, and --workload restores by name: ${some(surplus)}`)
   const newer = running.filter((name) => isMeant(name) && !found.some((part) => part.workload === name))
   if (newer.length > 0) stays.push(`what the backup does not have: ${some(newer)}`)
 
@@ -116,6 +124,9 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
       }))
   const keys = workload === undefined ? await keySteps(parts, order.tenant ?? '', saved.keys, signal) : []
   const steps = [...declaring('tenant'), ...keys, ...restored, ...declaring('workload')]
+  // The question covers all of a tenant's keys, whose number changes while the user reads.
+  const facts = steps.map((step) => (keys.includes(step) ? step.subject : [step.what, contents.declared.get(step.subject)?.revision]))
+  const basis = checkBasis('what the restore would replace', [id, facts], order.basis)
 
   for (const [index, { run, subject, what }] of (order.dryRun ? [] : steps).entries()) {
     try {
@@ -128,7 +139,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     }
   }
   for (const { finish } of order.dryRun ? [] : steps) await finish?.()
-  return { workloads, replaces: steps.map(({ what }) => what), stays, ...(notes.length > 0 && { note: notes.join('; ') }) }
+  return { workloads, replaces: steps.map(({ what }) => what), stays, basis, ...(notes.length > 0 && { note: notes.join('; ') }) }
 }
 
 /** A declared workload needs nothing of the backup's store, which may be large. */
@@ -200,6 +211,8 @@ async function stepFor(
 ): Promise<Step> {
   const { node, store } = parts
   const name = part.workload
+  const held = node.fleet.workloads().find(({ durable, id }) => id === name && durable?.condition === 'held up')
+  if (held) throw backupError(`${name} cannot be restored in place while it is held up: ${held.durable?.reason ?? 'its disk is full'}`)
   const owner = await store
     .use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined))
     .catch((error: unknown) => {

@@ -95,9 +95,11 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     }),
 
     'spec.delete': defineOperation({
-      summary: 'Deletes a spec. The loop ends its workloads, and deletes their state.',
+      summary:
+        'Deletes a spec. The loop ends its workloads, and deletes their state. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now.',
       ...deploying,
-      args: v.object({ kind: v.optional(Text, 'workload'), name: Text }),
+      args: v.object({ kind: v.optional(Text, 'workload'), name: Text, basis: v.optional(Text) }),
+      newArguments: ['basis'],
       result: v.object({ stays: Maybe, destroys: Maybe }),
       preview: (args, call) => previewDeletion(parts, args, call),
       handle: (args, call) => deleteSpec(parts, args, call).then(({ destroys, stays }) => ({ stays, destroys })),

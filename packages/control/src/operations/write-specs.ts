@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { similarWord } from '@dwcp/base'
-import type { FleetMember, OperationCall } from '@dwcp/core'
+import type { DryRun, FleetMember, OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
@@ -19,6 +19,7 @@ import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
+import { checkBasis } from './basis.js'
 import { checkTenants, nameInUse } from './check-tenants.js'
 
 /** What `apply` has done to a spec, or would do. */
@@ -51,7 +52,10 @@ interface Deletion {
   readonly stays: string | undefined
   readonly running: readonly string[]
   readonly destroys: string | undefined
+  readonly basis: string
 }
+
+type DeleteOrder = SpecName & { readonly basis?: string | undefined }
 
 interface Order {
   readonly specs: readonly unknown[]
@@ -133,21 +137,24 @@ export async function writeSpecs(
 }
 
 /** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
-export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall, isDry = false): Promise<Deletion> {
+export async function deleteSpec(parts: Parts, order: DeleteOrder, call: OperationCall, isDry = false): Promise<Deletion> {
   const { audit, contents, node, store } = parts
+  const { kind, name } = order
   const { signal, tenant } = call
   requireRole(kind, call)
   if (!isOwnName(tenant, name)) throw unknownSpec(parts, kind, name, tenant)
   // Repeats until no other change has come first.
   for (;;) {
     await store.sync(signal)
-    const { isDeleted, isInDoubt, spec } = contents.spec(kind, name) ?? {}
+    const { isDeleted, isInDoubt, revision, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
     if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
     const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
       (one) => (node.ownership.known(one) ?? { ended: '' }).ended === undefined,
     )
-    const deletion = { stays: whatStays(parts, { kind, name }), destroys: describeState(parts, running), running }
+    const stays = whatStays(parts, { kind, name })
+    const basis = checkBasis(`the ${kind} spec ${name}`, [revision, running, kind === 'pool' && stays], order.basis)
+    const deletion = { stays, destroys: describeState(parts, running), running, basis }
     if (isDeleted && !isInDoubt) return deletion
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
@@ -165,14 +172,16 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
 }
 
 /** Says what `deleteSpec` would do, and refuses what it would. */
-export async function previewDeletion(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<readonly string[]> {
-  const { destroys, running, stays } = await deleteSpec(parts, { kind, name }, call, true)
+export async function previewDeletion(parts: Parts, order: DeleteOrder, call: OperationCall): Promise<Omit<DryRun, 'isDryRun'>> {
+  const { kind, name } = order
+  const { basis, destroys, running, stays } = await deleteSpec(parts, order, call, true)
   const spec = parts.contents.spec(kind, name)?.spec
-  return [
+  const effects = [
     spec === undefined ? `the hand-over of ${name} would be forgotten` : `the ${kind} spec ${name} would be deleted`,
     ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted: ${destroys}`] : []),
     ...(stays === undefined ? [] : [stays]),
   ]
+  return { effects, basis }
 }
 
 /** Says where the state of running workloads lies. */

@@ -40,6 +40,8 @@ export interface DryRun {
   readonly isDryRun: true
   /** One sentence for each thing that the call would do. */
   readonly effects: readonly string[]
+  /** Present if the operation takes it as an argument. It then refuses if what the dry run has found has changed. */
+  readonly basis?: string
 }
 
 /** An entry of the table of operations. */
@@ -95,7 +97,7 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
    */
   readonly newArguments?: readonly string[]
   /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
-  preview?(args: Args, call: OperationCall): Promise<readonly string[]>
+  preview?(args: Args, call: OperationCall): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
   readonly result: OperationSchema<Result>
   /** Whether a call changes anything. @defaultValue true, unless the right is `view` or `request` */
   readonly isChange?: boolean | { check(args: Args): boolean }['check']

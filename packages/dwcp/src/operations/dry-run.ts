@@ -6,7 +6,7 @@ import { Flag } from './schemas.js'
 interface Previewable {
   readonly args: object
   readonly newArguments?: readonly string[]
-  preview?(args: unknown, context: never): Promise<readonly string[]>
+  preview?(args: unknown, context: never): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
   handle(args: unknown, context: never): Promise<unknown>
 }
 
@@ -25,7 +25,9 @@ export function withDryRun<Entry extends Previewable>(entry: Entry): Entry {
     newArguments: [...newArguments, 'dryRun'],
     async handle(given: unknown, context: never) {
       const { dryRun, ...rest } = isRecord(given) ? given : {}
-      return dryRun ? { isDryRun: true, effects: await entry.preview?.(rest, context) } : entry.handle(rest, context)
+      if (!dryRun) return entry.handle(rest, context)
+      const preview = (await entry.preview?.(rest, context)) ?? []
+      return { isDryRun: true, ...('effects' in preview ? preview : { effects: preview }) }
     },
   }
 }

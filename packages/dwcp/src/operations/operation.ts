@@ -38,7 +38,7 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */
     isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
   }
-  preview?(args: Args, context: OperationContext): Promise<readonly string[]>
+  preview?(args: Args, context: OperationContext): ReturnType<NonNullable<AddedOperation['preview']>>
   handle(args: Args, context: OperationContext): Promise<ReadonlyResult<Result>>
 }
 

@@ -132,8 +132,8 @@ export interface ApiOperations {
   'spec.history': { args: { kind?: string; name: string }; result: { kind: string; name: string; revisions: ReadonlyArray<{ number: number; time?: string; who?: string; rollbackTo?: number; spec: Record<string, unknown>; isCurrent: boolean; changes: ReadonlyArray<{ key: string; from?: string; to?: string }>; halt?: string; isProgramGone?: boolean }> } }
   /** Applies a former revision of a spec again, as a new one. Without `to`, that is the newest which differs and has not halted. Workloads keep their state. */
   'spec.rollback': { args: { kind?: string; name: string; to?: number; dryRun?: boolean }; result: { changes: ReadonlyArray<{ kind: string; name: string; change: string; digest?: string; note?: string; differences?: ReadonlyArray<{ key: string; from?: string; to?: string }> }>; plan: ReadonlyArray<{ action: string; subject: string; node?: string; why: string }>; to: number } }
-  /** Deletes a spec. The loop ends its workloads, and deletes their state. */
-  'spec.delete': { args: { kind?: string; name: string; dryRun?: boolean }; result: { stays?: string; destroys?: string } }
+  /** Deletes a spec. The loop ends its workloads, and deletes their state. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now. */
+  'spec.delete': { args: { kind?: string; name: string; basis?: string; dryRun?: boolean }; result: { stays?: string; destroys?: string } }
   /** Lists the specs, and says how each does. */
   'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; losses?: string }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */

@@ -24,7 +24,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'state.write': ['dryRun'],
   'backup.run': ['dryRun'],
   'backup.restore': ['passphraseFile'],
-  'spec.delete': ['dryRun'],
+  'spec.delete': ['basis', 'dryRun'],
   'token.revoke': ['dryRun'],
   'peer.reclaim': ['dryRun'],
 }

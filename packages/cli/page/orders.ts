@@ -28,18 +28,18 @@ export function specOrders(listed: ListedSpec, rows: readonly WorkloadRow[], rev
   }
 
   return [
-    ...(state === 'halted' || state === 'failed' ? [whileUnchanged(retry, listed)] : []),
+    ...(state === 'halted' || state === 'failed' ? [whileUnchanged(retry)] : []),
     ...(hasFormer ? [rollbackOrder(name)] : []),
     ...stopOrStart(
       name,
       rows.filter(({ spec }) => spec === name),
-    ).map((order) => whileUnchanged(order, listed)),
+    ).map(whileUnchanged),
     remove,
   ]
 }
 
-/** A yes covers only the spec that its question was about: the `listed` one, or else the one that was stored when it was asked. */
-function whileUnchanged(order: Order, listed?: ListedSpec): Order {
+/** A yes covers only the spec that was stored when its question was asked. */
+function whileUnchanged(order: Order): Order {
   const { give, preview, subject: name } = order
   if (preview === undefined) return order
   const read = async (): Promise<string> => JSON.stringify((await api.call('spec.list', { kind: 'workload', name })).specs[0]?.spec)
@@ -47,7 +47,7 @@ function whileUnchanged(order: Order, listed?: ListedSpec): Order {
   return {
     ...order,
     async preview() {
-      shown = listed ? JSON.stringify(listed.spec) : await read()
+      shown = await read()
       return preview()
     },
     async give() {

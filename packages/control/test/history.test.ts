@@ -141,3 +141,20 @@ test('a deletion and a restore do only what their dry runs have shown', LONG, as
   expect([...(await node.request('cart-1', COUNT)).payload]).toEqual([1, 1])
   await control.delete('cart', { basis: (await preview()).basis, wait: true })
 })
+
+test('a workload that waits for copies is held up, and neither a stop nor a restore waits for it without end', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const spec = { ...cart, program: counter(1), count: 2, whenFewer: 'wait', replicas: 0 } as const
+  await control.apply([spec], { wait: true })
+  await node.operations.call('backup.run', { to: join(members.home, 'backups') })
+  await node.operations.call('stop', { workload: 'cart' })
+  await eventually(async () => expect((await control.get()).specs).toMatchObject([{ state: 'stopped', inState: 2, running: 0 }]))
+  await node.operations.call('start', { workload: 'cart' })
+
+  expect((await control.apply([{ ...spec, replicas: 1 }])).changes[0]?.note).toContain('answers nothing until the group has 2 members')
+  for (const name of ['cart-0', 'cart-1'])
+    await eventually(async () => expect((await control.explain(name)).why).toMatch(/held up: it answers nothing/))
+  await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is held up')
+  await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is held up')
+})

@@ -325,3 +325,16 @@ test('each peer that cannot take a workload says why', () => {
     'cluster:abroad': 'it is in us, and w-0 must stay in eu',
   })
 })
+
+test('a workload that answers nothing, or has no state, says so and names the cause', () => {
+  const reportOf = (workloads: ObservedWorkload[], more = {}, nodes = [node('a')]): unknown =>
+    planAfter(0, [{ ...shop(1, 0), ...more }], nodes, workloads).workloads.get('w-0')
+  const whyDown = 'w-0 is down: a newer copy may be on b'
+  for (const stopped of [false, true])
+    expect(reportOf([on('a', { report: undefined, whyDown })], { stopped })).toMatchObject({ state: 'failed', why: whyDown })
+  const report = { condition: 'held up', reason: 'it answers nothing', program: 'v1', demand: NOTHING } as const
+  expect(reportOf([on('a', { report })])).toMatchObject({ state: 'degraded', why: 'it is held up: it answers nothing' })
+  const alone = [node('a'), node('b', { state: 'gone' }), node('c', { state: 'gone' })]
+  expect(reportOf([on('b', { keepers: ['b', 'a'] })], {}, alone)).toMatchObject({ why: expect.stringContaining('down until the group') })
+  expect(reportOf([on('a', { ended: 'it was ended' })], { stopped: true })).toMatchObject({ why: expect.stringContaining('start empty') })
+})

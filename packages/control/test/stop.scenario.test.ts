@@ -101,7 +101,7 @@ test('the key and the order each lift only their own stop, for all workloads of 
   await control.apply([{ kind: 'tenant', name: 'acme', quota: { workloads: 2 } }])
   await expect(apply({ stopped: true, durable: false })).rejects.toThrow('"stopped" is only for durable programs and machines')
   await apply({ stopped: true })
-  expect([await stateOf(a, `${name}-0`), stops()]).toEqual(['stopped: its spec says "stopped"', []])
+  expect([await stateOf(a, `${name}-0`), stops()]).toEqual(['stopped: its spec says "stopped"; it has no state, and will start empty', []])
   await expect(order(a, 'start', name)).rejects.toMatchObject(STOPPED)
   await apply()
   expect(await ask(a, `${name}-1`)).toEqual([1, 1])

@@ -131,7 +131,7 @@ function workloadRow({
     durable?.stoppedBy && 'stopped',
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable && `copies ${copiesText(durable)}`,
-    migration && `moving to ${migration.to}: ${migration.phase}`,
+    migration && `moving to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
   ]
   return [
     id,

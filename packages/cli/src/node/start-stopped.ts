@@ -16,7 +16,7 @@ export interface Reached {
 
 /** Names a workload, or the several that its name stands for. */
 export const nameOfAll = (name: string, workloads: Reached['workloads']): string =>
-  workloads === undefined ? name : `${name} (${workloads.length} workloads)`
+  workloads === undefined ? name : `${name} (${workloads.length} workload${workloads.length === 1 ? '' : 's'})`
 
 /** Finds a node that can give an order to a workload. The name may also be that of a spec, which any member knows. */
 export function reachForName(operation: string, name: string, directories: readonly string[]): Promise<ReachedNode> {
@@ -38,6 +38,8 @@ export async function startStopped(workload: string, directories: readonly strin
   const answer = await call().catch((error: unknown) => {
     if (!isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && !isDwcpError(error, 'ERR_CLI_NO_WORKLOAD')) throw error
     if (isBundled) return undefined
+    // The name is right, and its node is away.
+    if (error.details?.['node'] !== undefined) throw error
     throw usageError(
       `${workload}: give the name of a stopped workload, a .ts, .js or .wasm file, or one of ${BUNDLED.join(', ')} (${error.message})`,
       error,

@@ -11,7 +11,7 @@ export function workloadText({ id, state, epoch, owner, reason, phase, durable, 
   if (durable?.waitsForKeeper) return reason ?? `${id} waits for a keeper`
   if (durable?.stoppedBy && state === 'running') return `${id} is stopped here (epoch ${epoch}), copies ${copiesText(durable)}`
   if (durable?.condition === 'failed') return `${id} has failed: ${reason ?? 'no reason was given'}; its state is kept: dwcp revive ${id}`
-  if (durable?.condition === 'held up') return `${id} is held up: its answers wait until they are on disk`
+  if (durable?.condition === 'held up') return `${id} is held up: ${reason ?? 'its answers wait until they are on disk'}`
   if (durable && state === 'running') return `${id} runs here (epoch ${epoch}), copies ${copiesText(durable)}`
   if (condition && state === 'running')
     return `${id} ${condition.problem ?? `is here (epoch ${epoch}), and stands still: ${condition.name}`}`

@@ -85,6 +85,6 @@ export async function follow(
   await control.wait(specs, { signal: ending.signal, onProgress }).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
 }
 
-/** How many workloads of a spec run, if it has several. */
-export const shareOf = ({ running, workloads = 1 }: Omit<SpecStatus, 'spec'>): string =>
-  workloads > 1 ? ` (${running} of ${workloads})` : ''
+/** How many workloads of a spec are in its state, if it has several. An older node counts only those that run. */
+export const shareOf = ({ inState, running, state, workloads = 1 }: Omit<SpecStatus, 'spec'>): string =>
+  workloads > 1 ? ` (${inState ?? running} of ${workloads}${inState === undefined && state !== 'running' ? ' run' : ''})` : ''

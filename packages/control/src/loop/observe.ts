@@ -34,6 +34,8 @@ export function observe(parts: Parts): Observed {
   const ids = [...new Set([...members.incoming, ...members.outgoing, ...members.learners])].sort()
   const nodes = ids.map((id) => nodeOf(id, members.incoming.includes(id), fleet.get(id)))
   const published = new Map(node.fleet.workloads().map((one) => [`${one.node} ${one.id}`, one]))
+  const problems = node.fleet.reportedProblems?.().filter(({ kind }) => kind === 'workload')
+  const down = new Map(problems?.map((one) => [`${one.node} ${one.workload}`, one.message]))
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
   const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
   const workloads = new Map<string, ObservedWorkload>()
@@ -43,7 +45,8 @@ export function observe(parts: Parts): Observed {
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
     const health = declared && healthOf(parts.store, declared, epoch, declared.spec.program && report?.program)
-    workloads.set(workload, { node: owner, epoch, ended, keepers, report, health, use: usage.get(owner)?.get(workload) })
+    const whyDown = report === undefined ? down.get(`${owner} ${workload}`) : undefined
+    workloads.set(workload, { node: owner, epoch, ended, keepers, report, whyDown, health, use: usage.get(owner)?.get(workload) })
   }
   const handOvers = new Map<string, WorkloadReport>()
   for (const [name, record] of contents.handOvers) {
@@ -82,6 +85,7 @@ function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkloa
     condition,
     trap: lastTrap ?? (condition === 'failed' ? reason : undefined),
     hasTrapped: lastTrap !== undefined,
+    reason: condition === 'held up' ? reason : undefined,
     program: digest,
     movingTo: migration?.to,
     demand,

@@ -117,6 +117,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
             ...State,
             workloads: v.optional(v.number()),
             running: v.optional(v.number()),
+            inState: v.optional(v.number()),
             losses: Maybe,
           }),
         ),

@@ -25,6 +25,8 @@ export interface SpecStatus {
   /** How many workloads it declares, and how many of them run as declared. */
   readonly workloads?: number | undefined
   readonly running?: number | undefined
+  /** How many of them are in `state`. */
+  readonly inState?: number | undefined
   /** What the upgrades to its program have dropped or ended. */
   readonly losses?: string | undefined
 }
@@ -83,12 +85,15 @@ export class Status {
     if (kind === 'peer') return { kind, name, spec, ...this.#ofPeer(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.ofWorkload(one) }))
-    const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
+    // A stopped one without a node has no state, which says more than that the others have theirs.
+    const rankOf = (one: ShownReport): number => STATES.indexOf(one.state) - (one.state === 'stopped' && one.node === undefined ? 0.5 : 0)
+    const worst = reports.reduce((one, other) => (rankOf(other) < rankOf(one) ? other : one))
+    const inState = reports.filter(({ state }) => state === worst.state).length
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     const node = reports.length === 1 ? worst.node : undefined
-    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running, ...this.#lossesOf(spec) }
+    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running, inState, ...this.#lossesOf(spec) }
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */

@@ -46,6 +46,8 @@ export interface ObservedWorkload {
         readonly trap?: string | undefined
         /** Whether `trap` is a fault of the program, and not another reason why it has failed. */
         readonly hasTrapped?: boolean | undefined
+        /** Why it is held up. */
+        readonly reason?: string | undefined
         readonly program?: string | undefined
         /** Present while its program is stopped. */
         readonly stoppedBy?: 'order' | 'spec' | undefined
@@ -53,6 +55,8 @@ export interface ObservedWorkload {
         readonly demand: NodeResources
       }
     | undefined
+  /** Why its owner cannot load it. There is no `report` then. */
+  readonly whyDown?: string | undefined
   /** Present for a declared workload whose owner's version checks it and counts its calls. */
   readonly health?: ObservedHealth | undefined
   /** What it was measured to use, if that is more than its demand. */

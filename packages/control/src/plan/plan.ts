@@ -20,7 +20,7 @@ import type {
 import { carriedRelease } from './releases.js'
 import { Rollouts } from './rollouts.js'
 import { Spreading } from './spreading.js'
-import { IN_DOUBT, STATE_DURING, whyWait } from './states.js'
+import { conditionText, IN_DOUBT, STATE_DURING, whyWait } from './states.js'
 import { isStopped, offReport, stopReport } from './stops.js'
 
 const ATTEMPTS_MAX = 5
@@ -150,6 +150,7 @@ class Planner {
     if (workload.isDeleted && name === workload.spec.name && namesOf(workload.spec).some((one) => one !== name && this.#live(one)))
       return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
+    if (seen.whyDown !== undefined) return this.#tell(name, 'failed', seen.whyDown)
     if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
     if (isStopped(workload, seen)) {
       // It can still move, once it has stopped.
@@ -162,7 +163,7 @@ class Planner {
     if (workload.isDurable && seen.keepers === undefined)
       this.#tell(name, 'degraded', 'it was started before its spec, and is not durable: end it, and it starts anew')
     else if (report.condition === 'running') this.#tell(name, 'running', 'it runs as declared')
-    else this.#tell(name, 'degraded', `it is ${report.condition}`)
+    else this.#tell(name, 'degraded', `it is ${conditionText(report)}`)
   }
 
   #start(workload: Declared): void {

@@ -1,6 +1,7 @@
 // The loop gives no order to stop a workload or to let it go on: its owner follows the spec. The plan only says how far that has come.
 import type { Declared } from './declared.js'
 import type { ObservedWorkload, WorkloadReport } from './plan-types.js'
+import { conditionText } from './states.js'
 
 /** Whether a workload is stopped, or is about to be. It is neither upgraded, revived nor handed over then, since that runs its code. */
 export const isStopped = ({ spec }: Declared, seen: ObservedWorkload | undefined): boolean =>
@@ -8,7 +9,8 @@ export const isStopped = ({ spec }: Declared, seen: ObservedWorkload | undefined
 
 /** The report on a workload that has no owner, and is not to be started. */
 export function offReport({ name, spec }: Declared): WorkloadReport {
-  const why = spec.stopped ? 'its spec says "stopped"' : `it was stopped, and stays off until "dwcp start --machine ${name}"`
+  const empty = spec.program === undefined ? '' : '; it has no state, and will start empty'
+  const why = spec.stopped ? `its spec says "stopped"${empty}` : `it was stopped, and stays off until "dwcp start --machine ${name}"`
   return { state: 'finished', isStopped: true, why }
 }
 
@@ -21,7 +23,7 @@ export function stopReport(workload: Declared, { keepers, node, report }: Observ
   if (stoppedBy === undefined) return { node, state: 'waiting', why: `its spec says "stopped", and ${node} is to stop it` }
   if (stoppedBy === 'spec' && !spec.stopped)
     return { node, state: 'starting', why: `its spec no longer says "stopped", and ${node} is to start it` }
-  if (condition !== 'running') return { node, state: 'degraded', why: `it is stopped, and ${condition}` }
+  if (report && condition !== 'running') return { node, state: 'degraded', why: `it is stopped, and ${conditionText(report)}` }
   const until = spec.stopped
     ? 'its spec says "stopped"'
     : `it was stopped, and stays so until "dwcp start ${spec.shards ? spec.name : name}"`

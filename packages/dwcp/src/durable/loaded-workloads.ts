@@ -8,6 +8,11 @@ import type { DurableParts } from './durable-parts.js'
 import { needsIn } from './settings.js'
 import { isOldCopy } from './workload-marks.js'
 
+const WAITS_FOR = {
+  copies: 'it answers nothing while it is short of copies ("whenFewer: wait"); start or add a member, or lower "replicas"',
+  group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
+} as const
+
 /** The durable workloads that are in this node's memory, and why others that it owns are not. */
 export class LoadedWorkloads {
   /** The errors that keep workloads from being loaded. A trap is none of them, since a trapped workload stays loaded. */
@@ -96,7 +101,11 @@ export class LoadedWorkloads {
   }
 
   /** Describes a durable workload that this node owns. */
-  describe({ workload: id, keepers = [] }: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
+  describe({
+    workload: id,
+    keepers = [],
+    waitsFor,
+  }: Grant & { readonly waitsFor?: keyof typeof WAITS_FOR }): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
     const workload = this.get(id) ?? this.#replicaOf(id)
     const stats: Partial<DurableStats> | undefined = workload?.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
@@ -108,6 +117,7 @@ export class LoadedWorkloads {
       if (stats.state === 'disk full') return 'held up'
       // The trap of a stopped program needs no action before its start.
       if (stats.state === 'failed' && stoppedBy === undefined) return 'failed'
+      if (waitsFor !== undefined) return 'held up'
       return keepers.length < wanted ? 'short of copies' : 'running'
     }
     const durable = {
@@ -120,6 +130,7 @@ export class LoadedWorkloads {
     }
     if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
     if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
+    if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
     const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,

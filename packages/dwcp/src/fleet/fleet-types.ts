@@ -2,6 +2,7 @@ import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantil
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
+import type { ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { OffWorkload } from './disk-records.js'
 import type { Feature } from './features.js'
@@ -58,7 +59,7 @@ export interface FleetWorkload {
   } & Partial<Pick<MigrationProgress, 'rawBytes' | 'pendingBytes'>>
   /** The node from which it came last. */
   readonly from?: NodeId
-  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, and `program` is a digest. */
+  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed or is held up, and `program` is a digest. */
   readonly durable?: Pick<DurableStatus, 'condition' | 'keepers' | 'lastTrap' | 'stoppedBy' | 'wanted'> & {
     readonly reason?: string
     readonly program?: string
@@ -165,6 +166,8 @@ export interface NodeFleet {
   relayed(): readonly RelayedLink[]
   /** The pairs of live nodes that have tried in vain to connect, each once. A node reports up to 16. */
   unreachable(): readonly UnreachablePair[]
+  /** What the nodes that are not gone report of themselves, such as a workload that its owner cannot load. */
+  reportedProblems?(): readonly (ReportedProblem & { readonly node: NodeId })[]
   /** Whether a node's version understands a feature. It is false for a node of which nothing is known. */
   supports(node: NodeId, feature: Feature): boolean
   /** Reports changes until the node closes. Rejects with the signal's reason. */

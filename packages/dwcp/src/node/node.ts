@@ -110,6 +110,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       links: () => view.links(),
       relayed: () => view.relayed(),
       unreachable: () => view.unreachable(),
+      reportedProblems: () => view.warnings(),
       changes: (options) => view.changes.listen(checkListening(options)),
       ...orders,
       setDraining,

@@ -75,7 +75,8 @@ async function findOwner(workload: WorkloadId, context: OperationContext, isForO
   if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`)
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
   const why = isOlder ? 'whose older version takes no orders from other nodes' : 'which is gone'
-  throw unknown(`no node of the fleet says that it runs ${workload}: it was on ${last}, ${why}`)
+  const message = `no node of the fleet says that it runs ${workload}: it was on ${last}, ${why}`
+  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last } })
 }
 
 /** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */

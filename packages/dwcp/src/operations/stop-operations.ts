@@ -1,5 +1,5 @@
 // An order and a spec each stop a workload, and each lifts only its own stop.
-import { unlessAborted, withoutUndefined } from '@dwcp/base'
+import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
@@ -13,6 +13,9 @@ import { Amount, Flag, Text } from './schemas.js'
 
 /** How long a machine gets to shut down. It is what systemd gives a service. */
 const STOP_TIMEOUT_MS = 90_000
+/** How long an order waits for a workload that is held up. A keeper is usually replaced sooner. */
+const HELD_UP_MS = 10_000
+const POLL_MS = 500
 /** How many shards, or workloads of a `count`, get an order at the same time. */
 const AT_ONCE = 8
 /** A timer cannot wait much longer than three weeks. */
@@ -156,9 +159,23 @@ async function setStopped(
     if (next !== undefined && !wasStopped) requireNewerKeepers(workload, context)
     return next
   })
-  await unlessAborted(signal, changed)
+  const done = new AbortController()
+  await unlessAborted(signal, Promise.race([changed, failWhenHeldUp(workload, context, done.signal)])).finally(() => done.abort())
   fleet.publisher.publish()
   return wasStopped
+}
+
+/** The order is written like an answer, so it would wait as long as those do. It cannot be taken back. */
+async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: OperationContext, done: AbortSignal): Promise<never> {
+  // Ends with the order, at the latest.
+  for (let heldMs = 0; ; ) {
+    await sleep(context.clock, POLL_MS, done)
+    const { durable, reason = 'its disk is full' } = runtime.table.status(workload)
+    heldMs = durable?.condition === 'held up' ? heldMs + POLL_MS : 0
+    if (heldMs < HELD_UP_MS) continue
+    const message = `${workload} is held up: ${reason}. The order is not confirmed, but may still take effect: give it again afterwards`
+    throw new DwcpError('ERR_WORKLOAD_STATE', message, { details: { workload }, retryable: true })
+  }
 }
 
 function requireSettled(workload: WorkloadId, { runtime: { durable, migrator } }: OperationContext): void {

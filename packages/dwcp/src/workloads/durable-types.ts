@@ -19,7 +19,7 @@ export interface DurableStatus {
   /**
    * - `recovering`: it is being read from the disk, or waits until it is certain that this node owns it.
    * - `short of copies`: it has fewer keepers than it wants.
-   * - `held up`: its answers wait, because the disk is full.
+   * - `held up`: its answers wait, because the disk is full, or for a missing keeper that it may not do without.
    * - `failed`: its program has trapped, its state could not be read, an older version has used its name, or it waits for a keeper. The
    *   state stays until it is revived or ended.
    */

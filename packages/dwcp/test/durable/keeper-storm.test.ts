@@ -42,15 +42,17 @@ test('without a majority the owner answers whenever it reaches its keeper', asyn
   const lab = await new KeeperLab(3).open()
   cut(lab, 'ab group', 'ac group', 'bc group', 'ba group', 'ab keepers')
   await expect(lab.answers(5000)).rejects.toThrow('not within')
+  expect(lab.processes.get('a')?.keepers?.status('w')?.waitsFor).toBe('group')
   lab.cuts.delete('ab keepers')
   await lab.answers(2000)
+  expect(lab.processes.get('a')?.keepers?.status('w')?.waitsFor).toBeUndefined()
 })
 
 test("with whenFewer 'wait', answers wait until there are enough copies again", async () => {
   const lab = await new KeeperLab(4).open({ replicas: 2, whenFewer: 'wait' })
   lab.kill('c')
   await expect(lab.answers(4000)).rejects.toThrow('not within')
-  expect(lab.processes.get('a')?.keepers?.status('w')).toEqual({ keepers: ['a', 'b'], wanted: 3 })
+  expect(lab.processes.get('a')?.keepers?.status('w')).toEqual({ keepers: ['a', 'b'], wanted: 3, waitsFor: 'copies' })
   lab.start('c')
   await lab.answers(5000)
 })

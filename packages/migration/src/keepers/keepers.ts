@@ -4,14 +4,10 @@ import { readFrames } from '../live/state-framing.js'
 import { HEARTBEAT_MS, type KeepersOptions } from './context.js'
 import type { ReplicatedWorkload } from './keeping.js'
 import { CHANNEL, decodeMessage, MAX_FRAME_BYTES, protocolError } from './messages.js'
-import { Replication } from './replication.js'
+import { type KeepersStatus, Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
 
-/** The nodes that have a copy of a workload, and how many should have one. Both include the owner. */
-export interface KeepersStatus {
-  readonly keepers: readonly NodeId[]
-  readonly wanted: number
-}
+export type { KeepersStatus }
 
 /** Most of these are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {

@@ -21,6 +21,14 @@ interface Link {
   isReady: boolean
 }
 
+/** The nodes that have a copy of a workload, and how many should have one. Both include the owner. */
+export interface KeepersStatus {
+  readonly keepers: readonly NodeId[]
+  readonly wanted: number
+  /** Present while no answer goes out: for lack of copies with `whenFewer: 'wait'`, or since the group cannot drop a failed keeper. */
+  readonly waitsFor?: 'copies' | 'group'
+}
+
 /**
  * Chooses, adds and drops the keepers of a workload that this node owns, for one epoch.
  *
@@ -50,6 +58,7 @@ export class Replication {
   #isAskingGroup = false
   #isClosed = false
   #lastReplicas: number
+  #lastWaitsFor: KeepersStatus['waitsFor']
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
   constructor(options: KeepersOptions, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
@@ -66,8 +75,11 @@ export class Replication {
   }
 
   /** The keepers that are not known to have failed, and how many there should be. Both include this node. */
-  get status(): { readonly keepers: readonly NodeId[]; readonly wanted: number } {
-    return { keepers: [this.#grant.owner, ...this.#confirmed.filter((node) => !this.#failures.has(node))], wanted: this.#replicas + 1 }
+  get status(): KeepersStatus {
+    const sound = this.#confirmed.filter((node) => !this.#failures.has(node))
+    const status = { keepers: [this.#grant.owner, ...sound], wanted: this.#replicas + 1 }
+    if (this.#cutOffMs >= STALL_MS && [...this.#listed].some((node) => this.#failures.has(node))) return { ...status, waitsFor: 'group' }
+    return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#replicas ? { ...status, waitsFor: 'copies' } : status
   }
 
   get copied(): Promise<void> {
@@ -112,6 +124,9 @@ export class Replication {
       this.#holdIfFewer()
       this.#options.onChange(this.#grant.workload)
     }
+    const { waitsFor } = this.status
+    if (waitsFor !== this.#lastWaitsFor) this.#options.onChange(this.#grant.workload)
+    this.#lastWaitsFor = waitsFor
     this.#improve()
     this.#reconcile()
   }

@@ -97,7 +97,12 @@ test.each([
     for (const name of names) world.places.set(name, id)
     world.moves.length = 0
     expect(world.run(10_000).moves).toEqual([])
-    expect(world.run(5000).counts().toSorted((one, other) => one - other)).toEqual([2, 2, 3])
+    expect(
+      world
+        .run(5000)
+        .counts()
+        .toSorted((one, other) => one - other),
+    ).toEqual([2, 2, 3])
     expect(world.run(30_000).moves).toHaveLength(4)
   }
   expect(world.moves.every(({ isOptional }) => isOptional)).toBe(true)

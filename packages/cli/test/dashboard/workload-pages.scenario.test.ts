@@ -101,6 +101,12 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
 
     await page.getByRole('button', { name: 'Delete…' }).click()
     await see('dialog:has(input:focus)', 'state would be deleted')
+    await post('spec.retry', { name: 'shop/cart' })
+    await page.keyboard.type('shop/cart\n')
+    await see('dialog', 'has changed since you were asked')
+    await page.keyboard.press('Escape')
+    await page.getByRole('button', { name: 'Delete…' }).click()
+    await see('dialog:has(input:focus)', 'state would be deleted')
     await page.keyboard.type('shop/car\n')
     expect(await add()).toBe(3)
     await page.keyboard.type('t\n')

@@ -10,13 +10,17 @@ import type { View } from './view.js'
 
 const MAX_ROWS = 8
 
-/** Lists the nodes that are not well, and then those with the most workloads. */
+/** Lists the nodes that are not well, and then the others by name. If not all fit, those with the most workloads are shown. */
 export function NodeList({ view: { fleet } }: { readonly view: View }): VNode {
   const counts = new Map<string, number>()
   for (const { node } of fleet.workloads) counts.set(node, (counts.get(node) ?? 0) + 1)
   const countOf = ({ id }: FleetMember): number => counts.get(id) ?? 0
+  const weightOf = (node: FleetMember): number => (fleet.nodes.length > MAX_ROWS ? countOf(node) : 0)
   const sorted = fleet.nodes.toSorted(
-    (one, other) => Number(one.state === 'alive') - Number(other.state === 'alive') || countOf(other) - countOf(one),
+    (one, other) =>
+      Number(one.state === 'alive') - Number(other.state === 'alive') ||
+      weightOf(other) - weightOf(one) ||
+      one.id.localeCompare(other.id, 'en', { numeric: true }),
   )
   const share = (node: FleetMember, resource: keyof NodeResources, format: (value: number) => string): VNode => (
     <td>

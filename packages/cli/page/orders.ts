@@ -87,7 +87,8 @@ export function rollbackOrder(name: string, revision?: Revision): Order {
       to = planned.to
       const warning = revision?.halt === undefined ? [] : [`That revision has halted before: ${withShortDigests(revision.halt)}`]
       const differences = planned.changes.flatMap((change) => change.differences ?? []).map(changeText)
-      return [`The spec returns to revision ${to}. Durable workloads keep their state.`, ...differences, ...warning]
+      const notes = planned.changes.flatMap(({ note }) => note ?? [])
+      return [`The spec returns to revision ${to}. Durable workloads keep their state.`, ...differences, ...notes, ...warning]
     },
     give: () => api.call('spec.rollback', { name, to }).then(() => `The spec is that of revision ${to} again, and the loop rolls it out.`),
   })

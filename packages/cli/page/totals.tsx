@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { toneOf } from '../src/dashboard/spec-tones.js'
+import { isRunning } from '../src/dashboard/workload-rows.js'
 import { formatCount } from '../src/units.js'
 import { BackupTotal, StoreTotal } from './backups.js'
 import { Share } from './node-details.js'
@@ -16,7 +17,7 @@ export function Totals({ view }: { readonly view: View }): VNode {
   return (
     <dl class="totals">
       <Fact name="Workloads">
-        <b>{formatCount(counts.get('running') ?? 0)}</b> of {formatCount(view.rows.length)} running{' '}
+        <b>{formatCount(view.rows.filter(isRunning).length)}</b> of {formatCount(view.rows.length)} running{' '}
         <span class="row">
           {Array.from(counts, ([state, count]) => {
             const tone = toneOf(state) === 'alive' ? '' : toneOf(state)

@@ -27,8 +27,15 @@ interface PageProps {
   readonly name: string
 }
 
-/** The page of one workload. If its spec declares others too, the orders for all of them are on the page of the spec. */
-export function WorkloadPage({ view, name }: PageProps): VNode {
+/** The page of the workload that has this name, or else of the spec that has it. */
+export function WorkloadPage(props: PageProps): VNode {
+  const { view, name } = props
+  const listed = view.rows.some((one) => one.name === name) ? undefined : specOf(view, name)
+  return listed && !isSingle(listed) ? <SpecPage {...props} /> : <OneWorkload {...props} />
+}
+
+/** If its spec declares other workloads too, the orders for all of them are on the page of the spec. */
+function OneWorkload({ view, name }: PageProps): VNode {
   const { fleet, hasGroup, isLive, mayDeploy } = view
   const row = view.rows.find((one) => one.name === name)
   const listed = specOf(view, row?.spec)

@@ -26,6 +26,8 @@ test('a rollback keeps the state, passes over a release that has halted, and is 
   await node.request('cart', COUNT)
   await expect(control.rollback('cart')).rejects.toThrow('has no earlier revision')
   await expect(control.apply([{ ...cart, program: counter(2, { refusesState: true }) }], { wait: true })).rejects.toThrow('halted')
+  const { specs } = await control.get({ name: 'cart' })
+  expect(specs[0]?.programs).toEqual([(await control.history('cart')).revisions[0]?.spec['program']])
   const third = { ...cart, program: counter(3), demand: { cpu: 0.2 } }
   const [diff] = await control.diff([third])
   expect(diff?.differences).toMatchObject([{ key: 'demand.cpu', to: '0.2' }, { key: 'program' }])
@@ -157,4 +159,17 @@ test('a workload that waits for copies is held up, and neither a stop nor a rest
     await eventually(async () => expect((await control.explain(name)).why).toMatch(/held up: it answers nothing/))
   await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is held up')
   await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is held up')
+})
+
+test('a rollback passes over each revision whose program has halted, and names a change of what runs', LONG, async () => {
+  const { control } = await new Members('a').start('a')
+  const bad = { ...cart, program: counter(2, { refusesState: true }) }
+  await control.apply([{ ...cart, program: counter(1) }], { wait: true })
+  await control.setPaused(true)
+  await control.apply([bad])
+  await control.apply([{ ...bad, demand: { cpu: 0.2 } }])
+  await control.setPaused(false)
+  await eventually(async () => expect((await control.history('cart')).revisions[1]?.halt).toContain('as revision 3 has shown'))
+  expect((await control.rollback('cart', { dryRun: true })).to).toBe(1)
+  expect((await control.rollback('cart', { dryRun: true, to: 2 })).changes[0]?.note).toContain('the program that runs changes')
 })

@@ -43,7 +43,7 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
   await load
   expect(await call(a, 'cart-0', 'add')).toBe(acknowledged + 1)
   expect((await a.control.records({ subject: 'cart-1' })).map(({ what }) => what)).toEqual(['start'])
-  await eventually(async () => expect(JSON.stringify(await a.node.operations.call('status', {}))).toContain('cart-0 has halted'))
+  await eventually(async () => expect(JSON.stringify(await a.node.operations.call('status', {}))).toContain('cart has halted'))
 
   // The former code would take cents for euros.
   await a.control.apply(

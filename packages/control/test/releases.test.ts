@@ -3,14 +3,19 @@ import { SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type Action, type Memo, type ObservedWorkload, type Plan, plan, type WorkloadSpec } from '../src/index.ts'
 import { whyUnfit } from '../src/loop/going-back.ts'
+import { withOneHalt } from '../src/loop/problems.ts'
+import { declaredBy } from '../src/plan/declared.ts'
 import { findWorse } from '../src/plan/failure-test.ts'
 import { memoAfter, releaseTakenBack } from '../src/plan/outcome.ts'
+import { isBeingReplaced } from '../src/plan/releases.ts'
+import { entryFor, revisionsOf, withVerdicts } from '../src/store/revisions.ts'
 
 const NOTHING = { cpuMilli: 0, memoryBytes: 0 }
 const NODES = [
   { id: 'a', state: 'alive', isVoter: true, capacity: { cpuMilli: 1e6, memoryBytes: 2 ** 40 }, labels: {}, kinds: ['wasm'] },
 ] as const
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const TRAP = Object.assign(new Error('it has not returned'), { code: 'ERR_WORKLOAD_TRAPPED' })
 const counts = (failures: number, calls: number) => ({ calls, failures })
 
 /** Workloads that run v1, and a spec that names v2. Orders take no time, and each look of the loop is made by a new leader. */
@@ -19,6 +24,10 @@ class Fleet {
   readonly reached = new Set<string>()
   readonly stopped = new Set<string>()
   readonly memos = new Map<string, Memo>()
+  /** What the health check finds in each program. */
+  readonly checks = new Map<string, 'well' | 'failing' | 'unwell'>()
+  /** How many of the next upgrades a trap interrupts. */
+  traps = 0
   /** The error with which going back fails. */
   refusal: Error | undefined
   spec: WorkloadSpec<string>
@@ -54,11 +63,17 @@ class Fleet {
     }
   }
 
+  apply(keys: Partial<WorkloadSpec<string>>): void {
+    this.spec = { ...this.spec, ...keys }
+    this.revision++
+  }
+
   #observe(name: string, program: string, calls: number, share: number): ObservedWorkload {
     const note = this.#calls.get(name)
     const more = this.#draw(program === 'v2' ? calls : 0, share)
     if (note) note.after = counts(note.after.failures + more.failures, note.after.calls + more.calls)
-    const health = { calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
+    const status = this.checks.get(program)
+    const health = { check: status && { status, why: status }, calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
     return {
       node: 'a',
       epoch: 1,
@@ -71,9 +86,9 @@ class Fleet {
   #carryOut(action: Action): void {
     const { memo, subject } = action
     const back = releaseTakenBack(action)
-    const error = back && this.refusal
+    const error = action.action === 'upgrade' && this.traps-- > 0 ? TRAP : back && this.refusal
     const note = this.#calls.get(subject)
-    if (action.action === 'upgrade' && !error) this.programs.set(subject, back?.from ?? 'v2')
+    if (action.action === 'upgrade' && !error) this.programs.set(subject, back?.from ?? this.spec.program ?? '')
     if (action.action === 'upgrade' && !back && note) {
       this.reached.add(subject)
       Object.assign(note, { releaseMs: this.nowMs, after: counts(0, 0) })
@@ -131,7 +146,7 @@ test.each([0.3, 1])('a workload that failed a share of %s before gets a release 
 
 test('without calls the rollout goes on and says so, and later failures take all back, also after a change of the spec', () => {
   const fleet = new Fleet(4, { calls: 100, share: 0 })
-  expect(fleet.run(10_000, 0, 0).healthOf?.('w-3')).toMatch(/^0 of 0 calls .* 0 of 400 .* too few calls to judge/)
+  expect(fleet.run(10_000, 0, 0).healthOf?.('w-3')).toMatch(/^0 of 0 calls .* 0 of 400 .* too few calls to judge, but later/)
   expect(programsOf(fleet)).toEqual(['v2'])
   fleet.nowMs += 3_600_000
   fleet.revision++
@@ -181,4 +196,65 @@ test('the former code gets no state that it would lose or misread', () => {
   expect(whyUnfit(release, { ...tried, mistyped: ['a'] })).toContain('another type in a')
   const harmless = { ...tried, added: ['a'], changed: ['c'], mistyped: ['d'], warnings: ['2 calls were under way'] }
   expect(whyUnfit({ ...release, converted: ['c'], mistyped: ['d'] }, harmless)).toBeUndefined()
+})
+
+/** One workload with a health check, which has just got v2 and begins to fail. */
+function failingFleet(): Fleet {
+  const fleet = new Fleet(1, { calls: 0, share: 0 })
+  fleet.checks.set('v1', 'well').set('v2', 'failing')
+  fleet.apply({ health: { method: 'isWell' } })
+  fleet.run(3000, 0, 0)
+  return fleet
+}
+
+const isUnchecked = ({ memos, programs, revision, spec }: Fleet): boolean =>
+  [...declaredBy([{ spec, revision }]).values()].every((one) => isBeingReplaced(memos.get(one.name), one, programs.get(one.name)))
+
+test.each([
+  ['the loop', 2, 'v1', /was taken back$/],
+  ['the loop', 3, 'v2', /cannot go back/],
+  ['a rollback', 2, 'v1', /as declared/],
+  ['a rollback', 3, 'v2', /could not be upgraded/],
+])('%s goes back without checks meanwhile, and after %i traps %s runs', (who, traps, program, why) => {
+  const fleet = failingFleet()
+  expect(isUnchecked(fleet)).toBe(false)
+  fleet.traps = traps
+  if (who === 'the loop') fleet.checks.set('v2', 'unwell')
+  else fleet.apply({ program: 'v1' })
+  expect([fleet.run(1500, 0, 0).workloads.get('w-0')?.state, isUnchecked(fleet)]).toEqual(['upgrading', true])
+  expect(fleet.run(15_000, 0, 0).workloads.get('w-0')?.why).toMatch(why)
+  expect([programsOf(fleet), isUnchecked(fleet)]).toEqual([[program], false])
+})
+
+test.each([
+  [0, 'v1', 'v2'],
+  [3_600_000, 'v3', undefined],
+])('an unwell fix that comes %i ms after an unwell release ends with %s', (afterMs, program, unfit) => {
+  const fleet = failingFleet()
+  fleet.nowMs += afterMs
+  fleet.traps = 1
+  fleet.checks.set('v3', 'unwell')
+  fleet.apply({ program: 'v3' })
+  expect(fleet.run(10_000, 0, 0).workloads.get('w-0')?.state).toBe('halted')
+  expect([programsOf(fleet), fleet.memos.get('w-0')?.release?.unfit]).toEqual([[program], unfit])
+})
+
+test('a verdict holds for each revision with that program, until the loop tries it again', () => {
+  const specOf = (program: string) => ({ kind: 'workload', name: 'w', program }) as const
+  const revisions = ['v1', 'v2', 'v3', 'v3'].map((program, index) => ({ number: index + 1, spec: specOf(program) }))
+  const judged = withVerdicts(revisions, [{ revision: 1, halt: 'worse', release: { from: 'v1', to: 'v3', atMs: 0, unfit: 'v2' } }])
+  const marksOf = (all: typeof judged) => all.map(({ halt, haltedWith }) => halt ?? haltedWith ?? '-').join(' ')
+  const after = (program: string) => revisionsOf(JSON.parse(JSON.stringify(entryFor(specOf(program), judged, {}))))
+  expect([judged, after('v4'), after('v3')].map(marksOf)).toEqual(['- 4 4 worse', '- 4 4 worse -', '- 4 - -'])
+  expect(marksOf(withVerdicts(revisions, [{ revision: 1, gaveUp: 'crashes' }]))).toBe('- - - crashes')
+})
+
+test('a halt names the workloads that were started with the new program, and is one problem', () => {
+  const fleet = new Fleet(3, { calls: 100, share: 0 })
+  fleet.programs.set('w-2', 'v2')
+  const reports = Array.from(fleet.run(5000, 50, 1).workloads, ([workload, report]) => ({ workload, ...report }))
+  expect(reports.map(({ state }) => state)).toEqual(['halted', 'halted', 'halted'])
+  expect(withOneHalt(reports, () => 'w')).toMatchObject([
+    { workload: 'w', why: expect.stringMatching(/before it; the new program still runs in those that were started with it: w-2$/) },
+  ])
 })

@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import type { FleetView } from '../fleet/fleet-view.ts'
-import { workloadRows } from './workload-rows.ts'
+import { isRunning, workloadRows } from './workload-rows.ts'
 
 test('each workload is listed once, with the worse of the states that its node and the loop tell', () => {
   const hosted = (id: string, durable: object = {}) => ({ id, node: 'a', durable: { condition: 'running', ...durable } })
@@ -29,4 +29,7 @@ test('each workload is listed once, with the worse of the states that its node a
     'w-10 running',
     'woken running',
   ])
+  const halted = ['worse', 'trapped', 'lost', 'unplaced'].map((name) => ({ name, spec: name, state: 'halted', why: '' }))
+  const running = workloadRows(fleet, halted).filter(isRunning)
+  expect(running.map(({ name }) => name)).toEqual(['worse', 'w-9', 'w-10', 'woken'])
 })

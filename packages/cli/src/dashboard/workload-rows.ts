@@ -29,6 +29,10 @@ export interface WorkloadRow {
 
 const collator = new Intl.Collator('en', { numeric: true })
 
+/** Whether its program runs. The states `halted` and `upgrading` are about its rollout, so there its node has the say. */
+export const isRunning = ({ hosted, state }: WorkloadRow): boolean =>
+  (hosted !== undefined && ['halted', 'upgrading'].includes(state) ? stateOf(hosted).state : state) === 'running'
+
 /** Joins what the nodes and the loop say. What needs attention comes first. Two nodes may have a workload of one name. */
 export function workloadRows({ workloads, down = [], off = [] }: FleetView, declared: readonly DeclaredState[]): readonly WorkloadRow[] {
   const seen: readonly WorkloadRow[] = [

@@ -39,7 +39,8 @@ export function addHistoryCommands(program: Command): void {
       withControl(flags, async (control, output) => {
         const { dryRun, kind, to } = flags
         const report = await control.rollback(name, { dryRun, kind, to })
-        output.line(`${name} ${dryRun ? 'would go' : 'goes'} back to revision ${report.to}`)
+        const isThere = report.changes.every(({ change }) => change === 'unchanged')
+        output.line(`${name} ${isThere ? 'already has the spec of' : `${dryRun ? 'would go' : 'goes'} back to`} revision ${report.to}`)
         await followChanges(control, report, flags, output)
       }),
     )
@@ -64,7 +65,7 @@ async function diff(file: string, flags: DirectoryFlags & { readonly check?: boo
 function history(name: string, flags: DirectoryFlags & KindFlag): Promise<void> {
   return withControl(flags, async (control, output) => {
     const found = await control.history(name, { kind: flags.kind })
-    output.lines(formatTable(['REVISION', 'TIME', 'WHO', 'RUNS', 'CHANGES'], found.revisions.map(rowOf)))
+    output.lines(formatTable(['REVISION', 'TIME', 'WHO', 'PROGRAM', 'CHANGES'], found.revisions.map(rowOf)))
     for (const { halt, isProgramGone, number } of found.revisions) {
       if (halt !== undefined) output.line(output.palette.yellow(`revision ${number} has halted: ${halt}`))
       if (isProgramGone) output.line(output.palette.yellow(`the program of revision ${number} is no longer stored`))

@@ -60,7 +60,8 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
   return withControl(flags, async (control, output) => {
     const list = await control.get({ name })
     const rows = list.specs.map((one) => {
-      const source = one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.driver ?? one.spec.program?.slice(0, 19)) : undefined
+      const source =
+        one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.program, one.programs)) : undefined
       return [one.kind, one.name, one.state + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })
     output.lines(
@@ -71,6 +72,12 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
     if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume lets it go on'))
     output.record(list)
   })
+}
+
+/** Names the programs that run, and the one of the spec if that differs. */
+function programsOf(named: string | undefined, running: readonly string[] | undefined): string | undefined {
+  const short = named?.slice(0, 19)
+  return running === undefined ? short : `${running.map((one) => one.slice(0, 19)).join(', ')} (spec: ${short})`
 }
 
 function explain(name: string, flags: DirectoryFlags): Promise<void> {

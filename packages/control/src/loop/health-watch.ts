@@ -3,7 +3,7 @@ import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatu
 import type { Declared } from '../plan/declared.js'
 import { addCounts, findWorse, NO_CALLS } from '../plan/failure-test.js'
 import type { Release } from '../plan/health-types.js'
-import { shardsOf } from '../plan/releases.js'
+import { isBeingReplaced, shardsOf } from '../plan/releases.js'
 import { ENOUGH_CALLS, healthRulesOf } from '../specs/health.js'
 import { digestOf } from '../specs/modules.js'
 import { type CallsNote, type CheckNote, callsNoteOf, checkNoteOf, checkSubject } from '../store/health-notes.js'
@@ -81,7 +81,10 @@ export class HealthWatch {
     // What keeps the answer back in the other states is not the program's fault.
     const isAnswering = status.state === 'running' && stoppedBy === undefined && ['running', 'short of copies'].includes(condition)
     if (!isAnswering || shardsOf(workload)[0] !== name) return undefined
-    const subject = checkSubject(workload, status.epoch, status.durable && workload.spec.program && this.#programOf(name))
+    const program = status.durable && workload.spec.program && this.#programOf(name)
+    // A check that never returns would make each attempt to replace its program fail.
+    if (isBeingReplaced(this.#parts.contents.memo(name), workload, program)) return undefined
+    const subject = checkSubject(workload, status.epoch, program)
     const known = this.#checks.get(name)
     const check = known?.subject === subject ? known : new HealthCheck(this.#parts, subject)
     checks.set(name, check)

@@ -41,6 +41,20 @@ const GRACE_MS: Readonly<Partial<Record<WorkloadState | 'stopped', number>>> = {
   moving: SLOW_GRACE_MS,
 }
 
+/** A halt that concerns several workloads of a spec is one problem, which has the name of the spec. */
+export function withOneHalt<Report extends { readonly workload: string; readonly state: string; readonly why: string }>(
+  reports: readonly Report[],
+  specOf: (workload: string) => string,
+): readonly Report[] {
+  const causes = new Map<string, Report>()
+  for (const report of reports) {
+    const { state, why, workload } = report
+    const cause = state === 'halted' ? `${specOf(workload)} ${why}` : workload
+    causes.set(cause, causes.has(cause) ? { ...report, workload: specOf(workload) } : report)
+  }
+  return [...causes.values()]
+}
+
 /** Finds what does not work in the control plane, and reports it to the node's health. */
 export class Problems {
   /** Undefined until it is known, and for an etcd, which does not tell its limit. */
@@ -132,8 +146,9 @@ export class Problems {
     const { leader } = this.#election
     if (leader === undefined) return []
     const status = new Status(this.#parts, leader.history)
-    return [...status.plan.workloads.keys()].flatMap((workload) => {
-      const { state, why } = status.ofWorkload(workload)
+    const { declared } = this.#parts.contents
+    const reports = Array.from(status.plan.workloads.keys(), (workload) => ({ workload, ...status.ofWorkload(workload) }))
+    return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap(({ state, why, workload }) => {
       const graceMs = GRACE_MS[state]
       const message = `${workload} ${state === 'failed' || state === 'halted' ? 'has' : 'is'} ${state}: ${why}`
       // One that fails again and again goes back and forth between the states, so they share a key.

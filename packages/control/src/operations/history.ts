@@ -3,14 +3,15 @@ import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
-import type { SpecName } from '../specs/spec.js'
+import type { Spec, SpecName } from '../specs/spec.js'
 import { isSameRelease, type Revision, releaseOf } from '../store/revisions.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnSpec } from '../tenants/rules.js'
+import { Status } from './read-status.js'
 import { type ApplyReport, unknownSpec, writeSpecs } from './write-specs.js'
 
 /** One version of a spec. */
-export interface SpecRevision extends Revision {
+export interface SpecRevision extends Omit<Revision, 'haltedWith'> {
   readonly isCurrent: boolean
   /** What it has changed against the revision before it. The oldest one that is kept has none. */
   readonly changes: readonly SpecDifference[]
@@ -36,10 +37,11 @@ export function historyOf(parts: Parts, { kind, name }: SpecName, tenant: string
   const { contents, store } = parts
   const all = isOwnSpec(tenant, { kind, name }) ? contents.revisions({ kind, name }) : []
   if (all.length === 0) throw unknownSpec(parts, kind, name, tenant)
-  const revisions = all.map((revision, index): SpecRevision => {
+  const revisions = all.map(({ haltedWith, ...revision }, index): SpecRevision => {
     const { program } = revision.spec
     return {
       ...revision,
+      ...(haltedWith !== undefined && { halt: revision.halt ?? `its program has done badly, as revision ${haltedWith} has shown` }),
       isCurrent: index === all.length - 1,
       changes: differencesOf(releaseOf((all[index - 1] ?? revision).spec), releaseOf(revision.spec)),
       ...(typeof program === 'string' && sourceOf(store, storedAs(store, { name, program })) === undefined && { isProgramGone: true }),
@@ -77,5 +79,18 @@ export async function rollBack(
     throw refusal([`${name}: the program of revision ${target.number} is no longer stored: apply a file that has that program`])
   const spec = { ...releaseOf(target.spec), ...('stopped' in stored.spec && { stopped: stored.spec.stopped }) }
   const rollback = { to: target.number, from: stored }
-  return { ...(await writeSpecs(parts, { specs: [spec], dryRun, rollback }, call)), to: target.number }
+  const change = programChange(parts, stored.spec, target)
+  const { changes, plan } = await writeSpecs(parts, { specs: [spec], dryRun, rollback }, call)
+  const noted = changes.map((one) =>
+    change && one.change === 'changed' ? { ...one, note: [change, one.note].filter(Boolean).join('; ') } : one,
+  )
+  return { changes: noted, plan, to: target.number }
+}
+
+/** After a halt, other programs run than the spec names, so the differences of the specs do not show what is replaced. */
+function programChange(parts: Parts, spec: Spec<string>, target: SpecRevision): string | undefined {
+  const { program } = target.spec
+  const others = new Status(parts).of(spec).programs?.filter((one) => one !== program) ?? []
+  if (typeof program !== 'string' || others.length === 0) return undefined
+  return `the program that runs changes: ${others.map((one) => one.slice(0, 19)).join(', ')} → ${program.slice(0, 19)}`
 }

@@ -119,6 +119,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
             running: v.optional(v.number()),
             inState: v.optional(v.number()),
             losses: Maybe,
+            programs: v.optional(v.array(v.string())),
           }),
         ),
         leader: Maybe,

@@ -4,7 +4,7 @@ import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
-import { type BackupSpec, namesOf, type Spec, type TenantSpec } from '../specs/spec.js'
+import { type BackupSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
@@ -29,6 +29,8 @@ export interface SpecStatus {
   readonly inState?: number | undefined
   /** What the upgrades to its program have dropped or ended. */
   readonly losses?: string | undefined
+  /** The digests of the programs that its workloads have now. Absent if they have no other than the one that it names. */
+  readonly programs?: readonly string[] | undefined
 }
 
 /** Why a workload is where it is, why not elsewhere, and what it waits for. */
@@ -93,7 +95,19 @@ export class Status {
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     const node = reports.length === 1 ? worst.node : undefined
-    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running, inState, ...this.#lossesOf(spec) }
+    return {
+      kind,
+      name,
+      spec,
+      state: worst.state,
+      why,
+      node,
+      workloads: reports.length,
+      running,
+      inState,
+      ...this.#lossesOf(spec),
+      ...this.#programsOf(spec),
+    }
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */
@@ -124,6 +138,11 @@ export class Status {
   #healthOf(names: readonly string[]): Pick<Explanation, 'health'> {
     const health = this.plan.healthOf?.(names.find((one) => this.plan.workloads.get(one)?.state !== 'running') ?? names[0] ?? '')
     return health === undefined ? {} : { health }
+  }
+
+  #programsOf(spec: WorkloadSpec<string>): Pick<SpecStatus, 'programs'> {
+    const programs = [...new Set(namesOf(spec).flatMap((one) => this.plan.programOf?.(one) ?? []))]
+    return programs.some((one) => one !== spec.program) ? { programs } : {}
   }
 
   #lossesOf(spec: Spec<string>): Pick<SpecStatus, 'losses'> {

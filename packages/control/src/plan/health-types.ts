@@ -2,7 +2,7 @@ import type { CallCounts } from '@dwcp/core'
 
 /** What the loop remembers of an upgrade, in order to judge it and to take it back. For shards, the memo of the first one has it. */
 export interface Release {
-  /** The digests of the former program and of the new one. */
+  /** The digests of the program to go back to, and of the new one. */
   readonly from: string
   readonly to: string
   /** When it was ordered. This also tells it from another upgrade to the same program. */
@@ -10,6 +10,8 @@ export interface Release {
   /** Whether the former program had trapped, and whether it was failing its health check. */
   readonly hadTrapped?: boolean | undefined
   readonly wasUnwell?: boolean | undefined
+  /** The program that it has replaced, if that was failing while its own release was still watched. */
+  readonly unfit?: string | undefined
   /** The fields that the new program has converted or dropped, and those that it has got with another type than it expects. */
   readonly converted?: readonly string[] | undefined
   readonly mistyped?: readonly string[] | undefined

@@ -11,6 +11,11 @@ const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$
 /** These errors say nothing about the program. */
 const PASSING = /^ERR_(OWNERSHIP_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER))$/
 
+/** An upgrade also fails with these if the program that it replaces traps meanwhile. */
+const TRAPS = /^ERR_WORKLOAD_(TRAPPED|CRASHED)$/
+/** How often an upgrade is tried that leaves a failing program, before a trap counts as the fault of the next one. */
+export const TRIES_MAX = 3
+
 /** The release that an action takes back, if it does. */
 export const releaseTakenBack = ({ action, memo }: Pick<Action, 'action' | 'memo'>): Release | undefined =>
   action === 'upgrade' && memo?.release?.worse !== undefined ? memo.release : undefined
@@ -20,17 +25,19 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   if (memo === undefined) return undefined
   const back = releaseTakenBack({ action, memo })
   if (error === undefined) {
-    if (back) return { ...memo, errors: undefined, halt: `${back.worse}; the release was taken back`, release: { ...back, isBack: true } }
+    if (back) return { ...memo, errors: undefined, halt: `${back.worse}; ${subject} has gone back`, release: { ...back, isBack: true } }
     if (action === 'upgrade') return { ...memo, errors: undefined, upgradedMs: nowMs }
     return memo.errors && { ...memo, errors: undefined }
   }
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
   const code = codeOf(error)
   if (action === 'start' && HOPELESS.test(code)) return { ...memo, gaveUp: `it cannot start: ${reason}` }
-  const isFinal = action === 'upgrade' && !PASSING.test(code) && !(isDwcpError(error) && error.retryable)
+  const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
+  const { hadTrapped, unfit, wasUnwell } = memo.release ?? {}
+  const mayPass = Boolean(back || hadTrapped || wasUnwell || unfit) && TRAPS.test(code) && count + 1 < TRIES_MAX
+  const isFinal = action === 'upgrade' && !mayPass && !PASSING.test(code) && !(isDwcpError(error) && error.retryable)
   if (isFinal && back) return { ...memo, halt: `${back.worse}; ${subject} cannot go back: ${reason}`, release: { ...back, stuck: reason } }
   if (isFinal) return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
-  const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
   const refusals = [...(nowMs < retryMs ? Object.entries(byNode) : []), [node, reason] as const].slice(-REFUSALS_KEPT)
   const errors = { count: count + 1, byNode: Object.fromEntries(refusals), retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX) }
   // A move that has not happened needs no rest.

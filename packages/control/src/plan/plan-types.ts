@@ -187,6 +187,8 @@ export interface Plan {
   nodesFor(workload: string): Readonly<Record<string, string>>
   /** Says what a workload's health check has found, or how the calls of its release compare with those before. */
   readonly healthOf?: (workload: string) => string | undefined
+  /** The digest of the program that a workload has now, if its owner has told it. */
+  readonly programOf?: (workload: string) => string | undefined
 }
 
 /** What would come of the workloads if the loop had all the time that it needs. */

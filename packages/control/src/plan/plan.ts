@@ -122,6 +122,7 @@ class Planner {
       workloads: this.#reports,
       since: this.#since,
       healthOf: (name) => this.#rollouts.healthOf(name),
+      programOf: (name) => this.#live(name)?.report?.program,
       nodesFor: (name) => this.#nodesFor(name),
     }
   }

@@ -28,6 +28,24 @@ export function carriedRelease(memo: Memo | undefined, { spec }: Declared): Pick
     : {}
 }
 
+/** Whether the loop has ordered that a workload gives up `program`, and has not given that order up. */
+export function isBeingReplaced(memo: Memo | undefined, { revision, spec }: Declared, program: string | undefined): boolean {
+  if (memo?.revision !== revision || program === undefined) return false
+  const { halt, release, upgradedMs } = memo
+  if (release?.worse !== undefined) return program === release.to && release.stuck === undefined
+  return program !== spec.program && upgradedMs !== undefined && halt === undefined
+}
+
+/** If a release replaces one that is failing and could still have gone back, it takes over that way back. */
+export function following(previous: Release | undefined, release: Release, watchMs: number): Release {
+  const { atMs, from, hadTrapped, to, wasUnwell } = release
+  if (previous?.to !== from || previous.isBack || previous.hadTrapped || previous.wasUnwell) return release
+  const isFailing = previous.worse !== undefined || ((hadTrapped || wasUnwell) && atMs - previous.atMs < watchMs)
+  if (!isFailing) return release
+  const isOpen = previous.from !== to && previous.stuck === undefined && previous.converted === undefined
+  return { ...(isOpen ? { from: previous.from, to, atMs } : release), unfit: from }
+}
+
 /** One workload, or all shards of one, that the loop has upgraded to the program of its spec. */
 export class Upgraded implements Comparison {
   readonly workload: Declared
@@ -114,14 +132,15 @@ export function judge(all: readonly Upgraded[], count: number, isRollingOut: boo
 }
 
 /** Says how the calls of a release compare, unless a health check judges it. */
-export function describeCalls(all: readonly Upgraded[]): string | undefined {
+export function describeCalls(all: readonly Upgraded[], isRollingOut: boolean): string | undefined {
   const compared = all.filter(({ isCompared }) => isCompared)
   if (compared.length === 0) return undefined
   const older = new Set(compared.flatMap(({ shards }) => shards.flatMap(({ health, node }) => (health === undefined ? [node] : []))))
   const isEnough = compared.reduce((sum, { after }) => sum + after.calls, 0) >= ENOUGH_CALLS
+  const meanwhile = isRollingOut ? 'so the rollout goes on, and' : 'but'
   return [
     figuresOf(compared),
-    ...(isEnough ? [] : ['these are too few calls to judge, so the rollout goes on, and later failures still take it back']),
+    ...(isEnough ? [] : [`these are too few calls to judge, ${meanwhile} later failures still take it back`]),
     ...(older.size > 0 ? [`the older version of ${[...older].slice(0, 5).join(', ')} counts no calls`] : []),
   ].join('; ')
 }

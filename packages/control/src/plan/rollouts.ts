@@ -1,8 +1,9 @@
 import { healthRulesOf } from '../specs/health.js'
 import { type Declared, rolloutOf } from './declared.js'
 import type { Release } from './health-types.js'
+import { TRIES_MAX } from './outcome.js'
 import type { Action, History, Memo, ObservedWorkload, WorkloadState } from './plan-types.js'
-import { describeCalls, judge, shardsOf, Upgraded } from './releases.js'
+import { describeCalls, following, judge, shardsOf, Upgraded } from './releases.js'
 import { isStopped } from './stops.js'
 
 /** What the rollouts need of the plan that is being made. */
@@ -61,6 +62,8 @@ type Halt = readonly [workload: string, why: string]
 
 const NAMES_SHOWN = 5
 
+const listed = (names: readonly string[]): string => `${names.slice(0, NAMES_SHOWN).join(', ')}${names.length > NAMES_SHOWN ? ', …' : ''}`
+
 class Rollout {
   readonly #round: Round
   /** Those that are stopped take no turn, but their halts hold. */
@@ -116,7 +119,9 @@ class Rollout {
   }
 
   describeCalls(): string | undefined {
-    return [...this.#upgraded.values()].some(({ release }) => release.worse !== undefined) ? undefined : describeCalls(this.#judged())
+    return [...this.#upgraded.values()].some(({ release }) => release.worse !== undefined)
+      ? undefined
+      : describeCalls(this.#judged(), this.#isRollingOut)
   }
 
   #upgrade(): readonly Halt[] {
@@ -148,10 +153,15 @@ class Rollout {
     const { health, report } = this.#round.live(workload.name) ?? {}
     const [from, to] = [report?.program, workload.spec.program]
     if (from === undefined || to === undefined) return undefined
+    const { history, nowMs } = this.#round
+    const { errors, release: tried } = this.#round.memo(workload)
+    // An order that is repeated keeps the way back that it has taken over.
+    if (errors !== undefined && tried?.unfit === from) return { ...tried, atMs: nowMs }
     const hadTrapped = shardsOf(workload).some((name) => this.#round.live(name)?.report?.hasTrapped)
     // The method may be new in this release.
     const wasUnwell = health?.check !== undefined && health.check.status !== 'well' && !health.check.isMissing
-    return { from, to, atMs: this.#round.nowMs, ...(hadTrapped && { hadTrapped }), ...(wasUnwell && { wasUnwell }) }
+    const release = { from, to, atMs: nowMs, ...(hadTrapped && { hadTrapped }), ...(wasUnwell && { wasUnwell }) }
+    return following(history.memos.get(workload.name)?.release, release, healthRulesOf(workload.spec).watchMs)
   }
 
   /** Gives the former program to all that have got the new one, without pauses. */
@@ -170,16 +180,24 @@ class Rollout {
       else if (shards.length > 0 && this.#isFree(name)) {
         const why = `it goes back to ${release.from.slice(0, 19)}, since ${worse}`
         const isOrdered = round.order(workload, 'upgrade', why, { halt: worse, release: { ...release, worse } })
-        if (isOrdered) isUnderWay = true
-        else left.push(`${name} (${Object.values(round.memo(workload).errors?.byNode ?? {}).at(-1)})`)
+        const { byNode = {}, count = 0 } = round.memo(workload).errors ?? {}
+        if (isOrdered || count < TRIES_MAX) isUnderWay = true
+        else left.push(`${name} (${Object.values(byNode).at(-1)})`)
       } else if (shards.length > 0 || isSilent) left.push(name)
     }
     if (isUnderWay) return this.#tellGoingBack(worse)
+    const born = this.#workloads.filter((one) => !this.#upgraded.has(shardsOf(one)[0] ?? '') && this.#runsIt(one))
     const outcomes = [
       ...stuck.slice(0, 1).map((first) => (stuck.length > 1 ? `${first}; nor can ${stuck.length - 1} more` : first)),
-      ...(left.length > 0 ? [`still to go back: ${left.slice(0, NAMES_SHOWN).join(', ')}${left.length > NAMES_SHOWN ? ', …' : ''}`] : []),
+      ...(left.length > 0 ? [`still to go back: ${listed(left)}`] : []),
+      ...(born.length > 0
+        ? [`the new program still runs in those that were started with it: ${listed(born.map(({ name }) => name))}`]
+        : []),
     ]
-    return this.#halted(`${worse}; ${outcomes.join('; ') || 'the release was taken back'}`)
+    const why = `${worse}; ${outcomes.join('; ') || 'the release was taken back'}`
+    // A spec that has had this program from its start has no rollout to halt.
+    const specs = new Set(Array.from(this.#upgraded.values(), ({ workload }) => workload.spec.name))
+    return [...this.#halted(why), ...born.flatMap(({ name, spec }) => (specs.has(spec.name) ? [[name, why] as const] : []))]
   }
 
   /** The state is not yet `halted`, so that whoever waits learns how it has ended. */
@@ -215,6 +233,10 @@ class Rollout {
 
   #isFree(name: string): boolean {
     return !this.#stopped.has(name) && (this.#round.isIdle(name) || this.#round.hasFailed(name))
+  }
+
+  #runsIt({ name, spec }: Declared): boolean {
+    return this.#round.live(name)?.report?.program === spec.program
   }
 
   /** A workload whose owner does not name its program counts as current. */

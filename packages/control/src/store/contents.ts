@@ -10,10 +10,8 @@ import { Rules } from '../tenants/rules.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { ReleaseSchema } from './health-notes.js'
 import { Borders } from './peers.js'
-import { type Revision, revisionsIn } from './revisions.js'
+import { type Revision, revisionsIn, withVerdicts } from './revisions.js'
 import type { LiveEntry, Store } from './store.js'
-
-const HALT_LENGTH_MAX = 1000
 
 const Ms = v.optional(v.number())
 const Reason = v.optional(v.string())
@@ -114,18 +112,16 @@ export class Contents {
     return (this.#current().formerPrograms ??= this.#findFormerPrograms())
   }
 
-  /** The kept revisions of a spec, oldest first. The current one has the halt that the loop's notes tell of. */
+  /** The kept revisions of a spec, oldest first. They have the halts that the loop's notes tell of. */
   revisions(named: SpecName): readonly Revision[] {
     const revisions = revisionsIn(this.#store.get(specKey(named)))
-    const [current, stored] = [revisions.at(-1), this.spec(named.kind, named.name)]
-    if (current === undefined || stored?.spec.kind !== 'workload') return revisions
-    const halts = namesOf(stored.spec).map((name) => {
-      const memo = this.memo(name)
-      if (memo?.revision !== stored.revision) return undefined
-      // An upgrade by hand is not the fault of the revision.
-      return (memo.halt === memo.manualHalt ? undefined : memo.halt) ?? memo.gaveUp
-    })
-    return [...revisions.slice(0, -1), { ...current, halt: halts.find(Boolean)?.slice(0, HALT_LENGTH_MAX) }]
+    const stored = this.spec(named.kind, named.name)
+    if (stored?.spec.kind !== 'workload') return revisions
+    const memos = namesOf(stored.spec).flatMap((name) => this.memo(name) ?? [])
+    return withVerdicts(
+      revisions,
+      memos.filter(({ revision }) => revision === stored.revision),
+    )
   }
 
   memo(name: string): Memo | undefined {

@@ -46,6 +46,7 @@ export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   atMs: v.number(),
   hadTrapped: Flag,
   wasUnwell: Flag,
+  unfit: Text,
   converted: Texts,
   mistyped: Texts,
   worse: Text,

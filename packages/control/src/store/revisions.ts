@@ -2,6 +2,7 @@
 import { isDeepStrictEqual } from 'node:util'
 import { isRecord } from '@dwcp/base'
 import * as v from 'valibot'
+import type { Memo } from '../plan/plan-types.js'
 import type { Spec } from '../specs/spec.js'
 import type { LiveEntry } from './store.js'
 
@@ -16,6 +17,8 @@ export interface Revision {
   readonly rollbackTo?: number | undefined
   /** Why the loop halted its rollout, took it back or gave it up. */
   readonly halt?: string | undefined
+  /** The later revision in which its program has done badly. */
+  readonly haltedWith?: number | undefined
   /** It is not checked, since a later version may have written it. */
   readonly spec: Readonly<Record<string, unknown>>
 }
@@ -24,16 +27,20 @@ export interface Revision {
 const REVISIONS_MAX = 10
 /** Every member holds the revisions in memory, so large specs keep fewer of them. The one before the current one always stays. */
 const FORMER_BYTES_MAX = 64 << 10
+const HALT_LENGTH_MAX = 1000
 
 const Text = v.optional(v.string())
 const Stamp = { number: v.number(), time: Text, who: Text, rollbackTo: v.optional(v.number()) }
 const Mapping = v.custom<Revision['spec']>(isRecord)
 const Entry = v.object({
   spec: Mapping,
-  history: v.fallback(v.object({ ...Stamp, former: v.array(v.object({ ...Stamp, halt: Text, spec: Mapping })) }), {
-    number: 1,
-    former: [],
-  }),
+  history: v.fallback(
+    v.object({ ...Stamp, former: v.array(v.object({ ...Stamp, halt: Text, haltedWith: v.optional(v.number()), spec: Mapping })) }),
+    {
+      number: 1,
+      former: [],
+    },
+  ),
 })
 
 const parsed = new WeakMap<LiveEntry, readonly Revision[]>()
@@ -54,6 +61,20 @@ export function revisionsOf(value: unknown): readonly Revision[] {
   return [...former, { ...stamp, spec: output.spec }]
 }
 
+/**
+ * Adds what the loop has noted about the workloads of the current revision. A verdict on a program holds for each revision that has it.
+ * That the loop has given a workload up is none, since another key of the spec may be the cause.
+ */
+export function withVerdicts(revisions: readonly Revision[], memos: readonly Memo[]): readonly Revision[] {
+  const current = revisions.at(-1)
+  if (current === undefined) return revisions
+  // An upgrade by hand is not the fault of the revision.
+  const halt = memos.find((memo) => memo.halt !== undefined && memo.halt !== memo.manualHalt)?.halt
+  const bad = new Set([halt && current.spec['program'], ...memos.map(({ release }) => release?.unfit)].filter(Boolean))
+  const former = revisions.slice(0, -1).map((one) => (bad.has(one.spec['program']) ? { haltedWith: current.number, ...one } : one))
+  return [...former, { ...current, halt: (halt ?? memos.find(({ gaveUp }) => gaveUp)?.gaveUp)?.slice(0, HALT_LENGTH_MAX) }]
+}
+
 /** What to store for a spec. It gets a new revision if it differs from the last of `revisions`, and has a `stamp`. */
 export function entryFor(
   spec: Spec<string>,
@@ -63,7 +84,10 @@ export function entryFor(
   const last = revisions.at(-1)
   if (last !== undefined && (stamp === undefined || isSameRelease(last.spec, spec))) {
     const { halt: _halt, spec: _spec, ...current } = last
-    return { spec, history: { ...current, former: revisions.slice(0, -1) } }
+    // The loop judges this program anew.
+    const isRetried = (one: Revision): boolean => one.haltedWith === last.number && one.spec['program'] === last.spec['program']
+    const former = revisions.slice(0, -1).map((one) => (isRetried(one) ? { ...one, haltedWith: undefined } : one))
+    return { spec, history: { ...current, former } }
   }
   const former = revisions.slice(1 - REVISIONS_MAX)
   while (former.length > 1 && JSON.stringify(former).length > FORMER_BYTES_MAX) former.shift()

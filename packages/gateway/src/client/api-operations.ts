@@ -135,7 +135,7 @@ export interface ApiOperations {
   /** Deletes a spec. The loop ends its workloads, and deletes their state. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now. */
   'spec.delete': { args: { kind?: string; name: string; basis?: string; dryRun?: boolean }; result: { stays?: string; destroys?: string } }
   /** Lists the specs, and says how each does. */
-  'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; inState?: number; losses?: string }>; leader?: string; isPaused: boolean } }
+  'spec.list': { args: { kind?: string; name?: string }; result: { specs: ReadonlyArray<{ kind: string; name: string; spec: Record<string, unknown>; state: string; why: string; node?: string; workloads?: number; running?: number; inState?: number; losses?: string; programs?: ReadonlyArray<string> }>; leader?: string; isPaused: boolean } }
   /** Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states. */
   'spec.wait': { args: { specs: ReadonlyArray<{ kind: string; name: string; digest?: string; isDeleted?: boolean }> }; result: Record<string, unknown> }
   /** Says why a workload is where it is, why not elsewhere, and what it waits for. */

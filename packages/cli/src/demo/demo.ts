@@ -57,7 +57,9 @@ async function runSteps(setup: DemoSetup, cleanUp: CleanUp): Promise<DemoReport>
   const { keep, onStep, plan } = setup
   // The class is built while the nodes start.
   const programs = Promise.all(plan.map((each) => programArguments('file' in each ? each.file : each.program, '')))
-  programs.catch(() => undefined)
+  const built = Promise.allSettled([programs])
+  // A demo that fails early must leave no build running.
+  cleanUp.defer(async () => void (await built))
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-demo-'))
   // Windows may keep the files of a process for a moment after it has ended.
   cleanUp.defer(() => rm(directory, { recursive: true, force: true, maxRetries: 5 }))

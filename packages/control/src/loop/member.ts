@@ -174,9 +174,7 @@ export function nodeRules(parts: Parts): NodeRules {
     },
     declaredOf(workload) {
       const { spec } = contents.declared.get(workload) ?? {}
-      return (
-        spec && { stopped: spec.stopped, replicas: spec.replicas, nodeLabels: spec.nodeLabels ?? {}, healthMethod: spec.health?.method }
-      )
+      return spec && { stopped: spec.stopped, replicas: spec.replicas, nodeLabels: spec.nodeLabels, healthMethod: spec.health?.method }
     },
     countedBy(name) {
       const { spec } = contents.spec('workload', name) ?? {}

@@ -266,8 +266,11 @@ function changesOf(
   const mistakes: string[] = []
   const memos = contents.memos()
   let count = others.size
-  const changes = specs.map((spec): Change => {
-    const { isDeleted, revision, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
+  const changes = specs.map((given): Change => {
+    const { isDeleted, revision, spec: former } = contents.spec(given.kind, given.name) ?? {}
+    // Without the key a workload keeps the labels of its start, so a spec that gives its labels up has to say so.
+    const hadLabels = former?.kind === 'workload' && former.nodeLabels !== undefined
+    const spec = hadLabels && given.kind === 'workload' ? { ...given, nodeLabels: given.nodeLabels ?? {} } : given
     const change =
       former === undefined ? 'created' : isDeleted || !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
     if (spec.kind === 'peer' && spec.name === node.fleet.name)
@@ -322,7 +325,7 @@ function changesOf(
       spec,
       change,
       ...(adopted.length > 0 && {
-        note: `running already, and taken over with the options of its start but for "replicas" and "nodeLabels": ${some(adopted)}`,
+        note: `running already, and taken over with the options of its start, unless the spec has "replicas" or "nodeLabels": ${some(adopted)}`,
       }),
     }
   })

@@ -47,7 +47,7 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
     return { ...member, members, kv: await member.control.store }
   }
 
-  test('a large program is stored in parts, verified, and collected when no spec names it', LONG, async ({ skip }) => {
+  test('a large program is stored in parts, verified, and collected when no revision names it', LONG, async ({ skip }) => {
     const { control, kv, members, node } = await start(skip)
     const [first, second] = [counter(1, { paddingMiB: 2 }), counter(2)]
     const cart = (program: Uint8Array | string): WorkloadSpec[] => [{ kind: 'workload', name: 'cart', program, upgradePause: '0s' }]
@@ -70,6 +70,9 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
     expect([...(await node.request('cart', COUNT)).payload]).toEqual([1, 1])
 
     await control.apply(cart(second), { wait: true })
+    // A spec keeps ten revisions.
+    for (let pauseMs = 1; pauseMs < 10; pauseMs++)
+      await control.apply([{ kind: 'workload', name: 'cart', program: digestOf(second), upgradePause: `${pauseMs}ms` }])
     expect(await partsOf(first)).toHaveLength(9)
     members.skip(600_000)
     await eventually(async () => expect(await partsOf(first)).toEqual([]))

@@ -152,7 +152,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await open(home)
     await page.setViewportSize({ width: 360, height: 700 })
     const overflow = (): Promise<number> => page.evaluate('document.documentElement.scrollWidth - innerWidth')
-    await see('.totals', /999 of 1,000 running\s*1 halted/)
+    await see('.totals', /1,000 of 1,000 running\s*1 halted/)
     await see('[aria-label=Problems]', /17 problems.*a backup has failed/)
     await see('[aria-label="Not declared"] tbody', /^vm/)
     expect(await overflow()).toBeLessThanOrEqual(0)

@@ -1,4 +1,5 @@
 import { randomBytes } from 'node:crypto'
+import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { ControlClient } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
@@ -25,6 +26,8 @@ test('a rollback keeps the state, passes over a release that has halted, and is 
   await node.request('cart', COUNT)
   await expect(control.rollback('cart')).rejects.toThrow('has no earlier revision')
   await expect(control.apply([{ ...cart, program: counter(2, { refusesState: true }) }], { wait: true })).rejects.toThrow('halted')
+  const { specs } = await control.get({ name: 'cart' })
+  expect(specs[0]?.programs).toEqual([(await control.history('cart')).revisions[0]?.spec['program']])
   const third = { ...cart, program: counter(3), demand: { cpu: 0.2 } }
   const [diff] = await control.diff([third])
   expect(diff?.differences).toMatchObject([{ key: 'demand.cpu', to: '0.2' }, { key: 'program' }])
@@ -115,4 +118,58 @@ test("a tenant's rollback keeps to its quota, and its oldest programs make room 
   await expect(shop.history('cart')).rejects.toMatchObject({ code: 'ERR_CONTROL_UNKNOWN' })
   await expect(shop.rollback('cart', { to: 1 })).rejects.toMatchObject({ code: 'ERR_CONTROL_UNKNOWN' })
   await expect(shop.rollback('shop', { kind: 'tenant' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
+})
+
+test('a deletion and a restore do only what their dry runs have shown', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const declare = (count: number): Promise<unknown> => control.apply([{ ...cart, program: counter(1), count }], { wait: true })
+  const call = async (name: string, args: object): Promise<{ basis: string }> =>
+    (await node.operations.call(name, { ...args })) as { basis: string }
+  const restore = (args: object): Promise<{ basis: string }> => call('backup.restore-in-place', { workload: 'cart', ...args })
+  const preview = (): Promise<{ basis: string }> => call('spec.delete', { name: 'cart', dryRun: true })
+  await declare(2)
+  await call('backup.run', { to: join(members.home, 'backups') })
+  await declare(1)
+  const [deletion, planned] = [await preview(), await restore({ dryRun: true })]
+  expect(planned).toMatchObject({ workloads: ['cart-0'], stays: [expect.stringMatching(/does not declare.*: cart-1$/)] })
+
+  await declare(2)
+  await node.request('cart-1', COUNT)
+  await expect(control.delete('cart', { basis: deletion.basis })).rejects.toMatchObject({ code: 'ERR_CONTROL_REPLACED' })
+  await expect(restore({ basis: planned.basis })).rejects.toThrow('has changed since you were asked')
+  expect([...(await node.request('cart-1', COUNT)).payload]).toEqual([2, 1])
+  await restore({ basis: (await restore({ dryRun: true })).basis })
+  expect([...(await node.request('cart-1', COUNT)).payload]).toEqual([1, 1])
+  await control.delete('cart', { basis: (await preview()).basis, wait: true })
+})
+
+test('a workload that waits for copies is held up, and neither a stop nor a restore waits for it without end', LONG, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const spec = { ...cart, program: counter(1), count: 2, whenFewer: 'wait', replicas: 0 } as const
+  await control.apply([spec], { wait: true })
+  await node.operations.call('backup.run', { to: join(members.home, 'backups') })
+  await node.operations.call('stop', { workload: 'cart' })
+  await eventually(async () => expect((await control.get()).specs).toMatchObject([{ state: 'stopped', inState: 2, running: 0 }]))
+  await node.operations.call('start', { workload: 'cart' })
+
+  expect((await control.apply([{ ...spec, replicas: 1 }])).changes[0]?.note).toContain('answers nothing until the group has 2 members')
+  for (const name of ['cart-0', 'cart-1'])
+    await eventually(async () => expect((await control.explain(name)).why).toMatch(/held up: it answers nothing/))
+  await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is held up')
+  await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is held up')
+})
+
+test('a rollback passes over each revision whose program has halted, and names a change of what runs', LONG, async () => {
+  const { control } = await new Members('a').start('a')
+  const bad = { ...cart, program: counter(2, { refusesState: true }) }
+  await control.apply([{ ...cart, program: counter(1) }], { wait: true })
+  await control.setPaused(true)
+  await control.apply([bad])
+  await control.apply([{ ...bad, demand: { cpu: 0.2 } }])
+  await control.setPaused(false)
+  await eventually(async () => expect((await control.history('cart')).revisions[1]?.halt).toContain('as revision 3 has shown'))
+  expect((await control.rollback('cart', { dryRun: true })).to).toBe(1)
+  expect((await control.rollback('cart', { dryRun: true, to: 2 })).changes[0]?.note).toContain('the program that runs changes')
 })

@@ -132,7 +132,7 @@ function workloadRow({
     durable?.condition === 'running' ? undefined : durable?.condition,
     durable?.isAsleep && 'asleep',
     durable && `copies ${copiesText(durable)}`,
-    migration && `moving to ${migration.to}: ${migration.phase}`,
+    migration && `moving to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
   ]
   return [
     id,

@@ -4,7 +4,7 @@ import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
-import { type BackupSpec, namesOf, type Spec, type TenantSpec } from '../specs/spec.js'
+import { type BackupSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
@@ -25,8 +25,12 @@ export interface SpecStatus {
   /** How many workloads it declares, and how many of them run as declared. */
   readonly workloads?: number | undefined
   readonly running?: number | undefined
+  /** How many of them are in `state`. */
+  readonly inState?: number | undefined
   /** What the upgrades to its program have dropped or ended. */
   readonly losses?: string | undefined
+  /** The digests of the programs that its workloads have now. Absent if they have no other than the one that it names. */
+  readonly programs?: readonly string[] | undefined
 }
 
 /** Why a workload is where it is, why not elsewhere, and what it waits for. */
@@ -83,12 +87,27 @@ export class Status {
     if (kind === 'peer') return { kind, name, spec, ...this.#ofPeer(name) }
     if (kind === 'backup') return { kind, name, spec, node: spec.node, ...this.#ofBackup(spec) }
     const reports = namesOf(spec).map((one) => ({ name: one, ...this.ofWorkload(one) }))
-    const worst = reports.reduce((one, other) => (STATES.indexOf(other.state) < STATES.indexOf(one.state) ? other : one))
+    // A stopped one without a node has no state, which says more than that the others have theirs.
+    const rankOf = (one: ShownReport): number => STATES.indexOf(one.state) - (one.state === 'stopped' && one.node === undefined ? 0.5 : 0)
+    const worst = reports.reduce((one, other) => (rankOf(other) < rankOf(one) ? other : one))
+    const inState = reports.filter(({ state }) => state === worst.state).length
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     const node = reports.length === 1 ? worst.node : undefined
-    return { kind, name, spec, state: worst.state, why, node, workloads: reports.length, running, ...this.#lossesOf(spec) }
+    return {
+      kind,
+      name,
+      spec,
+      state: worst.state,
+      why,
+      node,
+      workloads: reports.length,
+      running,
+      inState,
+      ...this.#lossesOf(spec),
+      ...this.#programsOf(spec),
+    }
   }
 
   /** @throws `ERR_CONTROL_UNKNOWN` if neither a spec nor a record has this name. */
@@ -119,6 +138,11 @@ export class Status {
   #healthOf(names: readonly string[]): Pick<Explanation, 'health'> {
     const health = this.plan.healthOf?.(names.find((one) => this.plan.workloads.get(one)?.state !== 'running') ?? names[0] ?? '')
     return health === undefined ? {} : { health }
+  }
+
+  #programsOf(spec: WorkloadSpec<string>): Pick<SpecStatus, 'programs'> {
+    const programs = [...new Set(namesOf(spec).flatMap((one) => this.plan.programOf?.(one) ?? []))]
+    return programs.some((one) => one !== spec.program) ? { programs } : {}
   }
 
   #lossesOf(spec: Spec<string>): Pick<SpecStatus, 'losses'> {

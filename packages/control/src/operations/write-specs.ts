@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { similarWord } from '@dwcp/base'
-import type { FleetMember, OperationCall } from '@dwcp/core'
+import type { DryRun, FleetMember, OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
@@ -19,6 +19,7 @@ import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart, sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnName, isOwnSpec } from '../tenants/rules.js'
+import { checkBasis } from './basis.js'
 import { checkTenants, nameInUse } from './check-tenants.js'
 
 /** What `apply` has done to a spec, or would do. */
@@ -51,7 +52,10 @@ interface Deletion {
   readonly stays: string | undefined
   readonly running: readonly string[]
   readonly destroys: string | undefined
+  readonly basis: string
 }
+
+type DeleteOrder = SpecName & { readonly basis?: string | undefined }
 
 interface Order {
   readonly specs: readonly unknown[]
@@ -133,21 +137,24 @@ export async function writeSpecs(
 }
 
 /** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
-export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: OperationCall, isDry = false): Promise<Deletion> {
+export async function deleteSpec(parts: Parts, order: DeleteOrder, call: OperationCall, isDry = false): Promise<Deletion> {
   const { audit, contents, node, store } = parts
+  const { kind, name } = order
   const { signal, tenant } = call
   requireRole(kind, call)
   if (!isOwnName(tenant, name)) throw unknownSpec(parts, kind, name, tenant)
   // Repeats until no other change has come first.
   for (;;) {
     await store.sync(signal)
-    const { isDeleted, isInDoubt, spec } = contents.spec(kind, name) ?? {}
+    const { isDeleted, isInDoubt, revision, spec } = contents.spec(kind, name) ?? {}
     const forgotten = kind === 'workload' ? forgetHandOver(parts, name) : []
     if (spec === undefined && forgotten.length === 0) throw unknownSpec(parts, kind, name, tenant)
     const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
       (one) => (node.ownership.known(one) ?? { ended: '' }).ended === undefined,
     )
-    const deletion = { stays: whatStays(parts, { kind, name }), destroys: describeState(parts, running), running }
+    const stays = whatStays(parts, { kind, name })
+    const basis = checkBasis(`the ${kind} spec ${name}`, [revision, running, kind === 'pool' && stays], order.basis)
+    const deletion = { stays, destroys: describeState(parts, running), running, basis }
     if (isDeleted && !isInDoubt) return deletion
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
@@ -165,14 +172,16 @@ export async function deleteSpec(parts: Parts, { kind, name }: SpecName, call: O
 }
 
 /** Says what `deleteSpec` would do, and refuses what it would. */
-export async function previewDeletion(parts: Parts, { kind, name }: SpecName, call: OperationCall): Promise<readonly string[]> {
-  const { destroys, running, stays } = await deleteSpec(parts, { kind, name }, call, true)
+export async function previewDeletion(parts: Parts, order: DeleteOrder, call: OperationCall): Promise<Omit<DryRun, 'isDryRun'>> {
+  const { kind, name } = order
+  const { basis, destroys, running, stays } = await deleteSpec(parts, order, call, true)
   const spec = parts.contents.spec(kind, name)?.spec
-  return [
+  const effects = [
     spec === undefined ? `the hand-over of ${name} would be forgotten` : `the ${kind} spec ${name} would be deleted`,
     ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted: ${destroys}`] : []),
     ...(stays === undefined ? [] : [stays]),
   ]
+  return { effects, basis }
 }
 
 /** Says where the state of running workloads lies. */
@@ -257,8 +266,11 @@ function changesOf(
   const mistakes: string[] = []
   const memos = contents.memos()
   let count = others.size
-  const changes = specs.map((spec): Change => {
-    const { isDeleted, revision, spec: former } = contents.spec(spec.kind, spec.name) ?? {}
+  const changes = specs.map((given): Change => {
+    const { isDeleted, revision, spec: former } = contents.spec(given.kind, given.name) ?? {}
+    // Without the key a workload keeps the labels of its start, so a spec that gives its labels up has to say so.
+    const hadLabels = former?.kind === 'workload' && former.nodeLabels !== undefined
+    const spec = hadLabels && given.kind === 'workload' ? { ...given, nodeLabels: given.nodeLabels ?? {} } : given
     const change =
       former === undefined ? 'created' : isDeleted || !isDeepStrictEqual(former, spec) ? 'changed' : retry ? 'retried' : 'unchanged'
     if (spec.kind === 'peer' && spec.name === node.fleet.name)
@@ -303,13 +315,17 @@ function changesOf(
     const adopted = former === undefined ? [...names].filter(runs) : []
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
+    const { incoming, learners } = node.group.status().members
+    const [needed, members] = [1 + (spec.replicas ?? 0), incoming.length + learners.length]
+    if (spec.whenFewer === 'wait' && needed > members)
+      return { spec, change, note: `it answers nothing until the group has ${needed} members for its copies, and there are ${members}` }
     if (followed.includes('replicas') && spec.replicas === undefined)
       return { spec, change, note: 'without "replicas", it gets as many as it was started with' }
     return {
       spec,
       change,
       ...(adopted.length > 0 && {
-        note: `running already, and taken over with the options of its start but for "replicas" and "nodeLabels": ${some(adopted)}`,
+        note: `running already, and taken over with the options of its start, unless the spec has "replicas" or "nodeLabels": ${some(adopted)}`,
       }),
     }
   })

@@ -46,6 +46,8 @@ export interface ObservedWorkload {
         readonly trap?: string | undefined
         /** Whether `trap` is a fault of the program, and not another reason why it has failed. */
         readonly hasTrapped?: boolean | undefined
+        /** Why it is held up. */
+        readonly reason?: string | undefined
         readonly program?: string | undefined
         /** Present while its program is stopped. */
         readonly stoppedBy?: 'order' | 'spec' | undefined
@@ -53,6 +55,8 @@ export interface ObservedWorkload {
         readonly demand: NodeResources
       }
     | undefined
+  /** Why its owner cannot load it. There is no `report` then. */
+  readonly whyDown?: string | undefined
   /** Present for a declared workload whose owner's version checks it and counts its calls. */
   readonly health?: ObservedHealth | undefined
   /** What it was measured to use, if that is more than its demand. */
@@ -183,6 +187,8 @@ export interface Plan {
   nodesFor(workload: string): Readonly<Record<string, string>>
   /** Says what a workload's health check has found, or how the calls of its release compare with those before. */
   readonly healthOf?: (workload: string) => string | undefined
+  /** The digest of the program that a workload has now, if its owner has told it. */
+  readonly programOf?: (workload: string) => string | undefined
 }
 
 /** What would come of the workloads if the loop had all the time that it needs. */

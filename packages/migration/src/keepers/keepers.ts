@@ -5,14 +5,10 @@ import { HEARTBEAT_MS, type KeepersContext, type KeepersOptions } from './contex
 import { Heartbeats } from './heartbeats.js'
 import type { ReplicatedWorkload } from './keeping.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
-import { Replication } from './replication.js'
+import { type KeepersStatus, Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
 
-/** The nodes that have a copy of a workload, and how many should have one. Both include the owner. */
-export interface KeepersStatus {
-  readonly keepers: readonly NodeId[]
-  readonly wanted: number
-}
+export type { KeepersStatus }
 
 /** Most of these are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {

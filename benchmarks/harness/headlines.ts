@@ -37,6 +37,8 @@ const CATALOGUE = { suite: 'federation', case: '100 KB to five clusters' } as co
 const HAND_OVER = { suite: 'handover', case: '64 MiB, 20 ms apart' } as const
 const RECOVERY = { suite: 'anywhere', metric: 'until a relayed call is answered' } as const
 const CROWD = { suite: 'crowd', case: '50 hidden nodes join two relays' } as const
+const BAD_RELEASE = { suite: 'releases', case: 'judged by its calls' } as const
+const LARGE_PLAN = { suite: 'control', case: 'a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, specs of 20' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -307,6 +309,21 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: 'from the order until a local machine runs the workload',
       metric: 'first answer',
     },
+  ],
+  releases: [
+    { what: 'A release whose calls all throw reaches, of 20', ...BAD_RELEASE, metric: 'workloads reached' },
+    { what: '… which answers well again after', ...BAD_RELEASE, metric: 'well again' },
+    { what: '… with a health method', suite: 'releases', case: 'judged by a health method', metric: 'well again' },
+    {
+      what: 'A failed node returns: seven workloads are spread again after',
+      suite: 'control',
+      case: 'a failed node returns',
+      metric: 'spread again',
+    },
+    { what: 'A plan starts 10,000 workloads on 500 nodes in', ...LARGE_PLAN, metric: 'none runs yet' },
+    { what: '… which is, against 1,000 on 50', ...LARGE_PLAN, metric: 'none runs yet, ratio' },
+    { what: 'A plan finds that they all run in', ...LARGE_PLAN, metric: 'all run' },
+    { what: '… which is, against 1,000 on 50', ...LARGE_PLAN, metric: 'all run, ratio' },
   ],
   placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }

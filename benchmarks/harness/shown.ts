@@ -11,6 +11,7 @@ const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
   placement: (row) => row.metric === 'GPUs allocated' || row.case === 'three clouds',
   // docs/performance.md
   cloud: (row) => row.case.startsWith('simulated bill'),
+  control: () => true,
   durable: (row) => row.case === 'log bytes',
   state: (row) => row.case.startsWith('updates'),
   transport: () => true,

@@ -65,7 +65,7 @@ function releaseCase(name: string, health?: object): Case {
   return {
     name,
     metrics: [
-      { name: 'workloads reached', unit: 'count', better: 'lower', exact: false },
+      { name: 'workloads reached', unit: 'workload', better: 'lower', exact: false },
       { name: 'well again', unit: 'ms', better: 'lower', exact: false },
     ],
     warmups: 0,

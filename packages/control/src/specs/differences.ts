@@ -12,8 +12,12 @@ export interface SpecDifference {
 /** Lists what has changed from one checked spec to another, sorted by key. */
 export function differencesOf(former: object, next: object): readonly SpecDifference[] {
   const [before, after] = [new Map(leavesOf(former)), new Map(leavesOf(next))]
-  return [...new Set([...before.keys(), ...after.keys()])]
-    .sort()
+  const keys = [...new Set([...before.keys(), ...after.keys()])].sort()
+  // That a mapping has become empty, or no longer is, follows from its keys.
+  const isImplied = (key: string): boolean =>
+    (before.get(key) ?? after.get(key)) === '{}' && before.has(key) !== after.has(key) && keys.some((one) => one.startsWith(`${key}.`))
+  return keys
+    .filter((key) => !isImplied(key))
     .flatMap((key) => (before.get(key) === after.get(key) ? [] : [{ key, from: before.get(key), to: after.get(key) }]))
 }
 

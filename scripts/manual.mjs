@@ -13,10 +13,12 @@ const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\
 const READ = ['text', 'mermaid']
 
 const page = process.argv[2] ?? ''
+// Pages that are joined by ' + ' are typed one after the other, on the same machines.
+const texts = page.split(' + ').map((name) => readFileSync(join(root, name), 'utf8'))
 const machines = createMachines()
 let typed = 0
 let last
-for (const [, language, words = '', text = ''] of readFileSync(join(root, page), 'utf8').matchAll(BLOCK)) {
+for (const [, language, words = '', text = ''] of texts.join('\n').matchAll(BLOCK)) {
   const options = new Map(words.split(/\s+/).map((word) => word.split('=')))
   const [names, user] = [options.get('on') ?? 'here', options.get('as') ?? 'root']
   for (const alternatives of names.split(',')) last = await typeAt(alternatives.split('|'), language, text, options, user)

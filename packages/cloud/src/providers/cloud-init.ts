@@ -16,7 +16,7 @@ const Config = v.object({
   runcmd: v.tuple([v.array(v.string())]),
 })
 
-/** Writes cloud-init data for an image with the user and the unit of docs/operations.md. JSON is YAML, and no shell interprets the words. */
+/** Writes cloud-init data for an image with the user and the unit of docs/guides/set-up.md. JSON is YAML, and no shell interprets the words. */
 export function writeUserData({ join, node }: Boot): string {
   const config = {
     write_files: [{ path: '/etc/dwcp', content: `${OPTIONS}${node.join(' ')}\n` }],

@@ -45,21 +45,11 @@ const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   readme: [
     { what: 'A program of 256 MiB moves: its clients wait for', ...BUSY, metric: 'downtime p50' },
-    { what: 'A program of 512 MiB moves to a node that has never seen it', ...COPY, metric: 'there' },
-    { what: '… and back', ...COPY, metric: 'back' },
+    { what: 'Durable puts to a class over HTTP, by 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
+    { what: 'A class makes and sorts 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
     { what: 'A virtual machine of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
-    { what: '… its client waits for', ...MACHINE, metric: 'first move: longest wait' },
-    { what: '… and it comes back in', ...MACHINE, metric: 'way back: time' },
-    { what: 'The same machine with 1 GiB of files on its disk', ...MACHINE_DISK },
-    { what: 'The same machine without a disk, over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: '… and it comes back in', ...MACHINE_LAN, metric: 'way back: time' },
-    { what: 'The same over loopback', ...MACHINE_LOOPBACK },
-    { what: 'Sending over 500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY, metric: 'goodput' },
-    { what: 'Sending over loopback, four streams', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
-    { what: 'Writes to a store on three nodes, by 64 clients', ...WRITES, metric: 'commits' },
-    { what: 'Linearizable reads of that store', ...READS, metric: 'reads' },
-    { what: 'An update of git, the best of four releases', ...RELEASE, case: 'git, dwcp delta balanced' },
-    { what: 'An update of vite, the worst of them', ...RELEASE, case: 'vite, dwcp delta balanced' },
+    { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
+    { what: 'The same machine moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
   ],
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
@@ -346,18 +336,19 @@ export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<str
   const measured = all.filter(([, headlines]) => headlines.length > 0)
   return new Map(
     measured.map(([name, headlines]) => {
-      const table = tableOf(headlines, results)
-      // README.md leaves out the date and the machine, because docs/performance.md states them.
-      return [`headlines ${name}`, name === 'readme' ? table : `${table}\n\n${runsOf(headlines, results)}`]
+      // README.md leaves out the worst runs, the date and the machine, because docs/performance.md states them.
+      if (name === 'readme') return [`headlines ${name}`, tableOf(headlines, results, medianAlone)]
+      return [`headlines ${name}`, `${tableOf(headlines, results, withWorst)}\n\n${runsOf(headlines, results)}`]
     }),
   )
 }
 
-function tableOf(headlines: readonly Headline[], results: readonly SuiteResult[]): string {
+function tableOf(headlines: readonly Headline[], results: readonly SuiteResult[], textOf: typeof withWorst): string {
   const lines = headlines.map((headline) =>
     lineOf(
       headline,
       results.find(({ suite }) => suite === headline.suite),
+      textOf,
     ),
   )
   return ['| | DWCP | beside | ratio |', '| --- | --- | --- | --- |', ...lines].join('\n')
@@ -381,18 +372,18 @@ function daysOf({ date, cases = {} }: SuiteResult): string {
   return first < last ? `${first} to ${last}` : last
 }
 
-function lineOf(headline: Headline, result: SuiteResult | undefined): string {
+function lineOf(headline: Headline, result: SuiteResult | undefined, textOf: typeof withWorst): string {
   const { like, what } = headline
   const rows = result?.rows.filter((row) => row.case === headline.case && row.metric === headline.metric) ?? []
   const [own] = rows
   if (own?.value === undefined) throw new Error(`${what}: there is no such figure in results/`)
   const isLower = own.better === 'lower'
-  const ours = withWorst(own.value, isLower ? own.max : own.min, own.runs, own.unit)
+  const ours = textOf(own.value, isLower ? own.max : own.min, own.runs, own.unit)
   const peers = rows.filter(({ peer, peerValue }) => peer && peerValue !== undefined && !NO_PEER.test(peer) && (like?.test(peer) ?? true))
   const [best] = peers.sort((one, other) => ((one.peerValue ?? 0) - (other.peerValue ?? 0)) * (isLower ? 1 : -1))
   if (best?.peer === undefined || best.peerValue === undefined) return `| ${what} | ${ours} | | |`
   const name = BASELINE.test(best.peer) ? `${best.peer} (baseline)` : best.peer
-  const theirs = withWorst(best.peerValue, isLower ? best.peerMax : best.peerMin, best.peerRuns, own.unit)
+  const theirs = textOf(best.peerValue, isLower ? best.peerMax : best.peerMin, best.peerRuns, own.unit)
   const ratio = isLower ? best.peerValue / own.value : own.value / best.peerValue
   return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratioText(ratio)} |`
 }
@@ -405,6 +396,8 @@ export function withWorst(median: number, worst: number | undefined, runs: numbe
   if (worst === undefined || worst === median) return figure(median, unit)
   return `${figure(median, unit)} (worst of ${runs}: ${short(worst)})`
 }
+
+const medianAlone: typeof withWorst = (median, _worst, _runs, unit) => figure(median, unit)
 
 const figure = (value: number, unit: string): string =>
   `${short(value)}${unit.startsWith('1/') ? ` a ${unit === '1/s' ? 'second' : unit.slice(2)}` : ` ${unit}`}`

@@ -264,6 +264,10 @@ export function due(): f64 {
   return load<f64>(WAKE)
 }
 
+export function steps(): f64 {
+  return max<f64>(0, load<f64>(MAX_STEPS) - load<f64>(STEPS))
+}
+
 /** Cuts the state that `enter` has taken into one for each object. This instance ends afterwards. */
 export function split(): void {
   store<i32>(MAX_PAGES, 65536)

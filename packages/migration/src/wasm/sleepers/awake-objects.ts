@@ -17,8 +17,11 @@ interface Awake {
 
 const MAX_AWAKE = 32
 const MAX_AWAKE_BYTES = 192 << 20
-/** An object is saved when its turns weigh as much as its heap, each with its requests and with this. */
-const TURN_WEIGHT_BYTES = 4096
+/**
+ * An object is saved when its turns weigh as much as its heap: each with its request, its steps and a fixed part. Saving then takes about
+ * a tenth of a busy object's time, and running the turns again about ten times as long as a save.
+ */
+const [TURN_WEIGHT_BYTES, STEP_WEIGHT_BYTES] = [256, 0.5]
 /** A larger instance is kept only for the object that it had last, and only one such. */
 const LARGE_BYTES = 16 << 20
 /** A difference has at most five bytes for four, and a node of the tree is at least half full. */
@@ -74,7 +77,7 @@ export class AwakeObjects {
     const outcome = awake.heap.run(turn, around)
     if (outcome.trap === undefined && (this.#fits(awake, outcome) || mayUseReserve(outcome))) {
       awake.turns.push(turn)
-      awake.weight += TURN_WEIGHT_BYTES + (turn.inbox[0]?.length ?? 0)
+      awake.weight += TURN_WEIGHT_BYTES + STEP_WEIGHT_BYTES * awake.heap.steps + (turn.inbox[0]?.length ?? 0)
       return outcome
     }
     awake.heap = this.load(sleeper)

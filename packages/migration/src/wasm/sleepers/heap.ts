@@ -78,6 +78,11 @@ export class Heap {
     return (this.#exports['busy']?.() ?? 0) > 0
   }
 
+  /** How many jumps and calls its last turn has taken, as the engine counts them. */
+  get steps(): number {
+    return this.#exports['steps']?.() ?? 0
+  }
+
   /** When its next timer is due. */
   get wakeMs(): number {
     const dueMs = this.#exports['due']?.() ?? Number.NaN

@@ -1,6 +1,7 @@
 import { join } from 'node:path'
 import { connectClient } from '@dwcp/core'
 import type { Peer } from '../../harness/process.js'
+import { quantileOf } from '../../harness/statistics.js'
 import type { Case, Measurement } from '../../harness/suite.js'
 import { lower, opened } from '../durable/cases.js'
 import { GROUP, until } from '../durable/nodes.js'
@@ -9,7 +10,7 @@ import type SleepingCart from '../programs/classes/sleeping-cart.js'
 import { callMany, moduleOf, Stage } from '../programs/stage.js'
 import { diskBytes, ITEMS, itemsOf, KIND, startCartNode } from './carts.js'
 
-const [MEMORY, DISK, PAUSE] = ["the owner's memory", 'disk for a cart', 'pause of an upgrade']
+const [MEMORY, DISK, PAUSE] = ['memory of the largest node', 'disk for a cart', 'pause of an upgrade']
 const [RESTART, TAKE_OVER] = ['first answer after a restart', 'first answer after a take-over']
 const PATIENCE_MS = 120_000
 
@@ -19,19 +20,21 @@ export const millionCase: Case = {
   async open(context) {
     const { short } = context
     const count = short ? 50 : Number(process.env['DWCP_SLEEPING_CARTS'] ?? 1_000_000)
-    context.note('a million carts: both first answers count from the SIGKILL of the owner, so a take-over includes the 3 s of takeOverMs')
+    context.note(
+      'a million carts: a take-over counts from the SIGKILL of the owner, and a restart from that of all three nodes. Each time is the median of three',
+    )
     context.note(
       'a million carts: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use',
     )
-    const run = (): Promise<Measurement> => measure(count, short ? 1 : 20)
+    const run = (): Promise<Measurement> => measure(count, short ? [1, 1] : [20, 3])
     return opened({ kind: `${count} carts, each ${KIND}`, bytes: 0 }, [
       { name: 'dwcp', ours: true, slow: true, timeoutMs: 600_000 + 10 * count, run },
     ])
   },
 }
 
-/** @param rounds - How often each of the carts in use is called before the restart. */
-async function measure(count: number, rounds: number): Promise<Measurement> {
+/** Each of the carts in use is called `rounds` times before the first restart. Making the carts takes so long that `repeats` share them. */
+async function measure(count: number, [rounds, repeats]: readonly [number, number]): Promise<Measurement> {
   await using stage = new Stage()
   const root = stage.folder
   const ports = new Map(await Promise.all(GROUP.map(async (id) => [id, await quietPort()] as const)))
@@ -60,33 +63,42 @@ async function measure(count: number, rounds: number): Promise<Measurement> {
     return performance.now() - beganMs
   }
   /** @returns how long it took until a cart answered. */
-  const kill = async (startsAtOnce: boolean): Promise<number> => {
-    const [id, owner] = await findOwner()
-    const beganMs = performance.now()
-    await owner[Symbol.asyncDispose]()
-    const starting = startsAtOnce ? start(id) : undefined
+  const kill = async (isRestart: boolean): Promise<number> => {
+    const [id] = await findOwner()
+    const [killed, beganMs] = [isRestart ? GROUP : [id], performance.now()]
+    await Promise.all(killed.map(async (one) => nodes.get(one)?.[Symbol.asyncDispose]()))
+    const starting = isRestart ? Promise.all(killed.map(start)) : undefined
     await check(count - 1)
     const answeredMs = performance.now() - beganMs
     await (starting ?? start(id))
     return answeredMs
   }
+  /** @returns the longest call of a client meanwhile. */
+  const upgrade = async (module: Uint8Array): Promise<number> => {
+    const [, owner] = await findOwner()
+    let [pauseMs, isUpgraded] = [0, false]
+    const calling = async (): Promise<void> => {
+      for (let number = 0; !isUpgraded; number++) pauseMs = Math.max(pauseMs, await check(usedCart(number)))
+    }
+    await Promise.all([calling(), owner.ask({ method: 'upgrade', argument: module }).finally(() => (isUpgraded = true))])
+    await callMany(inUse, (number) => check(usedCart(number)))
+    return pauseMs
+  }
+  const median = async (time: (repeat: number) => Promise<number>): Promise<number> => {
+    const timesMs: number[] = []
+    for (let repeat = 0; repeat < repeats; repeat++) timesMs.push(await time(repeat))
+    return quantileOf(timesMs, 0.5)
+  }
 
-  const [id, owner] = await findOwner()
+  const [id] = await findOwner()
   await callMany(count, (cart) => cartOf(cart).add(itemsOf(cart), cart + 1))
   let residentBytes = 0
   for (let round = 0; round < rounds; round++) {
     await callMany(inUse, (number) => check(usedCart(number)))
-    residentBytes = Math.max(residentBytes, await owner.ask({ method: 'residentBytes' }))
+    for (const node of nodes.values()) residentBytes = Math.max(residentBytes, await node.ask({ method: 'residentBytes' }))
   }
   const sizes = { [MEMORY]: residentBytes / 2 ** 20, [DISK]: diskBytes(join(root, id)) / count }
-  const firstAnswers = { [RESTART]: await kill(true), [TAKE_OVER]: await kill(false) }
-
-  const [[, last], next] = await Promise.all([findOwner(), moduleOf('next-sleeping-cart')])
-  let [pauseMs, isUpgraded] = [0, false]
-  const calling = async (): Promise<void> => {
-    for (let number = 0; !isUpgraded; number++) pauseMs = Math.max(pauseMs, await check(usedCart(number)))
-  }
-  await Promise.all([calling(), last.ask({ method: 'upgrade', argument: next }).finally(() => (isUpgraded = true))])
-  await callMany(inUse, (number) => check(usedCart(number)))
+  const firstAnswers = { [RESTART]: await median(() => kill(true)), [TAKE_OVER]: await median(() => kill(false)) }
+  const pauseMs = await median(async (repeat) => upgrade(await moduleOf(repeat % 2 === 0 ? 'next-sleeping-cart' : 'sleeping-cart')))
   return { ...sizes, ...firstAnswers, [PAUSE]: pauseMs }
 }

@@ -25,6 +25,7 @@ const SLOW = [
   'handover',
   'sockets',
   'sleepers',
+  'idle',
   'ports',
   'images',
 ]

@@ -39,6 +39,10 @@ const RECOVERY = { suite: 'anywhere', metric: 'until a relayed call is answered'
 const CROWD = { suite: 'crowd', case: '50 hidden nodes join two relays' } as const
 const BAD_RELEASE = { suite: 'releases', case: 'judged by its calls' } as const
 const LARGE_PLAN = { suite: 'control', case: 'a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, specs of 20' } as const
+const SLEEPING_CART = { suite: 'sleepers', case: 'HTTP to a sleeping cart' } as const
+const MILLION = { suite: 'sleepers', case: 'a million carts with one keeper' } as const
+const IDLE = { suite: 'idle', case: '1,000 idle workloads' } as const
+const NEVER_ASLEEP = { suite: 'idle', case: '100 workloads that never sleep' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -103,6 +107,24 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { ...one, suite: 'sockets', case: `${one.case}, plain` },
     { ...one, suite: 'sockets', case: `${one.case}, typed`, what: '… with the typed client' },
   ]),
+  sleepers: [
+    { what: 'A call over HTTP to a sleeping cart', ...SLEEPING_CART, metric: 'time of a call' },
+    { what: 'Disk for each of 4,000 carts', ...SLEEPING_CART, metric: 'disk for a cart' },
+    { what: 'Calls to an object that is awake', suite: 'sleepers', case: 'calls to an object that is awake', metric: 'answers' },
+    { what: 'A million carts, 1,000 in use: memory of the largest node', ...MILLION, metric: 'memory of the largest node' },
+    { what: '… disk for each', ...MILLION, metric: 'disk for a cart' },
+    { what: '… first answer after a restart of all nodes', ...MILLION, metric: 'first answer after a restart' },
+    { what: '… first answer after a take-over', ...MILLION, metric: 'first answer after a take-over' },
+    { what: '… pause of an upgrade', ...MILLION, metric: 'pause of an upgrade' },
+  ],
+  idle: [
+    { what: 'Memory for each of 1,000 idle workloads', ...IDLE, metric: 'memory for each' },
+    { what: '… with a keeper', ...IDLE, case: '1,000 idle workloads with a keeper', metric: 'memory for each' },
+    { what: 'A call that wakes one', ...IDLE, metric: 'a call that wakes one' },
+    { what: 'First answer after a restart', ...IDLE, metric: 'first answer after a restart' },
+    { what: '… with 100 workloads that never sleep', ...NEVER_ASLEEP, metric: 'first answer after a restart' },
+    { what: 'Memory that the node keeps after those have ended', ...NEVER_ASLEEP, metric: 'memory kept after their end' },
+  ],
   dev: [
     { what: 'From a save until the new code answers', suite: 'dev', case: 'a save under dwcp dev', metric: 'until the new code answers' },
   ],

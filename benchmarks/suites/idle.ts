@@ -144,12 +144,9 @@ const awake: Case = {
   },
 }
 
-const CASES = [idle('1,000 idle workloads', LONE), idle('1,000 idle workloads with a keeper', GROUP), awake]
-
 export const suite: Suite = {
   name: 'idle',
   purpose: 'What durable workloads cost while they sleep, how soon a restarted node answers, and what it keeps of ended ones.',
   tools: [],
-  // The short form has to start few processes. `--short --case` runs any of the other cases.
-  cases: async (context) => (context.short && CASES.every(({ name }) => context.wanted(name)) ? CASES.slice(0, 1) : CASES),
+  cases: async () => [idle('1,000 idle workloads', LONE), idle('1,000 idle workloads with a keeper', GROUP), awake],
 }

@@ -91,12 +91,7 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#rollBack = parts.group ? undefined : new RollBack(parts)
     this.#marks = new WorkloadMarks(parts)
     this.holds = new Holds(parts, this.#closing.signal)
-    this.loaded = new LoadedWorkloads(
-      parts,
-      store,
-      (id) => this.holds.has(id),
-      (id) => this.kept.replica(id),
-    )
+    this.loaded = new LoadedWorkloads(parts, store, { isHeld: (id) => this.holds.has(id), replicaOf: (id) => this.kept.replica(id) })
     const shared = { programs: store, failures: this.loaded.failures, closing: this.#closing.signal, inTurn: this.#inTurn.bind(this) }
     this.kept = new KeptWorkloads(parts, { ...shared, keepers: () => this.keepers })
     const loaded = (id: WorkloadId): DurableWorkload | undefined => this.loaded.get(id)

@@ -13,6 +13,11 @@ const WAITS_FOR = {
   group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
 } as const
 
+interface Neighbours {
+  readonly isHeld: (id: WorkloadId) => boolean
+  readonly replicaOf: (id: WorkloadId) => Replica | undefined
+}
+
 /** The durable workloads that are in this node's memory, and why others that it owns are not. */
 export class LoadedWorkloads {
   /** The errors that keep workloads from being loaded. A trap is none of them, since a trapped workload stays loaded. */
@@ -26,12 +31,7 @@ export class LoadedWorkloads {
   readonly #workloads = new Map<WorkloadId, { readonly workload: DurableWorkload; readonly grant: Grant }>()
   readonly #watch: Disposable | undefined
 
-  constructor(
-    parts: DurableParts,
-    store: DurableStore,
-    isHeld: (id: WorkloadId) => boolean,
-    replicaOf: (id: WorkloadId) => Replica | undefined,
-  ) {
+  constructor(parts: DurableParts, store: DurableStore, { isHeld, replicaOf }: Neighbours) {
     this.#replicaOf = replicaOf
     this.#isHeld = isHeld
     this.#parts = parts

@@ -14,7 +14,8 @@ interface Order extends Action {
   readonly workload: Declared
   /** The epoch that the decision was about. The owner refuses the order in any other, so that a late one does no harm. */
   readonly epoch: number | undefined
-  readonly module: () => Promise<Uint8Array>
+  /** Reads a stored program, by default the one that the order is to run. */
+  readonly module: (program?: string) => Promise<Uint8Array>
 }
 
 /** What an upgrade has dropped or ended, and what going back needs to know of it. */
@@ -43,7 +44,12 @@ export async function carryOut({ node, ownCallers, store }: Parts, order: Order,
     const tried = await call('upgrade', { module, dryRun: true }).catch((error: unknown) =>
       isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
     )
-    const unfit = v.is(Upgraded, tried) ? whyUnfit(back, tried.upgrade) : undefined
+    // The report of the release may have been lost with a leader. What its `upgraded` converts then shows when that runs once more.
+    const again = async (): Promise<unknown> =>
+      call('upgrade', { module: Buffer.from(await order.module(back.to)).toString('base64'), dryRun: true })
+    const redone = back.converted === undefined ? await again().catch(() => undefined) : undefined
+    const converted = back.converted ?? (v.is(Upgraded, redone) ? redone.upgrade.changed : undefined)
+    const unfit = v.is(Upgraded, tried) ? whyUnfit({ ...back, converted }, tried.upgrade) : undefined
     if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
   }
   let answer: unknown

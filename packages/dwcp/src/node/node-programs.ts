@@ -56,6 +56,7 @@ export function prepareProgramParts(
         if (!line.isFailure) (programLogger(options) ?? logger).info({ workload }, text)
       },
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
+      firstRequestOf: async (workload, module) => env?.firstRequestOf(workload, module),
       sleepNoteOf: (workload) => env?.sleepNoteOf(workload),
       secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },

@@ -150,6 +150,20 @@ export class ClassEnv {
     return Buffer.from(`J${JSON.stringify([{ envChange }])}`)
   }
 
+  /** Gives a former state the present secrets, so that no call meets one that was replaced. Without the store, they follow later. */
+  async firstRequestOf(workload: WorkloadId, module: Uint8Array): Promise<Uint8Array | undefined> {
+    if (!envOfModule(module)?.isImported) return undefined
+    const { clock, closing } = this.#parts
+    using ending = new LinkedAbort(closing).abortAfter(clock, TIMEOUT_MS, () => new Error('the store does not answer'))
+    try {
+      const declared = await this.#declaredNow(workload, ending.signal)
+      const { secrets } = await this.#newSecrets(workload, { declared, known: {} }, ending.signal)
+      return Object.keys(secrets).length === 0 ? undefined : encodeEnv({ secrets })
+    } catch {
+      return undefined
+    }
+  }
+
   /** Gives a class `change`, and whatever else it lacks. */
   #update(attended: Attended, change?: EnvChange): Promise<EnvState> {
     const { program } = attended

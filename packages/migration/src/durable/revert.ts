@@ -1,5 +1,6 @@
 import { checkRun } from '../wasm/driver/wasm-driver.js'
 import { invalidState, unsupported } from '../wasm/errors.js'
+import { NOTICE_CLIENT } from '../wasm/module/class-module.js'
 import { checkModule } from '../wasm/module/module-check.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
 import { stateOf, wholeParts } from './checkpoint-copies.js'
@@ -18,7 +19,7 @@ import type { Change, Successor } from './upgrade.js'
 export async function predecessorOf(
   present: Instance,
   checkpoint: () => AsyncIterable<Uint8Array>,
-  { isFromBackup, profile, runtime }: Change & { readonly isFromBackup?: boolean },
+  { isFromBackup, log, profile, runtime }: Change & { readonly isFromBackup?: boolean },
 ): Promise<Successor> {
   const state = await stateOf(wholeParts(checkpoint(), new MemoryDigest(runtime.hash)))
   if (!isFromBackup && state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')
@@ -36,6 +37,7 @@ export async function predecessorOf(
     next = new Instance(runtime, { id: present.workload.id, profile, module: first.value.module, maxMemoryBytes })
     await next.load({ seed: 0, restoring: true, memoryBytes })
     await fillMemory(next.thread, parts)
+    const payload = await runtime.firstRequestOf?.(present.workload.id, first.value.module)
     next.watch()
     await present.thread.call('stopUnlessBusy', true)
     present.isRetired = true
@@ -44,6 +46,7 @@ export async function predecessorOf(
     // The clock of a namesake may be behind the one that the memory knows.
     await next.thread.call('rewind', { saved, present: { ...host, nowMs: Math.max(host.nowMs, saved.nowMs) } })
     await next.thread.call('record', { failure: null, refused })
+    if (payload !== undefined) next.thread.request({ client: `${NOTICE_CLIENT}env`, sequence: log.index, payload }).catch(() => undefined)
     return { next, report: undefined }
   } catch (error) {
     await Promise.all([next?.close(), parts.return(undefined)])

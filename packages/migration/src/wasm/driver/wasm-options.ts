@@ -63,6 +63,8 @@ export interface WasmDriverOptions {
   readonly onLog?: ((workload: string, line: ProgramLine) => void) | undefined
   /** Gives a part that the new program of an upgrade receives before those of the former one. A node sets this itself. */
   readonly firstPartOf?: (workload: string, module: Uint8Array) => Promise<Uint8Array | undefined>
+  /** Gives a request that a program which was reverted or restored takes before any other. A node sets this itself. */
+  readonly firstRequestOf?: WasmDriverOptions['firstPartOf']
   /** The place of `dist/wasm-worker.js`, for applications that bundle this package. @defaultValue beside this package */
   readonly workerFile?: string | URL
   readonly logger?: Logger
@@ -76,6 +78,7 @@ export interface WasmRuntime {
   readonly limitsOf?: WasmDriverOptions['limitsOf']
   readonly onLog?: WasmDriverOptions['onLog']
   readonly firstPartOf?: WasmDriverOptions['firstPartOf']
+  readonly firstRequestOf?: WasmDriverOptions['firstPartOf']
   readonly workerFile?: WasmDriverOptions['workerFile']
   readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
   /** Where classes that sleep keep what has changed and is not in use. @defaultValue the system's folder for temporary files */

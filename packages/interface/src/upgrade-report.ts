@@ -11,8 +11,11 @@ export interface UpgradeWork {
  * @public
  */
 export interface UpgradeReport {
-  /** How many objects were carried. */
+  /** How many objects were carried. Objects that sleep are carried later, each by itself. */
   readonly objects: number
+  /** Only for objects that sleep: how many were tried for this report, and how many of those cannot be carried. */
+  readonly tried?: number | undefined
+  readonly notCarried?: number | undefined
   /** The fields that have their former values. */
   readonly kept: readonly string[]
   /** The fields that only the new class has. */

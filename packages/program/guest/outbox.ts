@@ -27,6 +27,8 @@ interface Effect extends Order {
   readonly step: Step | undefined
   /** Whether the node has been given it. */
   isSent: boolean
+  /** When it was begun. It is absent if an upgrade has carried it. */
+  readonly begunMs?: number
   resolve(outcome: Outcome): void
 }
 
@@ -61,7 +63,8 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   let abort = (): void => {}
   const outcome = await new Promise<Outcome>((resolve, reject) => {
     const { call, owner } = turn
-    const effect = { id: ++numbering.lastId, fields: text, body, lengthBytes, call, owner, lane, step, isSent: false, resolve }
+    const [id, begunMs] = [++numbering.lastId, Date.now()]
+    const effect = { id, fields: text, body, lengthBytes, call, owner, lane, step, isSent: false, begunMs, resolve }
     addEffect(effect)
     abort = () => {
       dropEffect(effect.id)
@@ -92,7 +95,8 @@ export function continueNumbering(incarnation: string, lastId: number, carried: 
   for (let lane = numbering.lastLane; lane > 0; lane--) if (!lanes.has(lane)) freeLanes.push(lane)
   for (const { id, fields, body, lane } of carried) {
     const lengthBytes = lengthOf(fields, body)
-    addEffect({ id, fields, body, lane, lengthBytes, call: undefined, step: undefined, isSent: false, resolve: logFailure })
+    // The shard of an object still has its effects.
+    addEffect({ id, fields, body, lane, lengthBytes, call: undefined, step: undefined, isSent: home.isOwn, resolve: logFailure })
   }
   for (const effect of begun) addEffect(Object.assign(effect, { id: ++numbering.lastId, lane: effect.lane && takeLane() }))
 }
@@ -172,7 +176,7 @@ function standIn(madeWith: readonly string[], start: (name: string, args: unknow
 
 function addEffect(effect: Effect): void {
   outbox.set(effect.id, effect)
-  drain.unsentEffects++
+  if (!effect.isSent) drain.unsentEffects++
   countUnderWay(1)
 }
 

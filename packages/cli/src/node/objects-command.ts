@@ -18,6 +18,7 @@ interface Page {
   readonly objects: readonly { readonly name: string; readonly shard: string; readonly notUpgraded?: string }[]
   readonly count: number
   readonly next?: string
+  readonly upgrading?: number
 }
 
 /** The most that the operation gives at once. */
@@ -42,7 +43,11 @@ export function addObjectsCommand(program: Command): void {
       let { after, limit: left = Infinity } = flags
       do {
         const args = withoutUndefined({ workload, prefix, after, notUpgraded: notUpgraded || undefined, limit: Math.min(left, PAGE_NAMES) })
-        const { objects, count, next } = answerWith<Page>(await taker.caller.call('objects', args, { signal }), 'objects', 'count')
+        const { objects, count, next, upgrading } = answerWith<Page>(
+          await taker.caller.call('objects', args, { signal }),
+          'objects',
+          'count',
+        )
         for (const object of objects)
           output.tell(object.name + (object.notUpgraded === undefined ? '' : `  (not upgraded: ${object.notUpgraded})`), {
             workload,
@@ -50,6 +55,7 @@ export function addObjectsCommand(program: Command): void {
           })
         left -= objects.length
         after = next
+        if (upgrading && (left === 0 || next === undefined)) printNotice(`the last upgrade has yet to reach ${upgrading} of the objects`)
         if (left === 0 && next !== undefined) printNotice(`${count - objects.length} more: go on with --after and the last name`)
       } while (left > 0 && after !== undefined)
     })

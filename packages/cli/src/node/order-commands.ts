@@ -1,5 +1,5 @@
 import type { WorkloadStatus } from '@dwcp/core'
-import type { UpgradeReport } from '@dwcp/interface'
+import { DwcpError, type UpgradeReport } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
@@ -70,4 +70,7 @@ async function callOwner(
     'state',
   )
   outputFor(json).tell([success, ...upgradeLines(status.upgrade), ...(status.note ? [status.note] : [])], { ...status, directory })
+  const { notCarried = 0, tried } = status.upgrade ?? {}
+  if (dryRun && notCarried > 0)
+    throw new DwcpError('ERR_WORKLOAD_TRAPPED', `${notCarried} of ${tried} objects would keep their former code`, { details: { workload } })
 }

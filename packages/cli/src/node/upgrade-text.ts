@@ -17,7 +17,7 @@ export function upgradeLines(report: UpgradeReport | undefined): string[] {
     'effects whose results nobody takes': counted(report.unawaitedEffects),
   }
   return [
-    `objects: ${report.objects}`,
+    `objects: ${report.objects}${report.tried === undefined ? '' : `, of which ${report.tried} were tried; each is carried by itself`}`,
     ...Object.entries(parts).flatMap(([name, items]) => (items.length === 0 ? [] : [`${name}: ${items.join(', ')}`])),
     ...report.warnings.map((warning) => `warning: ${warning}`),
   ].map((line) => `  ${line}`)

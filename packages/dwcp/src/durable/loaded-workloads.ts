@@ -138,12 +138,20 @@ export class LoadedWorkloads {
     }
   }
 
-  /** The workloads that this node owns and cannot load. The fleet lists only those that are loaded, so nothing else names them. */
+  /** The workloads that this node owns and cannot load, which the fleet does not list, and those whose checkpoints fail. */
   problems(): readonly ReportedProblem[] {
     const { table } = this.#parts
-    return [...this.failures]
+    const unsaved = this.all().flatMap((workload) => {
+      const [{ id }, { checkpointError, state }] = [workload, workload.durableStats()]
+      if (checkpointError === undefined || state === 'disk full') return []
+      return [
+        { kind: 'workload', workload: id, message: `${id} cannot write a checkpoint, so its log grows: ${messageOf(checkpointError)}` },
+      ]
+    })
+    const down = [...this.failures]
       .filter(([id]) => table.isDurable(id) && table.find(id) === undefined && !this.ending.has(id))
       .map(([id, error]) => ({ kind: 'workload', workload: id, message: `${id} is down: ${messageOf(error)}` }))
+    return [...down, ...unsaved]
   }
 
   /** Stops all workloads with a last checkpoint. If one cannot be written, the next start replays the log. */

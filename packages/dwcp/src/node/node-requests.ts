@@ -1,4 +1,4 @@
-import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
 import { NodeClient } from '../client/node-client.js'
 import type { Requester } from '../client/requester.js'
 import { membersOf } from '../membership/group-members.js'
@@ -20,7 +20,9 @@ export function serveRequests(
     !view.isAlive(owner) && view.holders(workload).some(({ node }) => node !== owner)
   const errors = new ProgramErrors((workload) => table.find(workload), clock)
   own(warnings.add(() => errors.problems()))
-  void counter.meters.run(() => table.names().flatMap((id) => table.find(id) ?? []), closing)
+  const loaded = (): HostedWorkload[] => table.names().flatMap((id) => table.find(id) ?? [])
+  own(warnings.add(() => counter.meters.problems(loaded())))
+  void counter.meters.run(loaded, closing)
   const client = own(new NodeClient(network, { server: () => server, clock }))
   const server: RequestServer = own(
     openRequestServer({

@@ -10,13 +10,18 @@ import { Count, Text } from './schemas.js'
 
 const MAX_NAMES = 10_000
 const NamePart = v.pipe(v.string(), v.maxLength(1024))
-const Names = v.object({ names: v.array(v.string()), count: Count, notUpgraded: v.optional(v.array(v.tuple([v.string(), v.string()]))) })
+const Names = v.object({
+  names: v.array(v.string()),
+  count: Count,
+  notUpgraded: v.optional(v.array(v.tuple([v.string(), v.string()]))),
+  upgrading: v.optional(Count, 0),
+})
 
 /** Lists the objects of a class. Any node asks the shards as a client would, so their owners need not know the operation. */
 export const OBJECT_OPERATIONS: Operations = {
   objects: operation({
     summary:
-      'Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them. `notUpgraded` says why an object that sleeps has kept its former code, and as an argument lists only those.',
+      'Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them. `notUpgraded` says why an object that sleeps has kept its former code, and as an argument lists only those. `upgrading` counts the objects that the last upgrade has yet to reach.',
     right: 'request',
     role: 'caller',
     tenants: 'confined',
@@ -31,6 +36,7 @@ export const OBJECT_OPERATIONS: Operations = {
       objects: v.array(v.object({ name: v.string(), shard: Text, notUpgraded: v.optional(v.string()) })),
       count: Count,
       next: v.optional(v.string()),
+      upgrading: v.optional(Count),
     }),
     handle: ({ workload, ...read }, context) =>
       callAsTenant(context.role && context.tenant, workload, async () => {
@@ -46,7 +52,8 @@ export const OBJECT_OPERATIONS: Operations = {
           .toSorted((one, other) => (one.name < other.name ? -1 : 1))
           .slice(0, read.limit)
         const count = pages.reduce((sum, page) => sum + page.count, 0)
-        return { objects, count, ...(objects.length < count && { next: objects.at(-1)?.name }) }
+        const upgrading = pages.reduce((sum, page) => sum + page.upgrading, 0)
+        return { objects, count, ...(objects.length < count && { next: objects.at(-1)?.name }), ...(upgrading > 0 && { upgrading }) }
       }),
   }),
 }
@@ -69,12 +76,13 @@ async function pageOf(
   readonly shard: WorkloadId
   readonly names: readonly string[]
   readonly count: number
+  readonly upgrading: number
   readonly reasons: ReadonlyMap<string, string>
 }> {
   try {
     const { notUpgraded, ...page } = v.parse(Names, decodeResult(await ask(shard, encodeNamesRead(read), context)))
     // An upgrade carries all objects of a shared heap, or none.
-    return { shard, reasons: new Map(notUpgraded), ...(read.notUpgraded && notUpgraded === undefined ? { names: [], count: 0 } : page) }
+    return { shard, reasons: new Map(notUpgraded), ...page, ...(read.notUpgraded && notUpgraded === undefined && { names: [], count: 0 }) }
   } catch (error) {
     if (!isDwcpError(error, 'ERR_PROGRAM_BAD_REQUEST')) throw error
     throw unsupported(shard, 'was built by an older DWCP and cannot list its objects: upgrade it to a new build of its class')

@@ -41,8 +41,10 @@ export function joinReports(reports: readonly (UpgradeReport | undefined)[]): Up
     return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
   }
   const mistyped = names((report) => report.mistyped ?? [])
+  const total = (key: 'objects' | 'tried' | 'notCarried'): number => all.reduce((sum, report) => sum + (report[key] ?? 0), 0)
   return {
-    objects: all.reduce((sum, { objects }) => sum + objects, 0),
+    objects: total('objects'),
+    ...(all.some(({ tried }) => tried !== undefined) && { tried: total('tried'), notCarried: total('notCarried') }),
     kept: names(({ kept }) => kept),
     added: names(({ added }) => added),
     changed: names(({ changed }) => changed),

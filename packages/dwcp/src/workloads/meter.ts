@@ -1,4 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
+import type { WasmStats } from '@dwcp/migration'
 import type { CallCounts, FigurePoint, WorkloadFigures } from './figure-types.js'
 
 export const POINT_MS = 5000
@@ -11,10 +12,13 @@ const POINT_WIDTH = 7
 export interface Use {
   readonly memoryBytes: number
   readonly busyMs?: number | undefined
+  readonly shard?: WasmStats['shard']
 }
 
 /** Counts the calls of one workload, and keeps the points of its charts. */
 export class Meter {
+  /** What a class whose objects sleep has said last. */
+  shard: Use['shard']
   readonly #sinceMs: number
   readonly #total = { calls: 0, failures: 0 }
   readonly #counts = new Float64Array(BOUNDS_MS.length + 1)
@@ -60,7 +64,8 @@ export class Meter {
     this.#sumMs += durationMs
   }
 
-  measured(use: Use): void {
+  measured(use: Use, isAsleep = false): void {
+    if (!isAsleep) this.shard = use.shard
     const { busyMs } = use
     const { busyMs: before = 0 } = this.#use
     if (busyMs !== undefined) this.#cpuMs = (this.#cpuMs ?? 0) + (busyMs < before ? busyMs : busyMs - before)

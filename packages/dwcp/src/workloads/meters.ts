@@ -2,6 +2,7 @@ import { sleepUntilAborted } from '@dwcp/base'
 import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
 import { SOCKETS_METHOD } from '@dwcp/program/wire'
 import type { FigurePoint, WorkloadFigures } from './figure-types.js'
+import type { ReportedProblem } from './health-types.js'
 import { Meter, POINT_MS } from './meter.js'
 import { outlineOf, traitsOf } from './owned-programs.js'
 import { innerPayload } from './shard-count.js'
@@ -81,6 +82,20 @@ export class Meters {
     return this.#meterOf(workload).points()
   }
 
+  /** What is wrong with the objects of classes that sleep. */
+  problems(workloads: readonly HostedWorkload[]): readonly ReportedProblem[] {
+    return workloads.flatMap((workload) => {
+      const { id } = workload
+      const { isFull, notUpgraded, paused } = this.#meters.get(workload)?.shard ?? {}
+      const messages = [
+        isFull && `${id} is full, and takes no new object; delete objects, or give it more memory and upgrade it`,
+        notUpgraded && `objects of ${id} have kept their former code; dwcp objects --not-upgraded says why`,
+        paused && `an object of ${id} keeps failing, and refuses calls for a minute; dwcp logs says why`,
+      ]
+      return messages.flatMap((message) => (message ? [{ kind: 'objects', workload: id, message }] : []))
+    })
+  }
+
   /** Adds points until `signal` aborts. */
   async run(workloads: () => readonly HostedWorkload[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
@@ -97,7 +112,7 @@ export class Meters {
     this.#asked.add(workload)
     const use = await workload.stats().catch(() => undefined)
     this.#asked.delete(workload)
-    if (use !== undefined) this.#meterOf(workload).measured(use)
+    if (use !== undefined) this.#meterOf(workload).measured(use, workload.sleep !== undefined)
   }
 
   /** A release that answers nothing must not look like one without calls. */

@@ -1,4 +1,5 @@
-import { readdirSync } from 'node:fs'
+import { readdirSync, readFileSync, writeFileSync } from 'node:fs'
+import { join } from 'node:path'
 import { Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
@@ -11,14 +12,15 @@ import { buildRoom, buildVersion, CROWD, SHARED_HEAP } from './builds.ts'
 import type Room from './room.ts'
 
 const [first, second, shared] = await Promise.all([buildRoom(), buildVersion(2), buildRoom(SHARED_HEAP)])
+const UNBOUNDED = ['static sleeps', 'static isUnbounded = true\n  static sleeps'] as const
 let sequence = 0
 const ask = async (workload: DurableWorkload, payload: Uint8Array): Promise<unknown> =>
   decodeResult(await workload.request({ client: `c${++sequence}`, sequence, payload }))
 const call = (workload: DurableWorkload, object: string, method: string, ...args: unknown[]): Promise<unknown> =>
   ask(workload, encodeCall({ object, method, args }))
 
-async function runRooms(store: DurableStore): Promise<DurableWorkload> {
-  const workload = await run(store, first, { replayMs: 1e9 })
+async function runRooms(store: DurableStore, module = first): Promise<DurableWorkload> {
+  const workload = await run(store, module, { replayMs: 1e9 })
   await expect(call(workload, 'ann', 'list')).rejects.toMatchObject({ code: 'ERR_WORKLOAD_BUSY' })
   await ask(workload, encodeEnv({}))
   return workload
@@ -66,6 +68,22 @@ test('a keeper follows an upgrade by its changes alone, and its replay arrives a
   expect(await call(await started(b.recover('w', 3)), 'crowd-0', 'list')).toEqual(['crowd-0', 'v2'])
 })
 
+test.each(['call', 'copy'])('a bit that flips in the image after it was verified reaches no %s', async (reader) => {
+  const folder = newDirectory()
+  await using store = await openStore(folder)
+  const first = await runRooms(store)
+  for (const name of ['ann', ...CROWD]) await call(first, name, 'fill', name === 'crowd-20' ? 40_000 : 1)
+  for (let round = 0; round < 2; round++) await first.checkpoint()
+  await first.close()
+  const workload = await started(store.recover('w', 2))
+  const path = join(folder, String(readdirSync(folder).find((name) => name.endsWith('.image'))))
+  const image = readFileSync(path)
+  const at = image.indexOf('crowd-20', image.lastIndexOf('crowd-19'))
+  writeFileSync(path, image.fill(Number(image[at + 20_000]) ^ 1, at + 20_000, at + 20_001), { flag: 'r+' })
+  await expect(reader === 'call' ? call(workload, 'crowd-20', 'list') : workload.digest()).rejects.toThrow(/damaged|cannot be/)
+  expect(await workload.finished).toMatchObject({ kind: 'failed', error: { cause: { code: 'ERR_WORKLOAD_DAMAGED' } } })
+})
+
 test('a backup and a hand-over have the sleepers, and only the backup gives its feeds new positions', async () => {
   await using a = await openStore()
   await using b = await openStore()
@@ -93,7 +111,7 @@ test('a backup and a hand-over have the sleepers, and only the backup gives its 
 
 test.runIf(IS_WHOLE)('a timer that holds the thread too long is dropped when the shard is loaded again', { timeout: 180_000 }, async () => {
   await using store = await openStore(undefined, { stopTimeoutMs: 5000 })
-  const workload = await run(store, await buildRoom(['static sleeps', 'static isUnbounded = true\n  static sleeps']))
+  const workload = await run(store, await buildRoom(UNBOUNDED))
   await ask(workload, encodeEnv({}))
   await Promise.all([call(workload, 'ann', 'add', 'tea'), call(workload, 'bob', 'add', 'jam')])
   await expect(call(workload, 'ann', 'spin', 500)).rejects.toMatchObject({ code: 'ERR_PROGRAM_STOPPED' })
@@ -118,6 +136,20 @@ test('a full shard refuses what would grow, reads and deletes, and has more room
   expect((await workload.stats()).memoryBytes).toBeLessThanOrEqual(memoryBytes)
 })
 
+test('objects take no more room after an upgrade, so a full shard still reads and what is deleted makes room', async () => {
+  await using store = await openStore(undefined, { limitsOf: () => ({ cpuMilli: 1000, memoryBytes: 20 << 20 }) })
+  const workload = await runRooms(store, await buildRoom(UNBOUNDED))
+  const names: string[] = []
+  for (const name of CROWD) if ((await call(workload, name, 'fill', 512 << 10).catch(String)) === undefined) names.push(name)
+  await workload.checkpoint()
+  expect((await workload.stats()).shard).toEqual({ isFull: true, notUpgraded: 0, paused: 0 })
+  for (const name of names.splice(0, 2)) await call(workload, name, 'close')
+  await workload.upgrade(await buildVersion(2, UNBOUNDED))
+  for (const name of names) expect(await call(workload, name, 'list')).toEqual(['v2'])
+  for (const name of names.splice(0, 2)) await call(workload, name, 'close')
+  expect([await call(workload, 'new', 'add', 'jam'), (await workload.stats()).shard?.isFull]).toEqual([1, false])
+})
+
 test('on nodes, sleepers come from a shared heap, move, restart, call each other, are listed, tried and reverted', async () => {
   const stage = openStage()
   const [a, b] = [await stage.node('a'), await stage.node('b')]
@@ -139,14 +171,28 @@ test('on nodes, sleepers come from a shared heap, move, restart, call each other
   const tried = await b.operations.call('upgrade', { workload: 'rooms', module: Buffer.from(second).toString('base64'), dryRun: true })
   expect(JSON.stringify(tried)).toContain('cannot be carried')
   expect(await room('ann').version()).toBe(1)
+  await b.env.setSecrets('rooms', { CURRENCY: 'leaked' })
   await b.upgrade('rooms', second)
+  await b.env.setSecrets('rooms', { CURRENCY: 'replaced' })
   await b.close()
   const again = await stage.node('b', { listen: b.address })
   expect([await room('ann').list(), await room('cem').version(), await room('cem').counts()]).toEqual([['tea', 'v2'], 1, [2, 2]])
   const stuck = { name: 'cem', shard: 'rooms', notUpgraded: expect.stringContaining('this.peer of the object "cem" is a function') }
-  expect(await again.operations.call('objects', { workload: 'rooms', notUpgraded: true })).toEqual({ objects: [stuck], count: 1 })
+  expect(await again.operations.call('objects', { workload: 'rooms', notUpgraded: true })).toMatchObject({ objects: [stuck], count: 1 })
   expect(await again.operations.call('objects', { workload: 'rooms', after: 'ann' })).toMatchObject({ objects: [{ name: 'bob' }, stuck] })
-  await again.operations.call('revert', { workload: 'rooms' })
+  const problem = { kind: 'objects', workload: 'rooms', message: expect.stringContaining('have kept their former code') }
+  await expect.poll(() => again.operations.call('status')).toMatchObject({ problems: [problem] })
+  const secrets = new Set<unknown>()
+  let isReverted = false
+  const reverting = again.operations.call('revert', { workload: 'rooms' }).finally(() => (isReverted = true))
+  while (!isReverted)
+    secrets.add(
+      await room('ann')
+        .currency()
+        .catch(() => 'replaced'),
+    )
+  await reverting
+  expect([...secrets.add(await room('bob').currency())]).toEqual(['replaced'])
   expect([await room('ann').list(), await room('ann').addTo('rooms', 'bob', 'more')]).toEqual([['tea'], 2])
   expect((await client.programs.bounds({ workload: 'rooms', object: 'bob' }, 'said')).oldest).toBeGreaterThan(1e15)
 })

@@ -103,10 +103,12 @@ test('an upgrade reaches each object when it is quiet, version by version, and o
   const waiting = cem.waitForDoor()
   await cem.list()
   expect(await rooms.upgrade(second)).toMatchObject({
-    objects: 3,
+    objects: 4,
+    tried: 3,
+    notCarried: 1,
     changed: ['items'],
     keptSchedules: [{ method: 'add', count: 1 }],
-    warnings: [expect.stringMatching(/"bob" cannot be carried.*a function/), expect.stringContaining('3 of 4 objects were tried')],
+    warnings: [expect.stringMatching(/"bob" cannot be carried.*a function/)],
   })
   expect([await bob.version(), await cem.version()]).toEqual([1, 1])
   await rooms.upgrade(third)
@@ -122,6 +124,49 @@ test('an upgrade reaches each object when it is quiet, version by version, and o
   await expect(rooms.upgrade(shared)).rejects.toThrow('cannot share one again')
   await expect(rooms.upgrade(await buildVersion(4, ['/* more */', 'throw new Error("no")']))).rejects.toThrow('the upgrade has failed: no')
   expect(await ann.version()).toBe(3)
+})
+
+test('an object that has missed upgrades skips those that no method upgraded depends on', async () => {
+  const rooms = await open()
+  const waiting = rooms.object('ann').waitForDoor()
+  await rooms.object('ann').list()
+  const born = (text: string): Promise<Uint8Array> => buildRoom(['peer: unknown', `born = '${text}'\n  peer: unknown`])
+  for (const module of [await born('skipped'), await born('visited')]) await rooms.upgrade(module)
+  await rooms.upgrade(await buildVersion(4, ['/* more */', 'this.items.push(former.born)']))
+  await rooms.object('ann').knock('open')
+  expect([await waiting, await rooms.object('ann').list()]).toEqual(['open', ['v4', 'visited']])
+})
+
+test('an upgrade fails if none of three named objects can be carried', async () => {
+  const rooms = await open()
+  for (const name of ['ann', 'bob', 'cem']) await rooms.object(name).keepFunction(true)
+  await expect(rooms.upgrade(second)).rejects.toThrow(/none of the 3 named objects.*"ann" cannot be carried.*a function/)
+  await rooms.object('cem').keepFunction(false)
+  expect(await rooms.upgrade(second)).toMatchObject({ tried: 4, notCarried: 2 })
+})
+
+test('after 10 s an upgrade ends waiting calls, loops of effects and what the newest class lets it interrupt', async () => {
+  const charges: Deferred<string>[] = []
+  const rooms = await open({ effects: { charge: () => charges[charges.push(new Deferred()) - 1]?.promise } })
+  const [door, loop, poll, pay] = [rooms.object('door'), rooms.object('loop'), rooms.object('poll'), rooms.object('pay')]
+  const versions = (): Promise<number[]> => Promise.all([door, loop, poll, pay].map((room) => room.version()))
+  await loop.keepPaying()
+  const calls = [door.waitForDoor(), poll.poll(), pay.pay(1)].map((call) => call.catch(({ code }) => code))
+  await rooms.advance(1000)
+  await rooms.upgrade(second)
+  await rooms.advance(9000)
+  expect(await versions()).toEqual([1, 1, 1, 1])
+  await rooms.advance(2000)
+  expect([await calls[0], await versions()]).toEqual(['ERR_PROGRAM_INTERRUPTED', [2, 1, 1, 1]])
+
+  charges[0]?.resolve('paid')
+  await expect.poll(() => loop.list()).toEqual(['paid', 'v2'])
+  charges[2]?.resolve('unheard')
+  await rooms.upgrade(await buildVersion(3, ['static sleeps', "static interruptible = ['poll']\n  static sleeps"]))
+  await rooms.advance(11_000)
+  expect([await calls[1], await poll.list(), await versions()]).toEqual(['ERR_PROGRAM_INTERRUPTED', ['v2', 'v3'], [3, 3, 3, 1]])
+  charges[1]?.resolve('late')
+  expect([await calls[2], await pay.version(), await loop.list(), charges.length]).toEqual(['late', 3, ['paid', 'v2', 'v3'], 3])
 })
 
 test('a class with a shared heap is upgraded to one that sleeps, with its objects, schedules, sockets and env', async () => {

@@ -69,6 +69,15 @@ export default class Room {
   async pay(cents: number): Promise<string> {
     return outside.charge(cents)
   }
+  keepPaying(): void {
+    const pay = async (): Promise<void> => {
+      while (this.items.push(await outside.charge(this.items.length)));
+    }
+    void pay()
+  }
+  poll(): Promise<void> {
+    return new Promise((resolve) => setTimeout(resolve, 3_600_000))
+  }
   addTo(workload: string, name: string, item: string): Promise<number> {
     return program<Room>(workload, name).add(item)
   }

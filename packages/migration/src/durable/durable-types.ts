@@ -37,6 +37,8 @@ export interface DurableStats {
   /** The bytes of the records that not all disks have yet. */
   readonly unsafeBytes: number
   readonly checkpointAgeMs: number
+  /** Why the last checkpoint was not stored, if it was not. */
+  readonly checkpointError?: unknown
   readonly answers: number
   readonly records: number
   /** The bytes of all records, without the framing of the write-ahead log. */

@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
-import { readFile, rm } from 'node:fs/promises'
+import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { disposable, SerialQueue, syncDirectory } from '@dwcp/base'
 import { invalidState } from '../wasm/errors.js'
@@ -194,10 +194,9 @@ export class LocalDisk {
   /** Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile. */
   async *read(isWhole: boolean): AsyncGenerator<CheckpointPart> {
     const { state, image, snapshot, base, hasModule } = this.#require()
-    const { directory } = this.#options
-    const module = image.moduleName !== undefined && (isWhole || hasModule) ? await readFile(join(directory, image.moduleName)) : undefined
+    const module = image.moduleName !== undefined && (isWhole || hasModule) ? this.readModule() : undefined
     if (isWhole || base === undefined) {
-      await using file = await Image.open(directory, image, 'r')
+      await using file = await Image.open(this.#options.directory, image, 'r')
       yield* file.read(image.memoryBytes, module)
     } else {
       yield { kind: 'base', digest: base }

@@ -20,6 +20,10 @@ export class MemoryDigest {
     this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
   }
 
+  get hashes(): Uint8Array {
+    return this.#tree.hashes(0)
+  }
+
   /** Begins with the hashes of pages that another tree has. */
   begin(hashes: Uint8Array): this {
     this.#tree.begin(0, hashes)

@@ -53,6 +53,7 @@ export async function recover(
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
     await instance.load({ seed: 0, restoring: true, memoryBytes, image })
     await fillMemory(thread, parts, (image?.memoryBytes ?? 0) / PAGE_BYTES)
+    if (image !== undefined) await thread.call('expect', digest.hashes)
     const state = decodeHostState(host, profile.limits)
     // Requests that no slice had seen come with the record of the slice that saw them.
     await thread.call('restore', { ...state, mailbox: { ...state.mailbox, arrivals: [] } })

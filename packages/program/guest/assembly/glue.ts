@@ -36,6 +36,7 @@
 @external('env', 'qjs_is_job_pending') declare function hasJob(): i32
 @external('env', 'qjs_execute_pending_job') declare function runJob(): i32
 @external('env', 'qjs_set_gc_threshold') declare function collectAt(bytes: i32): void
+@external('env', 'qjs_run_gc') declare function collect(): void
 @external('env', 'qjs_set_max_stack_size') declare function limitStack(bytes: i32): void
 @external('env', 'qjs_get_context_ptr') declare function context(): usize
 @external('env', 'JS_GetOwnPropertyNames') declare function listKeys(context: usize, listAt: usize, countAt: usize, value: i64, kinds: i32): i32
@@ -59,6 +60,7 @@
 @inline const PAGES: usize = 1084
 @inline const ARGUMENTS: usize = 1088
 @inline const IS_OWN_HEAP: usize = 1104
+@inline const FIRST_BLOCK: usize = 1108
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
 
@@ -73,14 +75,16 @@
 @inline const NOTICE_HEAD: u32 = 0x74225b21
 @inline const PRIVATE_KEYS = 4
 @inline const FULFILLED = 1
+@inline const IS_IN_USE: u32 = 2
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split }
 const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf }
 const enum Reason { Steps, Memory }
 
-/** The builder calls this before it runs the user's code. */
-export function prepare(entry: usize, maxPages: i32, maxSteps: f64): void {
+/** The builder calls this before it runs the user's code. `firstBlock` is where the allocator's growing segment begins. */
+export function prepare(entry: usize, maxPages: i32, maxSteps: f64, firstBlock: usize): void {
+  store<usize>(FIRST_BLOCK, firstBlock)
   store<usize>(ENTRY, entry)
   store<i32>(MAX_PAGES, maxPages)
   store<f64>(MAX_STEPS, maxSteps)
@@ -247,6 +251,8 @@ export function enter(): void {
   collectAt(-1)
   turn(Event.Enter)
   store<i32>(IS_ENTERING, 0)
+  // The parts would else be stored with the object.
+  if (load<i32>(IS_OWN_HEAP)) collect()
   collectAt(size() << 16)
 }
 
@@ -262,6 +268,21 @@ export function fire(): void {
 
 export function due(): f64 {
   return load<f64>(WAKE)
+}
+
+/**
+ * Erases up to `maxBytes` of each free block of the engine's allocator, dlmalloc, which would else be stored with the object. A block has
+ * its size and its flags at byte 4, and a free one its links in the first 32 bytes.
+ */
+export function eraseFree(maxBytes: u32): void {
+  const end = <u64>size() << 16
+  for (let at = <u64>load<usize>(FIRST_BLOCK) - 8; at + 8 <= end; ) {
+    const head = load<u32>(<usize>at + 4)
+    const length = head & ~7
+    if (length < 16 || at + length > end) return
+    if (!(head & IS_IN_USE) && length > 32) memory.fill(<usize>at + 32, 0, min(length - 32, maxBytes))
+    at += length
+  }
 }
 
 export function steps(): f64 {

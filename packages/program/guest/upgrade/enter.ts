@@ -90,7 +90,10 @@ export function enter(): void {
     ...endWork(header),
     ...notedLists(),
   }
-  if (header.timers > 0) logWarning(`the upgrade has ended ${header.timers} timers; schedule() sets one that outlasts upgrades`)
+  if (header.timers > 0)
+    logWarning(
+      `the upgrade has ended ${header.timers === 1 ? 'a timer' : `${header.timers} timers`}; schedule() sets one that outlasts upgrades`,
+    )
   host(ANSWER, -1, JSON.stringify({ report, obstacles: obstaclesOf(header) }))
 }
 

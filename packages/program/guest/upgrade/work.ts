@@ -137,7 +137,24 @@ export function endWork({ timers: count, work }: Header): Pick<UpgradeReport, 'e
 
 /** The methods that are in the middle of their own work, and that the new class does not allow to be ended. */
 export function obstaclesOf({ work }: Header): string[] {
-  const allowed: unknown = Reflect.get(classes.get('default') ?? {}, 'interruptible')
+  const allowed = interruptible()
   const working = [...(work?.calls ?? []).filter(({ isWorking }) => isWorking), ...(work?.effects ?? []).filter(({ isSent }) => isSent)]
-  return countByMethod(working.filter(({ method }) => !(Array.isArray(allowed) && allowed.includes(method)))).map(({ method }) => method)
+  return countByMethod(working.filter(({ method }) => !allowed.includes(method))).map(({ method }) => method)
+}
+
+/**
+ * The methods that are in the middle of their own work in the heap of one object. An effect that was begun after the upgrade, and that no
+ * call waits for, is taken for that of an endless loop.
+ */
+export function methodsAtWork(upgradedMs: number): string[] {
+  const effects = [...outbox.values()]
+  const working = new Set([...timers.values(), ...effects].map(({ call }) => call))
+  const earlier = effects.filter(({ begunMs = upgradedMs }) => begunMs < upgradedMs).map(({ call }) => call)
+  return [...new Set([...[...waiting].filter((call) => working.has(call)), ...earlier].map(methodOf))]
+}
+
+/** The methods whose work an upgrade to this class may end. */
+export function interruptible(): string[] {
+  const listed: unknown = Reflect.get(classes.get('default') ?? {}, 'interruptible')
+  return Array.isArray(listed) ? listed.filter((method) => typeof method === 'string') : []
 }

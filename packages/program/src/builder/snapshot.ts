@@ -114,6 +114,9 @@ export async function snapshot(
 
   const set = (object: number, name: string, value: number): number => call('qjs_set_prop_string', object, place(name), value)
   call('_initialize')
+  // This is too large for the allocator's first segment, so it begins the one that grows.
+  const firstBlock = call('malloc', 1 << 16)
+  call('free', firstBlock)
   call('qjs_init')
   for (const name of Object.keys(exports).filter((one) => one.startsWith('setup:'))) {
     if (call(name, call('qjs_get_context_ptr'), call('qjs_get_runtime_ptr')) !== 0) throw new Error(`${name} has failed`)
@@ -128,7 +131,8 @@ export async function snapshot(
   set(shared, 'files', call('qjs_new_string', place(files), Buffer.byteLength(files)))
   erase(linesAt, lines.length)
   for (const script of options.scripts) evaluate(script, 'runtime.js')
-  call('prepare', call('qjs_get_prop_string', shared, place('entry')), Math.floor(options.maxHeapBytes / 65_536), options.maxSteps)
+  const entry = call('qjs_get_prop_string', shared, place('entry'))
+  call('prepare', entry, Math.floor(options.maxHeapBytes / 65_536), options.maxSteps, firstBlock)
   call('qjs_set_interrupt_handler', 1)
   call('qjs_set_promise_rejection_handler', 1)
   isWatching = true

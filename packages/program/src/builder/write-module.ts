@@ -2,7 +2,7 @@ import { ByteReader, ByteWriter } from '@dwcp/base'
 
 const [CUSTOM, IMPORTS, MEMORY, EXPORTS, DATA] = [0, 2, 5, 7, 11]
 const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind']
-const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'size', 'split']
+const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'eraseFree', 'size', 'split']
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16
 

@@ -173,6 +173,7 @@ export class KeptWorkload implements DurableWorkload {
       state: this.#state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
       lastTrap: this.#lastTrap,
+      checkpointError: this.#schedule.error,
       isStoppedForMove: this.#move === 'stopped',
       isAsleep: this.sleep !== undefined,
       unsafeBytes: this.#disks.gate.unsafeBytes,
@@ -208,7 +209,10 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   copy(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
-    return this.#checkpointer.lend(sink, signal, () => this.#checkSettled())
+    const lent = this.#checkpointer.lend(sink, signal, () => this.#checkSettled())
+    // The files of a sleeper may be damaged. Waking verifies them, and lets a keeper take over.
+    lent.catch(() => this.#cycle.awake()).catch(ignore)
+    return lent
   }
 
   handOver(): LogShipping {

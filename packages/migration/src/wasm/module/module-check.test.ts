@@ -53,7 +53,7 @@ describe('what cannot be carried is refused, with the reason', () => {
     ['an imported table', { imports: [[...text('dwcp'), ...text('t'), 1, FUNCREF, 0, 1]], exports: [step] }, /imports a table/],
     ['an imported global', { imports: [[...text('dwcp'), ...text('g'), 3, I32, 0]], exports: [step] }, /imports a global/],
     ['a function of another module', { imports: [importedFunction('env', 'abort', 1)] }, /imports env\.abort/],
-    ['a function that the host does not offer', { imports: [importedFunction('dwcp', 'sleep', 1)] }, /dwcp\.sleep, which does not exist/],
+    ['a function that the host does not offer', { imports: [importedFunction('dwcp', 'spawn', 1)] }, /dwcp\.spawn, which does not exist/],
     ['a host function of another type', { imports: [importedFunction('dwcp', 'now', 1)] }, /its type is \(->f64\)/],
     ['no step', { exports: [exported('stop', 0, 0)] }, /does not export the function step/],
     ['a step that is no function', { exports: [exported('step', 2, 0)] }, /does not export the function step/],

@@ -40,6 +40,8 @@ class Stop extends Error {}
 const MAX_SENT_BYTES = 64 << 20
 const ANSWER_OVERHEAD_BYTES = 64
 const MAX_REASON_BYTES = 32 << 10
+/** A small object has used only the start of each free block. Erasing the rest would be slow, and make it take memory. */
+const ERASED_BYTES = 32 << 10
 
 /** One instance of a class's engine. It takes the heap of one object after another. */
 export class Heap {
@@ -48,7 +50,7 @@ export class Heap {
   layers: readonly Uint8Array[] = []
   /** The object that it had last. */
   owner = 0
-  readonly #exports: Readonly<Record<string, (() => number) | undefined>>
+  readonly #exports: Readonly<Record<string, ((value?: number) => number) | undefined>>
   readonly #memory: EngineMemory
   #bytes: Buffer = ZEROS
   #running:
@@ -110,7 +112,12 @@ export class Heap {
   save(below: readonly Uint8Array[], image: ArrayBuffer): Uint8Array {
     const pages = Math.max(this.heapBytes, image.byteLength) / WASM_PAGE_BYTES
     if (pages * WASM_PAGE_BYTES > this.memoryBytes) this.#memory.grow(pages - this.memoryBytes / WASM_PAGE_BYTES)
-    const diff = diffOf(this.#memory.buffer, pages, image)
+    const erasing = (maxBytes: number): Uint8Array => {
+      this.#exports['eraseFree']?.(maxBytes)
+      return diffOf(this.#memory.buffer, pages, image)
+    }
+    const small = this.heapBytes > image.byteLength ? undefined : erasing(ERASED_BYTES)
+    const diff = small !== undefined && small.length <= ERASED_BYTES ? small : erasing(this.heapBytes)
     this.layers = [...below, diff]
     return diff
   }

@@ -32,11 +32,12 @@ export type Listener = (sleeper: Sleeper, values: never, body: Buffer) => void
 /** The rest of a shard, as an object sees it. */
 export interface Hooks {
   readonly listeners: Readonly<Record<string, Listener>>
-  /** Offers an object the versions that it has not seen. */
+  /** Offers an object the versions that it has not seen, unless its work under way stands against that. */
   upgrade(sleeper: Sleeper): void
 }
 
-export const FULL = 'the shard of this object is full, so the call was not carried out; delete objects, or give the workload more memory'
+const FULL =
+  'the shard of this object is full, so the call was not carried out; delete objects, or give the workload more memory and upgrade it'
 const NODE_BYTE = 0x21
 const [MAX_TRAPS, TRAP_WINDOW_MS, MAX_TRAPPED_NAMES] = [3, 60_000, 256]
 const FULL_RETRY_MS = 10_000
@@ -128,7 +129,7 @@ export class Objects {
   call(name: string, work: Work): Buffer | Refusal {
     const known = this.named(name)
     if (known !== undefined) return this.run(known, work)
-    const refusal = this.#pauseOf(name) ?? (this.#store.roomBytes < this.#store.reserveBytes ? { message: FULL } : undefined)
+    const refusal = this.#pauseOf(name) ?? (this.#store.isFull ? { message: FULL } : undefined)
     if (refusal !== undefined) return refusal
     const sleeper = this.add(name)
     for (const request of this.beginning(name, this.#versions.current)) this.#turn(sleeper, { request, isForced: true })
@@ -142,7 +143,7 @@ export class Objects {
     const refusal = (work.isOwed || work.isForced ? undefined : this.#pauseOf(sleeper.name)) ?? this.#catchUp(sleeper)
     const wasBusy = sleeper.isBusy
     const result = refusal ?? this.#turn(sleeper, work)
-    if (wasBusy) this.#upgradeIfQuiet(sleeper)
+    if (wasBusy) this.#upgrade(sleeper)
     this.settle(sleeper)
     return result
   }
@@ -195,15 +196,27 @@ export class Objects {
     return reply
   }
 
-  #upgradeIfQuiet(sleeper: Sleeper): void {
-    if (sleeper.offered === this.#store.state.version || sleeper.isBusy || sleeper.presence !== PRESENCE.kept) return
+  /** Asks the heap of an object a question of the shard. @returns undefined if that has failed. */
+  ask(sleeper: Sleeper, request: Buffer): unknown {
+    const result = this.#turn(sleeper, { request, isForced: true })
+    return isRefusal(result) ? undefined : JSON.parse(result.toString('utf8', 1))
+  }
+
+  /** How many objects have to pause. */
+  get paused(): number {
+    return [...this.#store.state.traps.values()].filter((timesMs) => (timesMs.at(-MAX_TRAPS) ?? 0) + TRAP_WINDOW_MS > Date.now()).length
+  }
+
+  #upgrade(sleeper: Sleeper): void {
+    if (sleeper.offered === this.#store.state.version || sleeper.presence !== PRESENCE.kept) return
     this.#hooks.upgrade(sleeper)
     this.#host.note(this.#note)
   }
 
   #catchUp(sleeper: Sleeper): Refusal | undefined {
     const { state } = this.#store
-    this.#upgradeIfQuiet(sleeper)
+    // What a busy object is about to hear may end its work, so it is asked afterwards.
+    if (!sleeper.isBusy) this.#upgrade(sleeper)
     if (sleeper.base === 0) {
       const message = 'the upgrade from a shared heap could not carry this object; see dwcp objects, and upgrade again or revert'
       return { message, retryMs: this.#host.now() + TRAP_WINDOW_MS }

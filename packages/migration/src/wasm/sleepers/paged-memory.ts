@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { closeSync, openSync, readSync, unlinkSync, writeSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import type { Hash } from '@dwcp/native-rdma/hash'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import type { PageTracker, ProgramMemory } from '../module/program-memory.js'
 import { PAGE_BYTES } from '../page-lists.js'
@@ -20,10 +21,13 @@ export interface PagingOptions {
   readonly image?: ImageFile | undefined
   /** @defaultValue 16 MiB */
   readonly cacheBytes?: number | undefined
+  /** With this, each page that is read from a file is verified. `onDamage` hears of an error before it is thrown. */
+  readonly check?: { readonly hash: Pick<Hash, 'hashPages'>; onDamage(error: Error): void } | undefined
 }
 
 export const BLOCK_BYTES: number = 2 * PAGE_BYTES
 const CACHE_BYTES = 16 << 20
+const HASH_BYTES = 16
 /** Where a block is that the cache lacks. */
 const PLACE = { zeros: 0, image: 1, scratch: 2 } as const
 
@@ -41,6 +45,8 @@ export class PagedMemory implements ProgramMemory {
   /** The cached blocks that no file has. */
   readonly #changed = new Set<number>()
   #places = new Uint8Array(0)
+  /** Of each page that a file has. They are undefined while a checkpoint is loaded, which its reader verifies. */
+  #hashes: Buffer | undefined
   #written: Set<number> | undefined
   #image: number | undefined
   #scratch: number | undefined
@@ -50,9 +56,14 @@ export class PagedMemory implements ProgramMemory {
     this.maxBytes = maxBytes
     this.#options = options
     this.growTo(Math.max(WASM_PAGE_BYTES, image?.memoryBytes ?? 0))
-    if (image === undefined) return
+    if (image === undefined) return void this.expect(new Uint8Array(0))
     this.#image = openSync(image.path, 'r')
     this.#places.fill(PLACE.image, 0, image.memoryBytes / BLOCK_BYTES)
+  }
+
+  /** Takes the hashes of all pages, once the checkpoint is loaded. */
+  expect(hashes: Uint8Array): void {
+    this.#hashes = Buffer.concat([hashes], (this.#places.length * BLOCK_BYTES * HASH_BYTES) / PAGE_BYTES)
   }
 
   /** Gives a block to read. It must not be kept beyond the next change of that block. */
@@ -61,7 +72,7 @@ export class PagedMemory implements ProgramMemory {
     if (block === undefined) {
       this.#makeRoom()
       block = Buffer.allocUnsafeSlow(BLOCK_BYTES)
-      this.#readFile(index * BLOCK_BYTES, block)
+      this.#readStored(index * BLOCK_BYTES, block)
     } else this.#cache.delete(index)
     this.#cache.set(index, block)
     return block
@@ -82,6 +93,7 @@ export class PagedMemory implements ProgramMemory {
     const places = new Uint8Array((2 * this.lengthBytes) / BLOCK_BYTES)
     places.set(this.#places)
     this.#places = places
+    if (this.#hashes !== undefined) this.expect(this.#hashes)
   }
 
   write(pages: Uint32Array, bytes: Uint8Array): void {
@@ -99,7 +111,7 @@ export class PagedMemory implements ProgramMemory {
         pages[end] === next && !this.#cache.has(next >>> 1) && this.#places[next >>> 1] === this.#places[page >>> 1]
       while (cached === undefined && follows(page + end - first)) end++
       const target = bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES)
-      if (cached === undefined) this.#readFile(page * PAGE_BYTES, target)
+      if (cached === undefined) this.#readStored(page * PAGE_BYTES, target)
       else cached.copy(target, 0, (page & 1) * PAGE_BYTES)
     }
     return bytes
@@ -116,12 +128,18 @@ export class PagedMemory implements ProgramMemory {
     return { collect, close: () => void (this.#written = undefined) }
   }
 
-  #readFile(atBytes: number, into: Uint8Array): void {
+  #readStored(atBytes: number, into: Uint8Array): void {
     const place = this.#places[Math.floor(atBytes / BLOCK_BYTES)]
     const file = place === PLACE.image ? this.#image : place === PLACE.scratch ? this.#scratch : undefined
     if (file === undefined) return void into.fill(0)
     const startBytes = place === PLACE.image ? (this.#options.image?.startBytes ?? 0) : 0
-    if (readSync(file, into, 0, into.length, startBytes + atBytes) < into.length) throw new Error('the file with its objects is too short')
+    const { check } = this.#options
+    const isWhole = readSync(file, into, 0, into.length, startBytes + atBytes) === into.length
+    const [found, from] = [check?.hash.hashPages(into, PAGE_BYTES), (atBytes / PAGE_BYTES) * HASH_BYTES]
+    if (isWhole && (found === undefined || (this.#hashes?.subarray(from, from + found.length).equals(found) ?? true))) return
+    const error = new Error('the file with its objects is damaged')
+    check?.onDamage(error)
+    throw error
   }
 
   #makeRoom(): void {
@@ -141,6 +159,7 @@ export class PagedMemory implements ProgramMemory {
       return false
     }
     this.#places[index] = PLACE.scratch
+    this.#hashes?.set(this.#options.check?.hash.hashPages(block, PAGE_BYTES) ?? [], ((index * BLOCK_BYTES) / PAGE_BYTES) * HASH_BYTES)
     return this.#changed.delete(index)
   }
 }

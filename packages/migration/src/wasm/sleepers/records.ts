@@ -113,9 +113,10 @@ export class Records {
 
   /** Notes why an upgrade could not carry an object, or that this is over. */
   setNotUpgraded({ name }: Sleeper, reason: string | undefined): void {
-    const key = keyOf(TABLE.notUpgraded, [], name)
-    if (reason === undefined) this.#store.tree.delete(key)
-    else this.#store.tree.set(key, Buffer.from(reason.slice(0, MAX_REASON_LENGTH)))
+    const [key, { state, tree }] = [keyOf(TABLE.notUpgraded, [], name), this.#store]
+    state.notUpgraded += Number(reason !== undefined) - Number(tree.get(key) !== undefined)
+    if (reason === undefined) tree.delete(key)
+    else tree.set(key, Buffer.from(reason.slice(0, MAX_REASON_LENGTH)))
   }
 
   /** Answers the request `N` with the first names, how many there are from there on, and why some of them were not upgraded. */
@@ -135,6 +136,6 @@ export class Records {
       if (length <= MAX_LIST_LENGTH && names.push(name) > 0 && reason !== undefined) notUpgraded.push([name, reason])
       return true
     })
-    return `J${JSON.stringify({ names, count, notUpgraded })}`
+    return `J${JSON.stringify({ names, count, notUpgraded, upgrading: this.#store.behind })}`
   }
 }

@@ -59,15 +59,22 @@ export interface ShardState {
   incarnation: string
   /** Numbers objects, bases, readers and links. */
   lastNumber: number
-  /** How many objects are listed. */
+  /** How many objects are listed, and how many of them as not upgraded. */
   objects: number
+  notUpgraded: number
   /** Counts the upgrades from 1. The versions in `modules` are stored, since objects still need them. */
   version: number
   modules: number[]
+  /** The former versions that no object may skip, since they or their successors have the method `upgraded`. */
+  stops: number[]
+  /** When the last upgrade was ordered, the methods whose work it may end, and whether its class has `upgraded`. */
+  upgradedMs: number
+  interruptible: readonly string[]
+  converts: boolean
   /** How many objects have been offered each version, and no later one. */
   readonly offered: Map<number, number>
-  /** The objects between these ids have not been looked at since the last upgrade. */
-  sweep: { after: number; readonly last: number; atMs: number } | undefined
+  /** The objects between these ids have not been looked at since the last upgrade. Another pass begins behind `againAfter`. */
+  sweep: { after: number; readonly last: number; atMs: number; againAfter?: number } | undefined
   readonly bases: Map<number, Base>
   rewinds: number
   feedStart: number
@@ -138,8 +145,18 @@ export class ShardStore {
     const counts = { envChanges: 0, lastNumber: 0, objects: 0, rewinds: 0, feedStart: 0, firstPosition: 0, watchBlocks: 0 }
     const effects = { incarnation: '', lastEffect: 0, openEffects: 0, lastLane: 0, poll: undefined, isPollRewound: false }
     const maps = { offered: new Map(), bases: new Map(), traps: new Map(), readers: new Map(), links: new Map() }
-    const lists = { modules: [], readyReaders: [], droppedLinks: [] }
-    const fresh: ShardState = { env: undefined, ...counts, ...effects, ...maps, ...lists, version: 1, sweep: undefined, tickMs: undefined }
+    const upgrades = {
+      version: 1,
+      modules: [],
+      stops: [],
+      upgradedMs: 0,
+      interruptible: [],
+      converts: false,
+      notUpgraded: 0,
+      sweep: undefined,
+    }
+    const lists = { readyReaders: [], droppedLinks: [] }
+    const fresh: ShardState = { env: undefined, ...counts, ...effects, ...maps, ...upgrades, ...lists, tickMs: undefined }
     this.state = Object.assign(fresh, stored && JSON.parse(stored.toString(), (_, value) => (value?.map?.[0] ? new Map(value.map) : value)))
   }
 
@@ -152,6 +169,16 @@ export class ShardStore {
   /** What is free beside the reserve. It is negative when that is in use. */
   get roomBytes(): number {
     return this.#memory.maxBytes - this.reserveBytes - this.tree.usedBytes
+  }
+
+  /** Whether it takes no new object. */
+  get isFull(): boolean {
+    return this.roomBytes < this.reserveBytes
+  }
+
+  /** How many objects the last upgrade has not reached yet. */
+  get behind(): number {
+    return [...this.state.offered].reduce((sum, [version, count]) => sum + (version < this.state.version ? count : 0), 0)
   }
 
   saveState(): void {

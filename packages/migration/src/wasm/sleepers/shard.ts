@@ -19,6 +19,14 @@ export interface NextBuild {
   readonly firstPart: Uint8Array | undefined
 }
 
+/** What an operator must know of a shard. */
+export interface ShardCondition {
+  readonly isFull: boolean
+  /** How many objects have kept their former code, and how many refuse calls because they keep failing. */
+  readonly notUpgraded: number
+  readonly paused: number
+}
+
 /** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
 export const NO_ENV = 'the class has not been given its env, so the call was not carried out: see dwcp logs'
 const NO_CALL = 'this workload is a class, and the request is no call; use client.program or `dwcp call`'
@@ -80,6 +88,10 @@ export class Shard {
     return this.#store.state.openEffects
   }
 
+  get condition(): ShardCondition {
+    return { isFull: this.#store.isFull, notUpgraded: this.#store.state.notUpgraded, paused: this.#objects.paused }
+  }
+
   /** Requests and other work take turns. @returns 1 if more may be left. */
   step(budget: number): 0 | 1 {
     const { state } = this.#store
@@ -112,7 +124,7 @@ export class Shard {
   enter(): void {
     const parts = { store: this.#store, objects: this.#objects, effects: this.#effects, links: this.#links }
     enterSharedState(this.#host, this.#versions.current, parts)
-    this.#upgrades.beginSweep()
+    this.#upgrades.begin(this.#versions.current)
     this.save()
   }
 
@@ -152,8 +164,7 @@ export class Shard {
       memory.maxBytes = next.maxMemoryBytes
       // The env may have changed since the trial.
       this.#setEnv(this.#upgrades.changeEnv(code, envChange).env)
-      this.#versions.upgrade(code)
-      this.#upgrades.beginSweep()
+      this.#upgrades.begin(code)
       state.traps.clear()
       this.save()
     }

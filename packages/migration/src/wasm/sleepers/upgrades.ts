@@ -1,7 +1,7 @@
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
-import { FULL, nodeRequest, type Objects } from './objects.js'
+import { nodeRequest, type Objects } from './objects.js'
 import { PRESENCE, type Sleeper } from './records.js'
 import type { ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
@@ -32,7 +32,11 @@ interface Carried {
 const SWEEP_MS = 20
 /** How many objects that need nothing the sweep passes at a time. */
 const SWEEP_BATCH = 256
-const BUSY = 'it has had calls or effects under way since the upgrade, and is carried when they have ended'
+/** So long an upgrade waits for the work under way of an object, as for that of a shared heap. */
+const GRACE_MS = 10_000
+const FULL = 'its shard has no room for that; delete objects or give the workload more memory, and upgrade again'
+/** An upgrade tries at least so many named objects, and fails if none of them can be carried. */
+const MIN_TRIED = 3
 const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
 
@@ -46,14 +50,14 @@ export class Upgrades {
     this.#parts = parts
   }
 
-  /** Offers an object each version after its last offer, in their order, since `upgraded` knows the fields of the one before it. */
+  /** Offers an object the versions after its last offer, in their order, since `upgraded` knows the fields of the one before it. */
   catchUp(sleeper: Sleeper): void {
     const { store, versions, objects } = this.#parts
-    this.#host.note(`{"object":${sleeper.id},"upgrade":true}`)
-    objects.awake.save(sleeper)
     // A new constructor may begin an effect, and then the next version has to wait.
-    while (sleeper.offered < store.state.version && !sleeper.isBusy && sleeper.presence === PRESENCE.kept) {
-      const version = sleeper.offered + 1
+    while (sleeper.offered < store.state.version && sleeper.presence === PRESENCE.kept && this.#mayLeave(sleeper)) {
+      this.#host.note(`{"object":${sleeper.id},"upgrade":true}`)
+      objects.awake.save(sleeper)
+      const version = versions.after(sleeper.offered)
       const target = { code: versions.code(version), ground: versions.ground(version), env: store.state.env }
       const carried = this.#carry(sleeper, target, { ...this.#host, note: SILENCE.note })
       if (typeof carried === 'string') this.giveUp(sleeper, carried)
@@ -64,30 +68,38 @@ export class Upgrades {
   /** Lets an object keep its code in the place of the next version. */
   giveUp(sleeper: Sleeper, reason: string): void {
     const { objects } = this.#parts
-    objects.logError(sleeper, `the upgrade could not carry this object, which keeps its former code: ${reason}`)
+    objects.logError(sleeper, `the upgrade could not carry ${nameOf(sleeper)}, which keeps its former code: ${reason}`)
     objects.records.setNotUpgraded(sleeper, reason.split('\n')[0])
     this.#offer(sleeper)
     objects.touch(sleeper)
   }
 
-  beginSweep(): void {
-    const { state } = this.#parts.store
-    state.sweep = { after: 0, last: state.lastNumber, atMs: 0 }
+  /** Begins to carry the objects to a build, which becomes the present one. */
+  begin(code: Code): void {
+    const [{ versions }, { state }] = [this.#parts, this.#parts.store]
+    const answer = this.#askNew(code, nodeRequest('rules')).at(-1)
+    const { converts, interruptible }: Pick<typeof state, 'converts' | 'interruptible'> = JSON.parse(String(answer).slice(1))
+    if (code !== versions.current) versions.upgrade(code, converts)
+    Object.assign(state, { converts, interruptible, upgradedMs: this.#host.now() })
+    // If each upgrade began with the first object, frequent ones would never reach the last.
+    state.sweep = { after: state.sweep?.after ?? 0, last: state.lastNumber, atMs: 0, ...(state.sweep && { againAfter: 0 }) }
   }
 
-  /** Carries the next object that is behind. One that is busy is only reported. */
+  /** Carries the next object that is behind. It comes back to the busy ones when they have had their time. */
   sweep(): void {
     const { objects, store } = this.#parts
-    const { sweep, version } = store.state
+    const { sweep, upgradedMs, version } = store.state
     for (let left = SWEEP_BATCH; sweep !== undefined && left > 0; left--) {
       const sleeper = objects.byId(objects.records.idAfter(sweep.after))
-      if (sleeper === undefined || sleeper.id > sweep.last) return void (store.state.sweep = undefined)
+      if (sleeper === undefined || sleeper.id > sweep.last) {
+        const { againAfter: after, last } = sweep
+        return void (store.state.sweep = after === undefined ? undefined : { after, last, atMs: upgradedMs + GRACE_MS })
+      }
       sweep.after = sleeper.id
       if (sleeper.offered === version || sleeper.presence !== PRESENCE.kept) continue
-      if (sleeper.isBusy) objects.records.setNotUpgraded(sleeper, BUSY)
-      if (sleeper.isBusy) continue
       sweep.atMs = this.#host.now() + SWEEP_MS
       this.catchUp(sleeper)
+      if (sleeper.offered < version && this.#host.now() < upgradedMs + GRACE_MS) sweep.againAfter ??= sleeper.id - 1
       return objects.settle(sleeper)
     }
   }
@@ -96,7 +108,7 @@ export class Upgrades {
    * Carries copies of the main object and of the first others, and changes nothing. All objects must be saved.
    *
    * @param limits - It ends after so many objects, or after so much time.
-   * @throws Error if the main object cannot be carried.
+   * @throws Error if the main object cannot be carried, or none of several others.
    */
   rehearse(code: Code, env: string | undefined, limits: { readonly objects: number; readonly ms: number }): UpgradeReport {
     const { objects, store } = this.#parts
@@ -107,10 +119,7 @@ export class Upgrades {
       if (sleeper.isBusy && sleeper.name !== '') return
       const carried = this.#carry(sleeper, target, SILENCE)
       if (typeof carried === 'string' && sleeper.name === '') throw new Error(carried)
-      if (typeof carried === 'string')
-        return void failures.push(
-          `the object ${JSON.stringify(sleeper.name)} cannot be carried, and keeps its code: ${carried.split('\n')[0]}`,
-        )
+      if (typeof carried === 'string') return void failures.push(`${nameOf(sleeper)} cannot be carried: ${carried.split('\n')[0]}`)
       objects.awake.release(carried.heap, target.ground)
       const { report }: { report: UpgradeReport } = JSON.parse(String(carried.outcomes.at(-1)?.sent.at(-1)?.[1]))
       // Its work under way ends before it is carried.
@@ -118,11 +127,14 @@ export class Upgrades {
     }
     const main = objects.named('')
     attempt(main)
+    const ofMain = reports.length
+    const hasTime = (): boolean => reports.length - ofMain + failures.length < MIN_TRIED || performance.now() < untilMs
     for (let id = objects.records.idAfter(0), left = limits.objects; id !== undefined && left > 0; id = objects.records.idAfter(id), left--)
-      if (id !== main?.id && performance.now() < untilMs) attempt(objects.byId(id))
-    const [tried, count] = [reports.length + failures.length, store.state.objects]
-    const rest = `${tried} of ${count} objects were tried; each is carried by itself, and dwcp objects shows those that cannot be`
-    return joinReports(reports, count - failures.length, [...failures.slice(0, MAX_WARNED_OBJECTS), ...(tried < count ? [rest] : [])])
+      if (id !== main?.id && hasTime()) attempt(objects.byId(id))
+    if (reports.length === ofMain && failures.length >= MIN_TRIED)
+      throw new Error(`none of the ${failures.length} named objects that were tried has taken the new code; ${failures[0]}`)
+    const counts = { objects: store.state.objects, tried: reports.length + failures.length, notCarried: failures.length }
+    return { ...counts, ...joinReports(reports, failures.slice(0, MAX_WARNED_OBJECTS)) }
   }
 
   /**
@@ -131,16 +143,33 @@ export class Upgrades {
    * @returns its answer, and the env afterwards.
    */
   changeEnv(code: Code, change: unknown): { readonly answer: Buffer; readonly env: string | undefined } {
+    const replies = this.#askNew(code, nodeRequest('changeEnv', change ?? null))
+    const stored = replies.length > 1 ? replies[0]?.toString().slice('!["env",'.length, -1) : undefined
+    const env = stored === undefined || stored === 'null' ? this.#parts.store.state.env : stored
+    return { answer: replies.at(-1) ?? Buffer.alloc(0), env }
+  }
+
+  /** Whether an object has nothing under way, or has had its time and only work that may be ended. */
+  #mayLeave(sleeper: Sleeper): boolean {
+    const { objects, store } = this.#parts
+    const { interruptible, upgradedMs } = store.state
+    if (!sleeper.isBusy || this.#host.now() < upgradedMs + GRACE_MS) return !sleeper.isBusy
+    const methods = objects.ask(sleeper, nodeRequest('atWork', upgradedMs))
+    const lasting = Array.isArray(methods) ? methods.filter((method) => !interruptible.includes(method)).join(', ') : 'its work'
+    if (lasting === '') return true
+    objects.records.setNotUpgraded(sleeper, `it waits for ${lasting} to end; to end that, upgrade with it in static interruptible`)
+    return false
+  }
+
+  /** @returns the replies of a heap without an object. */
+  #askNew(code: Code, request: Buffer): Buffer[] {
     const { objects, store, versions } = this.#parts
-    const { env } = store.state
     const ground = code === versions.current ? versions.ground(store.state.version) : groundOf(code)
     const heap = objects.awake.borrow(ground, ground.layers)
-    const requests = [...objects.beginning('', { ...code, importsEnv: true }), nodeRequest('changeEnv', change ?? null)]
-    const { sent, trap } = this.#serve(heap, requests, SILENCE)
+    const { sent, trap } = this.#serve(heap, [...objects.beginning('', { ...code, importsEnv: true }), request], SILENCE)
     if (trap !== undefined) throw new Error(trap)
     objects.awake.release(heap, ground)
-    const stored = sent.length > 1 ? sent[0]?.[1].toString().slice('!["env",'.length, -1) : undefined
-    return { answer: sent.at(-1)?.[1] ?? Buffer.alloc(0), env: stored === undefined || stored === 'null' ? env : stored }
+    return sent.map(([, bytes]) => bytes)
   }
 
   /** @returns why it has failed, if it has. */
@@ -165,9 +194,7 @@ export class Upgrades {
 
   #adopt(sleeper: Sleeper, version: number, { heap, outcomes }: Carried): void {
     const { objects, store, versions } = this.#parts
-    // The new heap has about as much as the former one, and the first of a lineage some more.
-    if (store.roomBytes + store.reserveBytes / 2 < 4 * sleeper.diff.length + 2 * (outcomes.at(-1)?.sentBytes ?? 0))
-      return this.giveUp(sleeper, FULL)
+    if (!this.#fits(sleeper, version, { heap, outcomes })) return this.giveUp(sleeper, FULL)
     const formerBase = sleeper.base
     const base = objects.joinBase(sleeper.name, version, 'carried')
     Object.assign(sleeper, { base, ground: 'new', isBusy: heap.isBusy, envChanges: store.state.envChanges })
@@ -180,9 +207,22 @@ export class Upgrades {
     this.#parts.onCarried(sleeper.id)
   }
 
+  /** An upgrade must not take the room that calls need. So an object that it makes larger has to leave as much as a new one. */
+  #fits({ diff }: Sleeper, version: number, { heap, outcomes }: Carried): boolean {
+    const { store, versions } = this.#parts
+    const roomBytes = store.roomBytes - 2 * (outcomes.at(-1)?.sentBytes ?? 0) + diff.length
+    if (roomBytes - 5 * heap.heapBytes >= store.reserveBytes) return true
+    const { image, layers } = versions.ground(version)
+    const { length } = heap.save(layers, image)
+    // The first of a lineage is stored once more, as its base.
+    return roomBytes - 2.5 * length >= (length > 1.1 * diff.length ? store.reserveBytes : 0)
+  }
+
   #offer(sleeper: Sleeper): void {
-    this.#parts.versions.countOffered(++sleeper.offered, 1)
-    this.#parts.versions.countOffered(sleeper.offered - 1, -1)
+    const [{ versions }, former] = [this.#parts, sleeper.offered]
+    sleeper.offered = versions.after(former)
+    versions.countOffered(sleeper.offered, 1)
+    versions.countOffered(former, -1)
   }
 
   /** @returns the outcome of the last request, or of the one that has trapped. */
@@ -196,6 +236,8 @@ export class Upgrades {
   }
 }
 
+const nameOf = ({ name }: Sleeper): string => (name === '' ? 'the main object' : `the object ${JSON.stringify(name.slice(0, 256))}`)
+
 function splitAtZeros(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = []
   for (let start = 0, end = bytes.indexOf(0); end >= 0; start = end + 1, end = bytes.indexOf(0, start))
@@ -203,7 +245,7 @@ function splitAtZeros(bytes: Uint8Array): Uint8Array[] {
   return parts
 }
 
-function joinReports(reports: readonly UpgradeReport[], objects: number, warnings: readonly string[]): UpgradeReport {
+function joinReports(reports: readonly UpgradeReport[], warnings: readonly string[]): Omit<UpgradeReport, 'objects'> {
   const names = (key: 'kept' | 'added' | 'changed' | 'dropped' | 'transient' | 'warnings'): string[] =>
     [...new Set(reports.flatMap((report) => report[key]))].slice(0, MAX_NAMES - warnings.length)
   const work = (key: 'keptSchedules' | 'endedTimers' | 'endedCalls' | 'unawaitedEffects'): UpgradeWork[] => {
@@ -212,7 +254,6 @@ function joinReports(reports: readonly UpgradeReport[], objects: number, warning
     return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
   }
   return {
-    objects,
     kept: names('kept'),
     added: names('added'),
     changed: names('changed'),

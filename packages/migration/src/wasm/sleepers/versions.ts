@@ -81,8 +81,9 @@ export class Versions {
   }
 
   /** Makes `next` the current build. No object is touched. */
-  upgrade(next: Code): void {
+  upgrade(next: Code, converts: boolean): void {
     const { state } = this.#store
+    if (converts || state.converts) state.stops.push(state.version)
     this.#store.setBlob(keyOf(TABLE.module, [state.version]), this.current.module)
     // They were compiled for the former limit of the memory.
     this.#codes.clear()
@@ -90,6 +91,12 @@ export class Versions {
     state.modules.push(state.version++)
     this.current = next
     this.#collect()
+  }
+
+  /** The version that an object is offered after this one. */
+  after(version: number): number {
+    const { state } = this.#store
+    return state.stops.find((stop) => stop > version) ?? state.version
   }
 
   /** Is 0 for an object that has no heap yet. */
@@ -138,7 +145,7 @@ export class Versions {
     base.samples++
   }
 
-  /** Counts the objects whose last offer was this version. All later versions are kept for them. */
+  /** Counts the objects whose last offer was this version. The later ones that they cannot skip are kept for them. */
   countOffered(version: number, change: 1 | -1): void {
     const { offered } = this.#store.state
     const count = (offered.get(version) ?? 0) + change
@@ -150,7 +157,8 @@ export class Versions {
   #collect(): void {
     const { state } = this.#store
     const [used, oldest] = [new Set([...state.bases.values()].map(({ version }) => version)), Math.min(...state.offered.keys())]
-    const isNeeded = (version: number): boolean => used.has(version) || version > oldest
+    state.stops = state.stops.filter((version) => version > oldest)
+    const isNeeded = (version: number): boolean => used.has(version) || state.stops.includes(version)
     for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))
     state.modules = state.modules.filter(isNeeded)
   }

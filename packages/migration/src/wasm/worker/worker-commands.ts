@@ -86,7 +86,7 @@ export class WorkerWorkload {
         seed: setup.seed,
         restoring: setup.restoring,
         suspect: setup.suspect && new Suspect(setup.suspect),
-        paging: setup.paging,
+        paging: { ...setup.paging, check: { hash: this.#hash, onDamage: endThread } },
         events: {
           onAnswer: (answer) => {
             if (this.#recorder !== undefined) this.#recorder.answer(answer, this.#takeCalls(answer))
@@ -115,6 +115,8 @@ export class WorkerWorkload {
       memory.write(pages, bytes)
       return bytes
     },
+    /** Takes the hashes of the pages of a class that sleeps, which it reads from its image later. */
+    expect: (hashes: Uint8Array): void => this.#require(this.#program).sleepers?.pages.expect(hashes),
     restore: (state: HostState): void => {
       const program = this.#require(this.#program)
       if (program.pages.lengthBytes > state.memoryPages * WASM_PAGE_BYTES) {
@@ -175,6 +177,7 @@ export class WorkerWorkload {
         requestsWaiting: program.clientRequests.waiting,
         nowMs: loop.nowMs,
         dirtyTracking: this.#dirty?.backend,
+        ...(program.sleepers && { shard: program.sleepers.condition() }),
       }
     },
     /** Its call settles when the program gives the answer. */
@@ -400,4 +403,11 @@ export class WorkerWorkload {
     if (thing === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'the worker got a command before it was set up for it')
     return thing
   }
+}
+
+/** Whichever command has met a damaged file, the workload is loaded again. That verifies its checkpoint, and else a keeper takes over. */
+function endThread(error: Error): void {
+  queueMicrotask(() => {
+    throw error
+  })
 }

@@ -217,6 +217,8 @@ test('a stop waits for the guest, and one that is cancelled pulls no plug', PATI
   await expect(cancelled).rejects.toThrow('aborted')
   await eventually(async () => expect(await isStopping()).toBe(false))
   await a.expectRunning()
-  expect(await b.node.operations.call('stop', { workload: 'vm', timeoutMs: 50 })).toMatchObject({ outcome: 'plug pulled' })
+  // The cancelled stop is over a moment after it has written the file.
+  const stopAtOnce = () => b.node.operations.call('stop', { workload: 'vm', timeoutMs: 50 })
+  await eventually(async () => expect(await stopAtOnce()).toMatchObject({ outcome: 'plug pulled' }))
   await expect(b.node.operations.call('stop', { workload: 'vm' }, { role: 'viewer' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
 })

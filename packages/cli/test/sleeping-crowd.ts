@@ -12,7 +12,7 @@ import { LONG } from './durable-nodes.ts'
 const WAYS = ['at once', 'timer', 'schedule', 'fetch', 'call', 'spin', 'forget'] as const
 const DRAWN = [...WAYS, ...Array.from({ length: 20 }, () => WAYS.slice(0, 5)).flat()]
 const CALLERS = 8
-const REST_MS = 20
+const REST_MS = 150
 /** Some schedules outlast a fault or two. */
 const LONGEST_SCHEDULE_MS = 10_000
 

@@ -74,7 +74,7 @@ export interface ShardState {
   /** How many objects have been offered each version, and no later one. */
   readonly offered: Map<number, number>
   /** The objects between these ids have not been looked at since the last upgrade. Another pass begins behind `againAfter`. */
-  sweep: { after: number; readonly last: number; atMs: number; againAfter?: number } | undefined
+  sweep: { after: number; readonly last: number; atMs: number; againAfter?: number; carriedMs?: number | undefined } | undefined
   readonly bases: Map<number, Base>
   rewinds: number
   feedStart: number

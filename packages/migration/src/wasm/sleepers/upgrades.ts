@@ -28,8 +28,9 @@ interface Carried {
   readonly outcomes: readonly Outcome[]
 }
 
-/** After an upgrade, one sleeping object is carried in this time, so that the shard has most of its time for calls. */
-const SWEEP_MS = 20
+/** After the sweep has carried an object, it rests this many times as long, so that the shard has most of its time for calls. */
+const REST_RATIO = 3
+const [MIN_REST_MS, MAX_REST_MS] = [15, 5000]
 /** How many objects that need nothing the sweep passes at a time. */
 const SWEEP_BATCH = 256
 /** So long an upgrade waits for the work under way of an object, as for that of a shared heap. */
@@ -89,6 +90,11 @@ export class Upgrades {
   sweep(): void {
     const { objects, store } = this.#parts
     const { sweep, upgradedMs, version } = store.state
+    // The clock stands still in a slice, so only a later one can tell how long the last object took.
+    if (sweep?.carriedMs !== undefined) {
+      const restMs = Math.min(Math.max(MIN_REST_MS, REST_RATIO * (this.#host.now() - sweep.carriedMs)), MAX_REST_MS)
+      return void Object.assign(sweep, { atMs: this.#host.now() + restMs, carriedMs: undefined })
+    }
     for (let left = SWEEP_BATCH; sweep !== undefined && left > 0; left--) {
       const sleeper = objects.byId(objects.records.idAfter(sweep.after))
       if (sleeper === undefined || sleeper.id > sweep.last) {
@@ -97,7 +103,7 @@ export class Upgrades {
       }
       sweep.after = sleeper.id
       if (sleeper.offered === version || sleeper.presence !== PRESENCE.kept) continue
-      sweep.atMs = this.#host.now() + SWEEP_MS
+      Object.assign(sweep, { atMs: this.#host.now() + 1, carriedMs: this.#host.now() })
       this.catchUp(sleeper)
       if (sleeper.offered < version && this.#host.now() < upgradedMs + GRACE_MS) sweep.againAfter ??= sleeper.id - 1
       return objects.settle(sleeper)

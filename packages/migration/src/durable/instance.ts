@@ -1,5 +1,4 @@
 import { isArrayBuffer } from 'node:util/types'
-import type { LoadQueue } from '@dwcp/base'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import type { WasmDriverOptions, WasmRuntime } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
@@ -17,8 +16,11 @@ import { MemoryDigest } from './memory-digest.js'
 export interface Runtime extends WasmRuntime, Pick<WasmDriverOptions, 'sleepNoteOf'> {
   readonly hash: Hash
   readonly sleepAfterMs: number
-  /** Sleepers take turns here to be loaded. */
-  readonly wakes: LoadQueue<string>
+  /** Sleepers take turns here to be loaded. The published types cannot name its class, which is of a private package. */
+  readonly wakes: {
+    run<Result>(id: string, task: () => Promise<Result>, signal: AbortSignal): Promise<Result>
+    hurry(id: string): void
+  }
 }
 
 interface InstanceOptions {

@@ -56,9 +56,9 @@ export class PagedMemory implements ProgramMemory {
     this.maxBytes = maxBytes
     this.#options = options
     this.growTo(Math.max(WASM_PAGE_BYTES, image?.memoryBytes ?? 0))
-    if (image === undefined) return void this.expect(new Uint8Array(0))
-    this.#image = openSync(image.path, 'r')
-    this.#places.fill(PLACE.image, 0, image.memoryBytes / BLOCK_BYTES)
+    if (image === undefined) this.expect(new Uint8Array(0))
+    else this.#image = openSync(image.path, 'r')
+    this.#places.fill(PLACE.image, 0, (image?.memoryBytes ?? 0) / BLOCK_BYTES)
   }
 
   /** Takes the hashes of all pages, once the checkpoint is loaded. */

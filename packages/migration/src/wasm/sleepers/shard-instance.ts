@@ -5,7 +5,7 @@ import { type EngineInstance, engine, type Imports } from '../module/engine-type
 import { type CheckedModule, checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY } from '../module/module-patch.js'
 import { PagedMemory, type PagingOptions } from './paged-memory.js'
-import { Shard, type ShardCondition } from './shard.js'
+import { Shard } from './shard.js'
 import { hostOver } from './shard-host.js'
 import { NO_WAY_BACK } from './shard-upgrade.js'
 import { loadCode } from './versions.js'
@@ -16,7 +16,7 @@ export interface ShardInstance extends EngineInstance {
   /** Reads the state, so `pages` must be complete at the first call. */
   readonly shard: () => Shard
   /** Gives undefined until the state has been read. */
-  readonly condition: () => ShardCondition | undefined
+  readonly condition: () => Shard['condition']
 }
 
 /** The size of a shard that no node limits. */

@@ -19,14 +19,6 @@ export interface NextBuild {
   readonly firstPart: Uint8Array | undefined
 }
 
-/** What an operator must know of a shard. */
-export interface ShardCondition {
-  readonly isFull: boolean
-  /** How many objects have kept their former code, and how many refuse calls because they keep failing. */
-  readonly notUpgraded: number
-  readonly paused: number
-}
-
 /** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
 export const NO_ENV = 'the class has not been given its env, so the call was not carried out: see dwcp logs'
 const NO_CALL = 'this workload is a class, and the request is no call; use client.program or `dwcp call`'
@@ -88,7 +80,7 @@ export class Shard {
     return this.#store.state.openEffects
   }
 
-  get condition(): ShardCondition {
+  get condition(): { readonly isFull: boolean; readonly notUpgraded: number; readonly paused: number } {
     return { isFull: this.#store.isFull, notUpgraded: this.#store.state.notUpgraded, paused: this.#objects.paused }
   }
 

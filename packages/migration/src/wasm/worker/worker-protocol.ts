@@ -2,7 +2,6 @@ import { messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { WORKLOAD_ERROR_CODES, type WorkloadErrorCode } from '../errors.js'
 import type { PagingOptions } from '../sleepers/paged-memory.js'
-import type { ShardCondition } from '../sleepers/shard.js'
 import type { HostState } from './host-state.js'
 import type { Failures } from './recorder.js'
 import type { SliceInput } from './slice-input.js'
@@ -43,8 +42,11 @@ export interface WasmStats {
   readonly nowMs: number
   /** How dirty pages are found while an export is under way. */
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
-  /** Only a class whose objects sleep has it, and only while the workload is awake. */
-  readonly shard?: ShardCondition | undefined
+  /**
+   * Only a class whose objects sleep has it, and only while the workload is awake. It says whether new objects are refused, how many have
+   * kept their former code, and how many refuse calls because they keep failing.
+   */
+  readonly shard?: { readonly isFull: boolean; readonly notUpgraded: number; readonly paused: number } | undefined
 }
 
 /** What a program hands to its successor in an upgrade. */

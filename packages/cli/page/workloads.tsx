@@ -1,6 +1,6 @@
 import type { FleetWorkload } from '@dwcp/core'
 import type { VNode } from 'preact'
-import { useState } from 'preact/hooks'
+import { useLayoutEffect, useRef, useState } from 'preact/hooks'
 import type { WorkloadRow } from '../src/dashboard/workload-rows.js'
 import { copiesText } from '../src/node/workload-text.js'
 import { right } from '../src/table.js'
@@ -23,11 +23,16 @@ interface WorkloadsProps {
 export function Workloads({ view: { fleet, isLive, mayDeploy }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
   const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
   const { shown, search, pager } = usePaged('workloads', rows, ({ name, node = '', state }) => `${name} ${node} ${state}`)
-  // The workload's row may have been replaced while it moved, and then the browser cannot give the focus back.
+  const moved = useRef<string | undefined>(undefined)
+  // Around a move a workload may be listed nowhere, also after the dialog has closed. The focus that its row loses goes to its next one.
+  useLayoutEffect(() => {
+    if (moved.current === undefined || document.activeElement !== document.body) return
+    const button = [...document.querySelectorAll('button')].find(({ value }) => value === moved.current)
+    button?.focus({ preventScroll: true })
+  })
   const close = (): void => {
-    const button = [...document.querySelectorAll('button')].find(({ value }) => value === moving?.id)
-    const target = button ?? document.querySelector<HTMLElement>('[aria-label="Filter workloads"]')
-    target?.focus()
+    moved.current = moving?.id
+    addEventListener('pointerdown', () => (moved.current = undefined), { once: true })
     setMoving(undefined)
   }
   const whyNone = rows.length > 0 ? 'No workload matches the filter.' : 'Nothing runs here yet. Try: dwcp start hash-chain'

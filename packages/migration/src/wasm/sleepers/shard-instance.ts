@@ -16,7 +16,7 @@ export interface ShardInstance extends EngineInstance {
   /** Reads the state, so `pages` must be complete at the first call. */
   readonly shard: () => Shard
   /** Gives undefined until the state has been read. */
-  readonly condition: () => Shard['condition']
+  readonly condition: () => Shard['condition'] | undefined
 }
 
 /** The size of a shard that no node limits. */

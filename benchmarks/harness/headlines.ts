@@ -41,8 +41,6 @@ const BAD_RELEASE = { suite: 'releases', case: 'judged by its calls' } as const
 const LARGE_PLAN = { suite: 'control', case: 'a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, specs of 20' } as const
 const SLEEPING_CART = { suite: 'sleepers', case: 'HTTP to a sleeping cart' } as const
 const MILLION = { suite: 'sleepers', case: 'a million carts with one keeper' } as const
-const IDLE = { suite: 'idle', case: '1,000 idle workloads' } as const
-const NEVER_ASLEEP = { suite: 'idle', case: '100 workloads that never sleep' } as const
 const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
@@ -117,14 +115,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… first answer after a take-over', ...MILLION, metric: 'first answer after a take-over' },
     { what: '… pause of an upgrade', ...MILLION, metric: 'pause of an upgrade' },
   ],
-  idle: [
-    { what: 'Memory for each of 1,000 idle workloads', ...IDLE, metric: 'memory for each' },
-    { what: '… with a keeper', ...IDLE, case: '1,000 idle workloads with a keeper', metric: 'memory for each' },
-    { what: 'A call that wakes one', ...IDLE, metric: 'a call that wakes one' },
-    { what: 'First answer after a restart', ...IDLE, metric: 'first answer after a restart' },
-    { what: '… with 100 workloads that never sleep', ...NEVER_ASLEEP, metric: 'first answer after a restart' },
-    { what: 'Memory that the node keeps after those have ended', ...NEVER_ASLEEP, metric: 'memory kept after their end' },
-  ],
+  idle: [{ what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' }],
   dev: [
     { what: 'From a save until the new code answers', suite: 'dev', case: 'a save under dwcp dev', metric: 'until the new code answers' },
   ],

@@ -125,7 +125,7 @@ test("the constructor's timers begin afresh and can be cleared; the end of other
   next.pass(10)
   next.call('run', 'clearInterval(this.ticker)')
   next.pass(10)
-  expect([next.call('run', 'return this.ticks'), next.logged]).toEqual([1, [expect.stringContaining('has ended 1 timers')]])
+  expect([next.call('run', 'return this.ticks'), next.logged]).toEqual([1, [expect.stringContaining('has ended a timer')]])
 })
 
 test("an effect of the new constructor does not get the key of the former one's", async () => {

@@ -2,7 +2,7 @@ import { isRefusal, type Objects } from './objects.js'
 import { badRequest, type ShardHost } from './shard-host.js'
 import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE } from './shard-store.js'
 
-/** Who waits for an effect, under which number, its lane or 0, and its fields. */
+/** The head of a stored effect names the object that waits for it, that object's number for it, its lane or 0, and its fields. */
 type Head = readonly [object: number, ownId: number, lane: number, fields: object]
 
 /** The rest of an answer of 1 MiB is for the incarnation and the brackets. */

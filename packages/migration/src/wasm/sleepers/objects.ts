@@ -8,7 +8,7 @@ import type { Code, Versions } from './versions.js'
 /** What an object is asked to do. Without a request, its next timer fires. */
 export interface Work {
   readonly request?: Uint8Array | string
-  /** That of a client's request. Without one, the answer goes to the shard. */
+  /** The ticket of a client's request. Without one, the answer goes to the shard. */
   readonly ticket?: number
   /** Whether it must be done even if the object keeps failing. */
   readonly isOwed?: boolean

@@ -45,7 +45,7 @@ export class PagedMemory implements ProgramMemory {
   /** The cached blocks that no file has. */
   readonly #changed = new Set<number>()
   #places = new Uint8Array(0)
-  /** Of each page that a file has. They are undefined while a checkpoint is loaded, which its reader verifies. */
+  /** The hashes of the pages in the files. They are undefined while a checkpoint is being loaded, since its reader verifies it. */
   #hashes: Buffer | undefined
   #written: Set<number> | undefined
   #image: number | undefined

@@ -288,6 +288,9 @@ export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
 export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
+export type { BackupAccess, CheckpointReport, MachineBackups } from './extensions/backup-types.js'
+export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'
+export type { NodeExtensions } from './extensions/node-extensions.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
@@ -318,9 +321,7 @@ export type { LogLine, LogOptions } from './logs/log-types.js'
 export { type RenewOptions, renewCertificate } from './membership/direct-renewal.js'
 export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { MembershipTransport } from './membership/membership-transport.js'
-export type { BackupAccess, CheckpointReport, MachineBackups } from './node/backup-types.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
-export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './node/hand-over-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
 export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
 export {
@@ -364,6 +365,7 @@ export {
   type NodeRules,
   type TenantRules,
 } from './rulebook.js'
+export type { MigrationTarget } from './scheduling/migration-targets.js'
 export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
 export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {

@@ -21,6 +21,7 @@ import { StateRestores } from '../fleet/state-restores.js'
 import { WorkloadNames } from '../fleet/workload-names.js'
 import { membersOf } from '../membership/group-members.js'
 import { Owned } from '../owned.js'
+import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { FleetDisks } from './fleet-disks.js'
@@ -36,6 +37,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
   readonly publisher: Publisher
   readonly scheduler: Scheduler
+  readonly targets: MigrationTargets
   readonly calls: FleetCalls
   readonly names: WorkloadNames
   readonly disks: FleetDisks
@@ -128,7 +130,8 @@ export function openFleet(
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
-  const scheduler = new Scheduler({ ...context, ...runtime, disks, view, publisher, calls, launches, names, reputation })
+  const targets = new MigrationTargets()
+  const scheduler = new Scheduler({ ...context, ...runtime, disks, view, publisher, calls, launches, names, reputation, targets })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
   const { doors } = own(
     openGuestNetworks({
@@ -147,6 +150,7 @@ export function openFleet(
     view,
     publisher,
     scheduler,
+    targets,
     calls,
     names,
     disks,

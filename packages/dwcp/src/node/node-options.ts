@@ -18,6 +18,7 @@ import type {
 } from '@dwcp/interface'
 import type { MigrateOptions, MigrationLimits, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { WorkloadClient } from '../connect-client.js'
+import type { NodeExtensions } from '../extensions/node-extensions.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import type { NodeFleet, NodeMigrationReport, NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { NodeRights } from '../fleet/rights.js'
@@ -32,11 +33,8 @@ import type { NodeRules } from '../rulebook.js'
 import type { NodeEnv } from '../settings/env-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadFigures } from '../workloads/figure-types.js'
-import type { FindProblems } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
-import type { BackupAccess } from './backup-types.js'
 import type { DrainOptions, DrainReport } from './drain-types.js'
-import type { HandOverAccess } from './hand-over-types.js'
 import type { NodeGroupOptions } from './node-group.js'
 import type { NodeOperations } from './operation-types.js'
 
@@ -206,7 +204,7 @@ export interface Movable {
 }
 
 /** A node. It runs workloads, moves them to other nodes and accepts workloads from them. */
-export interface DwcpNode extends ProgramClient, AsyncDisposable {
+export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable {
   readonly id: NodeId
   readonly address: Address
   /** The nodes, workloads and links of the whole fleet. */
@@ -215,16 +213,8 @@ export interface DwcpNode extends ProgramClient, AsyncDisposable {
   readonly operations: NodeOperations
   /** The settings and secrets of classes (docs/guides/settings.md). */
   readonly env: NodeEnv
-  /** What `@dwcp/control` makes backups of, and restores them with. */
-  readonly backups: BackupAccess
-  /** What `@dwcp/federation` hands workloads over to other clusters with. */
-  readonly handOvers: HandOverAccess
   /** What the administrators of its group have declared about tenants and residence (docs/guides/tenants.md). */
   readonly rules: NodeRules
-  /** Gives it rules, as `startControl` does. Call this before the first `await` after `startNode`, so that no workload runs without them. */
-  obey(rules: NodeRules): void
-  /** Adds what `find` gives to the node's problems, and so to `--check`, the metrics and the dashboard, until the result is disposed. */
-  reportProblems(find: FindProblems): Disposable
   /** A store for the application that all nodes of the fleet share (docs/guides/state.md). */
   readonly state: State
   /** The group that this node is a member of. @throws `ERR_CORE_NO_GROUP` */

@@ -4,6 +4,7 @@ import { checkBoolean, checkBytes, checkInteger, checkObject, checkString } from
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
+import { handOverAccess } from '../extensions/hand-over-access.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
 import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
@@ -14,7 +15,6 @@ import { joinReports } from '../programs/upgrade-reports.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { fleetOrders } from './fleet-orders.js'
-import { handOverAccess } from './hand-over-access.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
@@ -130,7 +130,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     rules: context.rules,
     obey: (rules) => context.rules.obey(rules),
     reportProblems: (find) => context.warnings.add(find),
-    handOvers: handOverAccess(context, parts.runtime, parts.fleet),
+    handOvers: handOverAccess({ ...context, ...parts.runtime, ...parts.fleet }),
+    addMigrationTarget: (target) => parts.fleet.targets.add(target),
     get group() {
       return requireGroup().group
     },

@@ -24,12 +24,12 @@ import { setBounded } from '../links/bounded-map.js'
 import { parseAddress } from '../links/peer-directory.js'
 import { membersOf } from '../membership/group-members.js'
 import { chooseKeepers } from '../scheduling/choose-keepers.js'
+import type { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import { stoppedByOf } from '../workloads/stopped.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { FleetDisks } from './fleet-disks.js'
-import type { CarryToCluster, Overflow } from './hand-over-types.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
@@ -41,6 +41,7 @@ export interface SchedulerParts extends NodeContext, Runtime {
   readonly reputation: Reputation
   readonly launches: Launches
   readonly disks: FleetDisks
+  readonly targets: MigrationTargets
 }
 
 /** Without any demand, `auto` would never see a node fill up. */
@@ -51,8 +52,6 @@ const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ER
 
 /** Starts and moves workloads: here, on a node that the caller names, or on the best one. */
 export class Scheduler {
-  /** Present while a federation runs on this node. */
-  federation: { readonly carry: CarryToCluster; readonly overflow: Overflow } | undefined
   readonly #parts: SchedulerParts
   readonly #self: NodeId
   /** The nodes that were sent a workload, and have not said whether they started it. */
@@ -154,7 +153,7 @@ export class Scheduler {
     if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
     if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
     if (typeof to === 'string' && !to.includes(':')) {
-      const remedy = `give its address as host:port, or write cluster:${to} for a linked cluster`
+      const remedy = ['give its address as host:port', ...this.#parts.targets.hints(to)].join(', or ')
       throw new DwcpError('ERR_CORE_ADDRESS', `${this.#self} knows no node "${to}": ${remedy}`)
     }
     return network.resolve(typeof to === 'string' ? parseAddress(to) : to, signal)

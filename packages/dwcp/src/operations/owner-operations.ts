@@ -1,10 +1,10 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { isLaterShard } from '../programs/shards.js'
+import { unknownScheme } from '../scheduling/migration-targets.js'
 import { withSettings } from '../settings/module-settings.js'
-import { CLUSTER_PREFIX } from '../workloads/handed-over.js'
 import { DEPLOY, type Operations, operation } from './operation.js'
 import { loadProgram } from './program-file.js'
 import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './schemas.js'
@@ -37,20 +37,18 @@ export const OWNER_OPERATIONS: Operations = {
       isPublished: ({ to }, { fleet: { disks, view }, workload }) =>
         !view.isMember(to) || [...view.holders(workload), ...disks.off()].some(({ id, node }) => id === workload && node === to),
     },
-    async handle({ workload, to, ...options }, { fleet: { scheduler, view }, node, signal }) {
+    async handle({ workload, to, ...options }, { fleet: { scheduler, targets, view }, node, signal }) {
       requireMove(workload, node.id, to)
-      const [{ federation }, order] = [scheduler, { ...withoutUndefined(options), signal }]
-      if (to.startsWith(CLUSTER_PREFIX)) {
-        if (federation === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} is in no federation of clusters`)
-        return federation.carry(workload, to.slice(CLUSTER_PREFIX.length), order)
-      }
+      const order = { ...withoutUndefined(options), signal }
+      const leaving = targets.migrate(workload, to, order)
+      if (leaving !== undefined) return leaving
       // Only names are accepted, so that no other node can make this one dial an address of its choice.
-      if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw scheduler.unknownNode(to)
+      if (to !== 'auto' && !view.nodes().some(({ id }) => id === to)) throw unknownScheme(node.id, to) ?? scheduler.unknownNode(to)
       try {
         return v.parse(ReportSchema, await node.migrate(workload, to, order))
       } catch (error) {
-        if (to !== 'auto' || federation === undefined || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
-        return federation.overflow(workload, order, error)
+        if (to !== 'auto' || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
+        return targets.overflow(workload, order, error)
       }
     },
   }),

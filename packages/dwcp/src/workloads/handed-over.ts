@@ -2,8 +2,6 @@
 import { DwcpError, decodeEnding, type WorkloadId } from '@dwcp/interface'
 
 export const HOLD_PREFIX = 'dwcp/holds/'
-/** A target with this prefix is another cluster. */
-export const CLUSTER_PREFIX = 'cluster:'
 
 /** Undefined unless the workload has ended here because it was handed over. */
 export function handedOverError(workload: WorkloadId, reason: string): DwcpError | undefined {

@@ -23,10 +23,12 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
     return attempt
   }
   const added = [
-    node.handOvers.carryWith(
-      (workload, cluster, options) => source.carry(workload, cluster, options),
-      (...call) => overflow(parts, ...call),
-    ),
+    node.addMigrationTarget({
+      scheme: 'cluster',
+      description: 'a linked cluster',
+      migrate: (workload, cluster, options) => source.carry(workload, cluster, options),
+      overflow: (...call) => overflow(parts, ...call),
+    }),
     border?.transport.receiveObject(CHANNEL, (from, { stream }) => target.receive(from.nodeId, stream)),
     node.operations.add({
       'peer.reclaim': defineOperation({

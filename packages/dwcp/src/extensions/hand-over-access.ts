@@ -1,34 +1,46 @@
-import { disposable } from '@dwcp/base'
-import { DwcpError, encodeEnding, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { LogShipping } from '@dwcp/migration/durable'
 import * as v from 'valibot'
+import type { LazyDurable } from '../durable/lazy-durable.js'
+import type { FleetView } from '../fleet/fleet-view.js'
 import { PROGRAM_KIND } from '../kinds/programs.js'
+import type { Runnable } from '../kinds/run-spec.js'
+import type { EffectParts } from '../programs/effect-runner.js'
 import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
+import type { MigrationTargets } from '../scheduling/migration-targets.js'
 import { nameTaken } from '../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX } from '../workloads/handed-over.js'
 import { requireNotStopped } from '../workloads/stopped.js'
+import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { ArrivalOptions, Departure, HandOverAccess } from './hand-over-types.js'
-import type { FleetParts } from './node-fleet.js'
-import { type NodeContext, type Runtime } from './runtime.js'
 
-export function handOverAccess(context: NodeContext, runtime: Runtime, fleet: FleetParts): HandOverAccess {
+interface HandOverParts extends Pick<EffectParts, 'options' | 'rules'> {
+  readonly durable: LazyDurable
+  readonly ownership: OwnershipLedger
+  readonly table: WorkloadTable
+  readonly view: FleetView
+  readonly targets: MigrationTargets
+  readonly scheduler: {
+    run(what: Runnable, options: Omit<ArrivalOptions, 'checkpoint' | 'hold' | 'life'> & { id: WorkloadId }): Promise<{ isNew?: boolean }>
+  }
+}
+
+export function handOverAccess(parts: HandOverParts): HandOverAccess {
+  const { ownership, table, targets, view } = parts
   return {
     holdKey: (workload) => HOLD_PREFIX + workload,
-    obeysHolds: (member) => fleet.view.metadata(member) && fleet.view.supports(member, 'holds'),
-    effectsOf: (workload) => runtime.table.programs.usesOf(workload),
+    obeysHolds: (member) => view.metadata(member) && view.supports(member, 'holds'),
+    effectsOf: (workload) => table.programs.usesOf(workload),
     whyEffectsFail: (workload, uses) =>
-      v.is(EffectUsesSchema, uses) ? whyEffectsFail(context, workload, uses) : 'the list of its effects is malformed',
-    carryWith(carry, overflow) {
-      fleet.scheduler.federation = { carry, overflow }
-      return disposable(() => void (fleet.scheduler.federation = undefined))
-    },
-    depart: (workload) => depart(runtime, workload),
-    receive: (workload, options) => receive(runtime, fleet, workload, options),
-    review: async (workload) => (await runtime.durable.open()).holds.review(workload),
+      v.is(EffectUsesSchema, uses) ? whyEffectsFail(parts, workload, uses) : 'the list of its effects is malformed',
+    carryWith: (migrate, overflow) => targets.add({ scheme: 'cluster', description: 'another cluster', migrate, overflow }),
+    depart: (workload) => depart(parts, workload),
+    receive: (workload, options) => receive(parts, workload, options),
+    review: async (workload) => (await parts.durable.open()).holds.review(workload),
     async discard(workload, life, cluster) {
-      const { ended, keepers } = (await runtime.ownership.current(workload)) ?? {}
+      const { ended, keepers } = (await ownership.current(workload)) ?? {}
       if (ended !== undefined || keepers === undefined) return true
-      const durable = await runtime.durable.open()
+      const durable = await parts.durable.open()
       const here = durable.owned(workload) && durable.loaded.get(workload)
       const reason =
         cluster === undefined ? encodeEnding('ordered', 'its hand-over to this cluster was given up') : encodeEnding('handed-over', cluster)
@@ -38,7 +50,7 @@ export function handOverAccess(context: NodeContext, runtime: Runtime, fleet: Fl
   }
 }
 
-async function depart({ durable, ownership, table }: Runtime, id: WorkloadId): Promise<Departure> {
+async function depart({ durable, ownership, table }: HandOverParts, id: WorkloadId): Promise<Departure> {
   if (!table.isDurable(id))
     throw new DwcpError('ERR_CORE_NOT_DURABLE', `${id} is not durable, and only durable programs can be handed over`)
   const { holds, loaded } = await durable.open()
@@ -68,8 +80,7 @@ async function depart({ durable, ownership, table }: Runtime, id: WorkloadId): P
 }
 
 async function receive(
-  { durable }: Runtime,
-  { scheduler }: FleetParts,
+  { durable, scheduler }: HandOverParts,
   id: WorkloadId,
   { checkpoint, hold, life, ...options }: ArrivalOptions,
 ): Promise<LogShipping> {

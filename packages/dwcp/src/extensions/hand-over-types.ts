@@ -7,7 +7,7 @@ import type { CheckpointReport } from './backup-types.js'
 
 /** A durable workload of this node that is on its way to another cluster. */
 export interface Departure extends Omit<LogShipping, 'replay' | 'resume'> {
-  /** Tells it from any other workload of that name. */
+  /** The id of its incarnation, which tells it from any other workload of that name. */
   readonly life: string
   readonly epoch: number
   readonly module: Uint8Array
@@ -32,9 +32,12 @@ export type CarryToCluster = (workload: WorkloadId, cluster: string, options: Fl
 /** Finds a place in another cluster for a workload of this node, after `auto` has failed with `noRoom`. */
 export type Overflow = (workload: WorkloadId, options: FleetMigrateOptions, noRoom: DwcpError) => Promise<FleetMigrationReport>
 
-/** What a hand-over between clusters needs of a member of a group. `@dwcp/federation` carries hand-overs out with it. */
+/** What a package needs of a member of a group in order to move durable workloads out of the group, or into it. */
 export interface HandOverAccess {
-  /** The key of the group's store that holds a workload. No member runs the life that it names, or starts a durable namesake. */
+  /**
+   * The key of a workload's hold, which is a lock in the group's store. While the key exists, no member starts a durable workload of that
+   * name, and the incarnation whose `life` is the key's value stays paused.
+   */
   holdKey(workload: WorkloadId): string
   /** Whether a member obeys holds. Undefined if nothing is known of it. */
   obeysHolds(member: NodeId): boolean | undefined
@@ -42,7 +45,7 @@ export interface HandOverAccess {
   effectsOf(workload: WorkloadId): readonly EffectUse[]
   /** Says why this node would refuse one of the effects that another has named with `effectsOf`. Undefined if it allows all. */
   whyEffectsFail(workload: WorkloadId, uses: unknown): string | undefined
-  /** Has `carry` called for each order to move a workload of this node to `cluster:NAME`, and `overflow` where `auto` finds no node. */
+  /** Adds a target with the scheme `cluster`. @deprecated since 3.1 — use `addMigrationTarget` of the node. */
   carryWith(carry: CarryToCluster, overflow: Overflow): Disposable
   /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_WORKLOAD_STATE` */
   depart(workload: WorkloadId): Promise<Departure>

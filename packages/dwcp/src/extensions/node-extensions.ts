@@ -1,0 +1,19 @@
+import type { NodeRules } from '../rulebook.js'
+import type { MigrationTarget } from '../scheduling/migration-targets.js'
+import type { FindProblems } from '../workloads/health-types.js'
+import type { BackupAccess } from './backup-types.js'
+import type { HandOverAccess } from './hand-over-types.js'
+
+/** The part of a node that serves packages which extend it, such as `@dwcp/control`. An application needs none of it. */
+export interface NodeExtensions {
+  /** Takes and restores the checkpoints, disks and keys of which a backup is made. */
+  readonly backups: BackupAccess
+  /** Sends a durable workload out of the group, and receives one, without letting two copies run. */
+  readonly handOvers: HandOverAccess
+  /** Lets `fleet.migrate` move this node's workloads to `SCHEME:NAME`, until the result is disposed. */
+  addMigrationTarget(target: MigrationTarget): Disposable
+  /** Gives it rules, as `startControl` does. Call this before the first `await` after `startNode`, so that no workload runs without them. */
+  obey(rules: NodeRules): void
+  /** Adds what `find` gives to the node's problems, and so to `--check`, the metrics and the dashboard, until the result is disposed. */
+  reportProblems(find: FindProblems): Disposable
+}

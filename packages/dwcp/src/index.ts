@@ -200,6 +200,7 @@ export type {
   WorkloadRequest,
 } from '@dwcp/migration'
 export {
+  createPrecopyPolicy,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   HashChainVerifier,
   /** @deprecated Import it from `@dwcp/core/samples`. */
@@ -210,6 +211,9 @@ export {
   loadWorkload,
   type ModuleTraits,
   moduleTraits,
+  type PrecopyDecision,
+  type PrecopyPolicyOptions,
+  type RoundMeasurements,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   simulation,
   /** @deprecated Import it from `@dwcp/core/samples`. */

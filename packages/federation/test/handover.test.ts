@@ -136,6 +136,38 @@ test('a program that is always busy is handed over from a member without a link'
   expect(await stateOf(lab.first, 'chain')).toBe('handed over')
 }, 120_000)
 
+test('a downtime that cannot be kept leaves the workload running here, unless it may be exceeded', async () => {
+  const { fleet } = lab.first.node
+  await startKv('hasty')
+  await expect(fleet.migrate('hasty', 'cluster:paris', { downtimeMs: 1 })).rejects.toMatchObject({ code: 'ERR_MIGRATION_NOT_CONVERGING' })
+  expect(await read(lab.first, 'hasty')).toBe(7)
+  await fleet.migrate('hasty', 'cluster:paris', { downtimeMs: 1, exceedDowntime: true })
+  expect(await read(paris.first, 'hasty')).toBe(7)
+}, 120_000)
+
+test('a class that sleeps is handed over although the target takes a checkpoint of its copy on the way', async () => {
+  const [here, there] = [lab.first.node, paris.first.node]
+  const add = (node: Member['node']): Promise<unknown> => node.programs.call({ workload: 'tally', object: 'x' }, 'add', [])
+  await here.run(await buildProgram(join(import.meta.dirname, 'tally.ts')), { id: 'tally', durable: true })
+  const receive = there.handOvers.receive.bind(there.handOvers)
+  let calls = 0
+  vi.spyOn(there.handOvers, 'receive').mockImplementationOnce(async (...call) => {
+    const copy = await receive(...call)
+    return {
+      safe: () => copy.safe(),
+      async replay(records) {
+        await copy.replay(records)
+        // The first message has no records, and the second has those of the first call.
+        if (calls === 2) return
+        if (calls++ === 1) await (there.workload('tally') as unknown as { checkpoint(): Promise<void> }).checkpoint()
+        await add(here)
+      },
+    }
+  })
+  await here.fleet.migrate('tally', 'cluster:paris')
+  expect(await add(there)).toBe(3)
+}, 120_000)
+
 /** Cuts the link in the middle of a hand-over: before the target has decided, or after it has accepted. */
 async function cutOff(name: string, isAccepted: boolean): Promise<void> {
   const { handOvers } = paris.first.control

@@ -1,14 +1,17 @@
 // What the source of a hand-over says to its target. Each message is an object, whose receipt is the answer (docs/wire/handover.md).
-import { ByteReader, ByteWriter, readStreamLimited } from '@dwcp/base'
+import { ByteReader, ByteWriter, LinkedAbort, readStreamLimited } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DurableOptions } from '@dwcp/core'
 import type { MessageTransport, NodeId, ObjectProgress } from '@dwcp/interface'
 import * as v from 'valibot'
 import { federationError } from '../errors.js'
+import type { Parts } from '../parts.js'
 
 export const CHANNEL = 'handover.1'
 /** A body must have room for the largest program. */
 const MAX_BODY_BYTES = 64 << 20
+/** How long a paused workload waits for one step of its hand-over. */
+export const STEP_TIMEOUT_MS = 5000
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const Size = v.exactOptional(v.number())
@@ -23,6 +26,9 @@ const Head = v.variant('kind', [
 
 export type Attempt = Parameters<Control['handOvers']['offer']>[1]
 
+/** What goes along with a workload: its spec, its tenant, its identity and its program. */
+export type Manifest = Awaited<ReturnType<Control['handOvers']['papers']>>
+
 export type Message = { readonly attempt: string } & (
   | { readonly kind: 'admit'; readonly papers: unknown; readonly durable: DurableOptions }
   | { readonly kind: 'checkpoint' }
@@ -32,6 +38,12 @@ export type Message = { readonly attempt: string } & (
 type Body = AsyncIterable<Uint8Array> | readonly Uint8Array[]
 
 export const malformed = (why: string): Error => federationError('ERR_FEDERATION_PROTOCOL', `a message of a hand-over is malformed: ${why}`)
+
+export const noAnswer = (timeoutMs: number): Error => new Error(`there was no answer for ${timeoutMs / 1000} s`)
+
+/** Aborts when the time for one step is over, or the federation closes. */
+export const stepLimit = ({ clock, closing }: Pick<Parts, 'clock' | 'closing'>): LinkedAbort =>
+  new LinkedAbort(closing).abortAfter(clock, STEP_TIMEOUT_MS, () => noAnswer(STEP_TIMEOUT_MS))
 
 /** @returns how many bytes were sent. */
 export async function sendMessage(

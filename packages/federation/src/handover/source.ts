@@ -1,94 +1,60 @@
 import { randomUUID } from 'node:crypto'
-import { LinkedAbort, messageOf, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import type { Departure, FleetMigrateOptions, FleetMigrationReport } from '@dwcp/core'
+import { LinkedAbort, messageOf } from '@dwcp/base'
+import type { FleetMigrateOptions, FleetMigrationReport } from '@dwcp/core'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { Border } from '../border.js'
 import type { Parts } from '../parts.js'
-import { type Attempt, encodeRecords, type Message, sendMessage } from './messages.js'
+import type { Manifest } from './messages.js'
+import type { Offers } from './offers.js'
+import { Shipment } from './shipment.js'
 
-/** One attempt of this node. */
-interface Shipment {
-  readonly workload: WorkloadId
-  readonly to: NodeId
-  readonly attempt: Attempt
-  readonly departure: Departure
-  readonly signal: AbortSignal
-  records: number
-  bytes: number
+/** What only a border node has. */
+interface Links {
+  readonly border: Border
+  readonly offers: Offers
 }
 
-type Papers = Awaited<ReturnType<Parts['control']['handOvers']['papers']>>
+/** One hand-over of a workload of this node. */
+interface Order {
+  readonly workload: WorkloadId
+  readonly cluster: string
+  readonly manifest: Manifest
+  readonly options: FleetMigrateOptions
+  readonly signal: AbortSignal
+}
 
-const DOWNTIME_MS = 100
-const MAX_ROUNDS = 8
-const MAX_THROTTLE = 0.9
-const BATCH_BYTES = 4 << 20
-/** The target reads nothing while it copies a checkpoint to its keepers. */
-const COPY_SILENCE_MS = 120_000
-/** How long a paused workload waits for one step. */
-const STEP_MS = 5000
-const SETTLE_MS = 500
-/** A question ends the attempt, so an offer that another node may still be making is left alone for this many looks. */
-const PATIENT_LOOKS = 4
+type Figures = Pick<FleetMigrationReport, 'epoch' | 'pausedMs' | 'rawBytes' | 'wireBytes'>
 
-const refusal = (message: string, cause?: unknown): DwcpError => new DwcpError('ERR_CONTROL_HAND_OVER', message, { cause })
+/** The end of an attempt: the target runs the workload, or it certainly goes on here. */
+type Outcome = { readonly isTaken: true; readonly figures: Figures } | { readonly isTaken: false; readonly error: unknown }
 
-/** Hands the workloads of this member over to other clusters, and settles the offers that any member here has left open. */
+const refusal = (message: string): DwcpError => new DwcpError('ERR_CONTROL_HAND_OVER', message)
+
+/** Hands the workloads of this member over to other clusters. */
 export class Source {
   readonly #parts: Parts
-  readonly #border: Border | undefined
-  readonly #underWay = new Set<string>()
+  readonly #links: Links | undefined
 
-  constructor(parts: Parts, border: Border | undefined) {
+  constructor(parts: Parts, links: Links | undefined) {
     this.#parts = parts
-    this.#border = border
+    this.#links = links
   }
 
-  async carry(workload: WorkloadId, cluster: string, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
+  /** @throws `ERR_CONTROL_HAND_OVER` and `ERR_MIGRATION_NOT_CONVERGING` if the workload stays; `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */
+  async handOver(workload: WorkloadId, cluster: string, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
     const { clock, closing, control, node } = this.#parts
     const startMs = clock.monotonicMs()
     using ending = new LinkedAbort(options.signal, closing)
-    const papers = await control.handOvers.papers(workload, ending.signal)
+    const manifest = await control.handOvers.papers(workload, ending.signal)
     const peer = control.peers().find(({ spec }) => spec.name === cluster)
     if (peer === undefined) throw refusal(`there is no peer ${cluster}: apply its card, or see dwcp peer list`)
-    const finish = (report: Omit<FleetMigrationReport, 'workload' | 'from' | 'to' | 'totalMs'>): FleetMigrationReport => ({
-      ...report,
-      workload,
-      from: node.id,
-      to: `cluster:${cluster}`,
-      totalMs: clock.monotonicMs() - startMs,
-    })
-    if (this.#border === undefined && peer.isLinked) return finish(await this.#carryByBorder(workload, cluster, options))
-    const reasons: string[] = []
-    for (const to of this.#border?.linked(cluster) ?? []) {
-      const outcome = await this.#attempt({ workload, to, signal: ending.signal }, cluster, papers, options)
-      if (typeof outcome !== 'string') return finish(outcome)
-      reasons.push(`${to}: ${outcome}`)
-    }
-    throw refusal(`${workload} stays here, since ${cluster} has not taken it (${reasons.join('; ') || `${node.id} has no link to it`})`)
-  }
-
-  /** Runs until the federation closes. */
-  async settleOffers(): Promise<void> {
-    const { clock, closing, control, logger } = this.#parts
-    let looks = new Map<string, number>()
-    while (!closing.aborted) {
-      await sleepUntilAborted(clock, SETTLE_MS, closing)
-      const offers = [...control.handOvers.offered()].filter(([, { id }]) => !this.#underWay.has(id))
-      looks = new Map(offers.map(([, { id }]) => [id, (looks.get(id) ?? 0) + 1]))
-      const settle = async ([workload, attempt]: readonly [WorkloadId, Attempt]): Promise<void> => {
-        const count = looks.get(attempt.id) ?? 0
-        if (count < PATIENT_LOOKS) return
-        await this.#settle(workload, attempt).catch((error: unknown) => {
-          if (count === PATIENT_LOOKS) logger.warn({ workload, error }, `it stays paused until the cluster ${attempt.cluster} answers`)
-        })
-      }
-      await Promise.all(offers.map(settle))
-    }
+    const order = { workload, cluster, manifest, options, signal: ending.signal }
+    const figures = this.#links === undefined && peer.isLinked ? await this.#sendByBorderNode(order) : await this.#send(order)
+    return { ...figures, workload, from: node.id, to: `cluster:${cluster}`, totalMs: clock.monotonicMs() - startMs }
   }
 
   /** Only border nodes have links, so the workload first moves to one. */
-  async #carryByBorder(workload: WorkloadId, cluster: string, options: FleetMigrateOptions): Promise<FleetMigrationReport> {
+  async #sendByBorderNode({ cluster, options, workload }: Order): Promise<Figures> {
     const { control, node } = this.#parts
     const reasons: string[] = []
     for (const [id, { peers }] of control.borders.all()) {
@@ -101,132 +67,62 @@ export class Source {
     throw refusal(`${workload} must first move to a border node, and none has taken it (${reasons.join('; ')})`)
   }
 
-  /** @returns why the workload goes on here, if it does. @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */
-  async #attempt(
-    given: Pick<Shipment, 'signal' | 'to' | 'workload'>,
-    cluster: string,
-    papers: Papers,
-    { downtimeMs = DOWNTIME_MS }: FleetMigrateOptions,
-  ): Promise<string | Pick<FleetMigrationReport, 'epoch' | 'pausedMs' | 'rawBytes' | 'wireBytes'>> {
-    const { clock } = this.#parts
-    const { signal, workload } = given
-    const departure = await this.#parts.node.handOvers.depart(workload)
-    const attempt = { id: randomUUID(), cluster, life: departure.life, identity: papers.identity }
-    const shipment = { ...given, attempt, departure, records: 0, bytes: 0 }
-    let stoppedMs: number | undefined
-    let failure: string | undefined
-    this.#underWay.add(attempt.id)
-    try {
-      await this.#copy(shipment, papers, downtimeMs)
-      stoppedMs = clock.monotonicMs()
-      await this.#offer(shipment)
-    } catch (error) {
-      failure = messageOf(error).replace('the receiver rejected the object: ', '')
+  /** Tries the border nodes of the other cluster in turn. */
+  async #send(order: Order): Promise<Figures> {
+    const { cluster, signal, workload } = order
+    const links = this.#links
+    const stays = (why: string): DwcpError => refusal(`${workload} stays here, since ${cluster} has not taken it (${why})`)
+    const targets = links?.border.linked(cluster) ?? []
+    if (links === undefined || targets.length === 0) throw stays(`${this.#parts.node.id} has no link to it`)
+    const reasons: string[] = []
+    for (const to of targets) {
+      let outcome = await this.#attempt(order, links, to)
+      // A class that sleeps saves its objects for each checkpoint. If the target has to take one for a new keeper, its copy no longer
+      // fits the next record. It notices that and gives the copy up, so a second attempt is safe.
+      if (!outcome.isTaken && hasDiverged(outcome.error)) outcome = await this.#attempt(order, links, to)
+      if (outcome.isTaken) return outcome.figures
+      signal.throwIfAborted()
+      if (isDwcpError(outcome.error, 'ERR_MIGRATION_NOT_CONVERGING')) throw outcome.error
+      reasons.push(`${to}: ${messageOf(outcome.error).replace('the receiver rejected the object: ', '')}`)
     }
-    const pausedMs = (): number => clock.monotonicMs() - (stoppedMs ?? 0)
-    const receivedMs = failure === undefined ? pausedMs() : undefined
+    throw stays(reasons.join('; '))
+  }
+
+  /** @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */
+  async #attempt({ cluster, manifest, options, signal, workload }: Order, { border, offers }: Links, to: NodeId): Promise<Outcome> {
+    const { clock, node } = this.#parts
+    const departure = await node.handOvers.depart(workload)
+    const attempt = { id: randomUUID(), cluster, life: departure.life, identity: manifest.identity }
+    const shipment = new Shipment(this.#parts, { workload, attempt, departure, transport: border.transport, to, signal })
+    using _underWay = offers.begin(attempt)
     try {
+      await shipment.precopy(manifest, options)
+    } catch (error) {
       await departure.release()
       // Before the offer nothing is in doubt, and the question only lets the target free its room at once.
-      if (stoppedMs === undefined) await this.#ask(workload, attempt, [given.to]).catch(() => undefined)
-      else if (await this.#settle(workload, attempt, failure === undefined))
-        return { epoch: departure.epoch, pausedMs: receivedMs ?? pausedMs(), rawBytes: shipment.bytes, wireBytes: shipment.bytes }
+      await offers.ask(workload, attempt, [to]).catch(() => undefined)
+      return { isTaken: false, error }
+    }
+
+    const stoppedMs = clock.monotonicMs()
+    let receiptMs: number | undefined
+    let error: unknown
+    try {
+      await shipment.offer()
+      receiptMs = clock.monotonicMs()
+    } catch (thrown) {
+      error = thrown
+    }
+    try {
+      await departure.release()
+      if (!(await offers.settle(workload, attempt, receiptMs !== undefined))) return { isTaken: false, error }
     } catch (cause) {
-      if (stoppedMs === undefined) throw cause
       const message = `it is not known yet whether ${cluster} has taken ${workload} (${messageOf(cause)}); dwcp explain ${workload} says when it is`
       throw new DwcpError('ERR_OWNERSHIP_OUTCOME_UNKNOWN', message, { cause, details: { workload } })
-    } finally {
-      this.#underWay.delete(attempt.id)
     }
-    signal.throwIfAborted()
-    return failure ?? ''
-  }
-
-  /** Brings the target's copy close behind the workload, which runs on. */
-  async #copy(shipment: Shipment, { program, ...papers }: Papers, downtimeMs: number): Promise<void> {
-    const { clock } = this.#parts
-    const { attempt, departure, signal } = shipment
-    const timed = async (records: readonly Uint8Array[]): Promise<number> => {
-      const startMs = clock.monotonicMs()
-      await this.#sendRecords(shipment, records, false)
-      return clock.monotonicMs() - startMs
-    }
-    await this.#send(shipment, [{ kind: 'admit', attempt: attempt.id, papers, durable: departure.durable }, [program]])
-    await departure.send((bytes) => this.#send(shipment, [{ kind: 'checkpoint', attempt: attempt.id }, bytes]), signal)
-    const roundTripMs = await timed([])
-    for (let round = 1; round <= MAX_ROUNDS; round++) {
-      if ((await timed(departure.take())) - roundTripMs <= downtimeMs / 2) break
-      // The target replays all that the program computes, so it never catches up with one that is always busy.
-      await departure.throttle(Math.min(MAX_THROTTLE, 1 - 2 ** -round))
-    }
-    signal.throwIfAborted()
-  }
-
-  /** Resolves when the target has taken the workload. */
-  async #offer(shipment: Shipment): Promise<void> {
-    const { control, node } = this.#parts
-    const { attempt, departure, workload } = shipment
-    await departure.stop()
-    const last = departure.take()
-    using limit = this.#limit()
-    const [isOffered] = await unlessAborted(limit.signal, Promise.all([control.handOvers.offer(workload, attempt), departure.safe()]))
-    // A keeper that takes over after this look finds the hold. One that has done so before may have answered since.
-    const grant = await unlessAborted(limit.signal, node.ownership.current(workload))
-    if (!isOffered || grant?.epoch !== departure.epoch || grant.ended !== undefined)
-      throw new Error(`${workload} has left ${node.id} meanwhile`)
-    await this.#sendRecords(shipment, last, true)
-  }
-
-  async #sendRecords(shipment: Shipment, records: readonly Uint8Array[], areLast: boolean): Promise<void> {
-    let from = 0
-    do {
-      let to = from
-      for (let bytes = 0; to < records.length && bytes < BATCH_BYTES; to++) bytes += records[to]?.length ?? 0
-      const isLast = areLast && to === records.length
-      const message = { kind: 'records', attempt: shipment.attempt.id, first: shipment.records, isLast } as const
-      await this.#send(shipment, [message, [encodeRecords(records.slice(from, to))]], areLast ? STEP_MS : COPY_SILENCE_MS)
-      shipment.records += to - from
-      from = to
-    } while (from < records.length)
-  }
-
-  async #send(shipment: Shipment, sent: Parameters<typeof sendMessage>[2], silenceMs = COPY_SILENCE_MS): Promise<void> {
-    using limit = new LinkedAbort(this.#parts.closing, shipment.signal)
-    const onProgress = limit.abortIfStalled(this.#parts.clock, silenceMs, () => silence(silenceMs))
-    if (this.#border !== undefined)
-      shipment.bytes += await sendMessage(this.#border.transport, shipment.to, sent, { signal: limit.signal, onProgress })
-  }
-
-  /** Records what the target has decided, and acts on it. @returns whether it has taken the workload. */
-  async #settle(workload: WorkloadId, attempt: Attempt, isKnownToBeTaken = false): Promise<boolean> {
-    const { control, node } = this.#parts
-    const isTaken = isKnownToBeTaken || (await this.#ask(workload, attempt, this.#border?.linked(attempt.cluster) ?? []))
-    await control.handOvers.conclude(workload, attempt, isTaken)
-    // The owner does both by itself a moment later.
-    using limit = this.#limit()
-    await unlessAborted(limit.signal, isTaken ? control.handOvers.tidy(workload) : node.handOvers.review(workload)).catch(() => undefined)
-    return isTaken
-  }
-
-  /** The answer is final, since the target records a refusal before it says so. */
-  async #ask(workload: WorkloadId, attempt: Attempt, nodes: readonly NodeId[]): Promise<boolean> {
-    const question: Message = { kind: 'ask', attempt: attempt.id, workload }
-    let failure: unknown = new Error('there is no link to it')
-    for (const to of nodes) {
-      using limit = this.#limit()
-      try {
-        if (this.#border !== undefined) return (await sendMessage(this.#border.transport, to, [question], { signal: limit.signal })) > 0
-      } catch (error) {
-        if (isDwcpError(error) && error.details['peerCode'] === 'ERR_FEDERATION_NOT_TAKEN') return false
-        failure = error
-      }
-    }
-    throw failure
-  }
-
-  #limit(): LinkedAbort {
-    return new LinkedAbort(this.#parts.closing).abortAfter(this.#parts.clock, STEP_MS, () => silence(STEP_MS))
+    const pausedMs = (receiptMs ?? clock.monotonicMs()) - stoppedMs
+    return { isTaken: true, figures: { epoch: departure.epoch, pausedMs, rawBytes: shipment.sentBytes, wireBytes: shipment.sentBytes } }
   }
 }
 
-const silence = (limitMs: number): Error => new Error(`there was no answer for ${limitMs / 1000} s`)
+const hasDiverged = (error: unknown): boolean => isDwcpError(error) && error.details['peerCode'] === 'ERR_WORKLOAD_DIVERGED'

@@ -7,13 +7,16 @@ import type { Border } from '../border.js'
 import { federationError } from '../errors.js'
 import type { Parts } from '../parts.js'
 import { type Attempt, CHANNEL } from './messages.js'
+import { Offers } from './offers.js'
 import { Source } from './source.js'
 import { Target } from './target.js'
 
 /** Lets this member hand workloads over, and take them if it is a border node. @returns what ends that, once `closing` has aborted. */
 export function startHandOvers(parts: Parts, border: Border | undefined): () => Promise<void> {
   const { control, node } = parts
-  const [source, target] = [new Source(parts, border), new Target(parts)]
+  const links = border && { border, offers: new Offers(parts, border) }
+  const source = new Source(parts, links)
+  const target = new Target(parts)
   /** The open offer of a workload to a cluster whose card was deleted. */
   const lostOffer = (workload: string): Attempt => {
     const attempt = control.handOvers.offered().get(workload)
@@ -26,7 +29,7 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
     node.addMigrationTarget({
       scheme: 'cluster',
       description: 'a linked cluster',
-      migrate: (workload, cluster, options) => source.carry(workload, cluster, options),
+      migrate: (workload, cluster, options) => source.handOver(workload, cluster, options),
       overflow: (...call) => overflow(parts, ...call),
     }),
     border?.transport.receiveObject(CHANNEL, (from, { stream }) => target.receive(from.nodeId, stream)),
@@ -48,7 +51,7 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
       }),
     }),
   ]
-  const settling = border && source.settleOffers()
+  const settling = links?.offers.run()
   return async () => {
     for (const each of added) each?.[Symbol.dispose]()
     target.close()

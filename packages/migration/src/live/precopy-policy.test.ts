@@ -26,6 +26,16 @@ function run(
 }
 
 describe('the round policy', () => {
+  test('slows the writer of a log down from the first round that leaves more than it carried', () => {
+    const growing = { remainingBytes: 3000, dirtyBytesPerSecond: 1000, roundBytes: 1000, roundMs: 3000, rttMs: 1, slowerRatio: 1 }
+    const throttles = (isLog: boolean): readonly unknown[] => {
+      const decide = createPrecopyPolicy({ ...OPTIONS, isLog })
+      return [1, 2, 3].map(() => decide(growing)).map((decision) => decision.action === 'continue' && decision.throttleRatio)
+    }
+    expect(throttles(true)).toEqual([0.5, 0.75, 0.9])
+    expect(throttles(false)).toEqual([0, 0, 0.5])
+  })
+
   test('stops after few rounds where the path is much faster than the changes', () => {
     const { last, rounds, throttled } = run(OPTIONS, 1000, 20)
     expect(last.action).toBe('stop')

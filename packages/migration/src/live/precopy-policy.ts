@@ -28,6 +28,11 @@ export interface PrecopyPolicyOptions {
   readonly exceedDowntime: boolean
   /** How long a pause takes if nothing is left to send. @defaultValue 3 */
   readonly fixedPauseMs?: number
+  /**
+   * Whether the rounds carry a log instead of pages. What is left of a log can grow without bound, so each round that does not converge
+   * slows the workload down further. @defaultValue false
+   */
+  readonly isLog?: boolean
 }
 
 /** An assumed minimum for the stop, the last scan, the journals and the first slice. The report's `pause` has the measured times. */
@@ -71,6 +76,7 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
   let stalled = 0
   return (facts) => {
     rounds++
+    if (options.isLog) previousBytes = facts.roundBytes
     const carryMs = predictCarryMs(facts)
     const downtimeMsPredicted = fixedPauseMs + carryMs
     const fits = downtimeMsPredicted <= options.downtimeMs
@@ -97,7 +103,7 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
       return { action: 'continue', downtimeMsPredicted, throttleRatio: THROTTLE_STEPS[step] ?? 0 }
     }
     stalled = converges ? 0 : stalled + 1
-    if (stalled >= 2 && step < THROTTLE_STEPS.length - 1) {
+    if (stalled >= (options.isLog ? 1 : 2) && step < THROTTLE_STEPS.length - 1) {
       step++
       stalled = 0
     }

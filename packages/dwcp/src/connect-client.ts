@@ -24,7 +24,7 @@ import {
 } from '@dwcp/interface'
 import { sessionLinks } from './client/node-link.js'
 import type { WorkloadAnswer } from './client/open-request.js'
-import { checkName, Requester, type WorkloadRequestOptions } from './client/requester.js'
+import { type ClusterLinks, checkName, Requester, type WorkloadRequestOptions } from './client/requester.js'
 import { CLIENT_NAME_PREFIX } from './links/link-monitor.js'
 import { formatAddress, parseAddress } from './links/peer-directory.js'
 import { createProgramClient } from './programs/program-client.js'
@@ -54,6 +54,20 @@ export interface ClientOptions {
   readonly resendMs?: number
   /** How many requests to one workload are under way at once, 1 to 1024. Further ones wait in the client. @defaultValue 128 */
   readonly maxOpenRequests?: number
+  /**
+   * Other clusters by their names. The client follows a workload that was handed over to one of them, and its open requests still count
+   * once. For any other cluster, requests fail with `ERR_CORE_HANDED_OVER`. @defaultValue none
+   */
+  readonly clusters?: Readonly<Record<string, ClusterAccess>>
+}
+
+/** How a client reaches another cluster. */
+export interface ClusterAccess {
+  /** The addresses of some of its nodes, as for the client's own cluster. */
+  readonly nodes: readonly (Address | string)[]
+  /** A certificate of that cluster. It must have the client's name, since the workload knows the open requests by that. */
+  readonly tls: TlsCredentials | CredentialSource
+  readonly trust?: PeerTrust
 }
 
 /** {@link ClientOptions}, where a node may also be given by its `address`. */
@@ -70,8 +84,8 @@ export interface WorkloadClient extends AsyncDisposable {
    * Sends a request and returns the workload's answer. The payload is copied at the call. A request that is aborted or times out is not
    * sent any more, but may have been carried out.
    * @throws `ERR_CORE_NO_ANSWER` (retryable; the request may have been carried out); `ERR_CORE_WORKLOAD_ENDED`,
-   * `ERR_CORE_WORKLOAD_LOST` and `ERR_CORE_UNKNOWN_WORKLOAD` when the nodes have said so; the reason why this client is refused
-   * (`ERR_AMST_*`); the workload's own `ERR_WORKLOAD_*`; `ERR_CORE_CLOSED`; `signal.reason`.
+   * `ERR_CORE_WORKLOAD_LOST`, `ERR_CORE_HANDED_OVER` and `ERR_CORE_UNKNOWN_WORKLOAD` when the nodes have said so; the reason why this
+   * client is refused (`ERR_AMST_*`); the workload's own `ERR_WORKLOAD_*`; `ERR_CORE_CLOSED`; `signal.reason`.
    */
   request(workload: WorkloadId, payload: Uint8Array, options?: WorkloadRequestOptions): Promise<WorkloadAnswer>
   /** Ends the connections. Requests that are still open reject with `ERR_CORE_CLOSED`. */
@@ -91,13 +105,17 @@ const LIMITS = { closeTimeoutMs: 500 }
  */
 export async function connectClient(options: ConnectClientOptions): Promise<DwcpClient> {
   checkOptions(options)
-  const { clock = systemClock, maxOpenRequests, plaintext, postQuantum, resendMs, tls, trust } = options
+  const { clock = systemClock, maxOpenRequests, postQuantum, resendMs, tls } = options
   const logger = completeLogger(options.logger)
   const { id = tls ? certifiedName(tls) : `${CLIENT_NAME_PREFIX}${randomUUID()}` } = options
-  const security = withoutUndefined({ tls, trust, plaintext, postQuantum })
-  const open = sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...security })
-  const requester = new Requester(options.nodes.map(addressOf), {
+  const linksTo = ({ nodes, tls: own, trust, plaintext }: ConnectClientOptions): ClusterLinks => {
+    const security = withoutUndefined({ tls: own, trust, plaintext, postQuantum })
+    return { addresses: nodes.map(addressOf), open: sessionLinks({ nodeId: id, streams: 1, limits: LIMITS, clock, logger, ...security }) }
+  }
+  const { addresses, open } = linksTo(options)
+  const requester = new Requester(addresses, {
     open,
+    clusters: new Map(Object.entries(options.clusters ?? {}).map(([name, access]) => [name, linksTo(checkCluster(name, access, id))])),
     claimedName: tls ? undefined : id,
     clock,
     resendMs,
@@ -110,6 +128,17 @@ export async function connectClient(options: ConnectClientOptions): Promise<Dwcp
     close,
     [Symbol.asyncDispose]: close,
   }
+}
+
+function checkCluster(name: string, access: ClusterAccess, id: string): ClusterAccess {
+  checkObject(`clusters.${name}`, access)
+  checkObject(`clusters.${name}.tls`, access.tls)
+  checkOptions(access)
+  const certified = certifiedName(access.tls)
+  if (certified === id) return access
+  throw new RangeError(
+    `this client is called ${id}, and its certificate for ${name} names ${certified}: enrol it there under the same name`,
+  )
 }
 
 function checkOptions(options: ConnectClientOptions): void {
@@ -131,6 +160,7 @@ function checkOptions(options: ConnectClientOptions): void {
     )
   if (clock !== undefined) checkObject('clock', clock, 'nowMs', 'monotonicMs', 'after')
   if (logger) checkObject('logger', logger)
+  if (options.clusters !== undefined) checkObject('clusters', options.clusters)
   if (resendMs !== undefined) checkNumber('resendMs', resendMs, { min: 0, max: Infinity })
   if (maxOpenRequests !== undefined) checkInteger('maxOpenRequests', maxOpenRequests, { min: 1, max: 1024 })
 }

@@ -290,7 +290,14 @@ export {
 } from '@dwcp/security'
 export type { WorkloadAnswer } from './client/open-request.js'
 export type { WorkloadRequestOptions } from './client/requester.js'
-export { type ClientOptions, type ConnectClientOptions, connectClient, type DwcpClient, type WorkloadClient } from './connect-client.js'
+export {
+  type ClientOptions,
+  type ClusterAccess,
+  type ConnectClientOptions,
+  connectClient,
+  type DwcpClient,
+  type WorkloadClient,
+} from './connect-client.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { BackupAccess, CheckpointReport, MachineBackups } from './extensions/backup-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'

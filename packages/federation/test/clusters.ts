@@ -5,7 +5,7 @@ import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type Control, type PeerSpec, startControl } from '@dwcp/control'
-import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
+import { type ClusterAccess, type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
 import { enroll, foundCluster, installBundle, openIdentity, openTrustStore } from '@dwcp/core/security'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, vi } from 'vitest'
@@ -126,6 +126,19 @@ export class Clusters {
       sees(one, other)
       sees(other, one)
     })
+  }
+
+  /** Enrols a client in a cluster. */
+  async access(cluster: Cluster, name: string): Promise<ClusterAccess> {
+    const { directory, node } = cluster.first
+    const own = this.#directory(cluster, name)
+    {
+      using identity = await openIdentity(own, { nodeId: name })
+      await installBundle(own, (await enroll(directory, await identity.request())).bundle)
+    }
+    const [tls, trust] = [await openIdentity(own), await openTrustStore(own)]
+    for (const opened of [tls, trust]) onTestFinished(() => opened[Symbol.dispose]())
+    return { nodes: [node.address], tls, trust }
   }
 
   cut(one: Cluster, other: Cluster): void {

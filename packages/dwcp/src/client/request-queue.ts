@@ -4,13 +4,16 @@ import { beginCalls, OWN_LANE, withMark, writeCall } from '../workloads/batch-me
 import { BATCH_BYTES } from '../workloads/batch-stream.js'
 import type { Refusal, Result } from '../workloads/batch-types.js'
 import { encodeMessage, type WorkloadReply } from '../workloads/request-messages.js'
-import type { KnownNode } from './known-nodes.js'
+import { ClusterRoute } from './cluster-route.js'
+import type { KnownNode, KnownNodes } from './known-nodes.js'
 import type { NodeLink } from './node-link.js'
 import type { OpenRequest } from './open-request.js'
 import { resultOf, SingleSender, type SingleSenderParts } from './single-sender.js'
 import { type Seeker, WorkloadSearch } from './workload-search.js'
 
 export interface RequestQueueParts extends SingleSenderParts {
+  /** The nodes of the clusters to which the client follows a workload, by their names. */
+  readonly clusters: ReadonlyMap<string, KnownNodes>
   readonly instance: string
   readonly clock: Clock
   readonly resendMs: number
@@ -36,6 +39,7 @@ export class RequestQueue implements Seeker {
   readonly #workload: WorkloadId
   readonly #parts: RequestQueueParts
   readonly #single: SingleSender
+  readonly #route: ClusterRoute
   /** Both are in the order of the calls. */
   readonly #open = new Map<number, OpenRequest>()
   readonly #waiting = new Set<OpenRequest>()
@@ -59,6 +63,12 @@ export class RequestQueue implements Seeker {
     this.#workload = workload
     this.#parts = parts
     this.#single = new SingleSender(workload, parts)
+    this.#route = new ClusterRoute(parts.nodes, parts.clusters)
+  }
+
+  /** The nodes of the cluster that is asked now. What others say is not for this queue. */
+  get nodes(): KnownNodes {
+    return this.#route.nodes
   }
 
   get isIdle(): boolean {
@@ -104,7 +114,7 @@ export class RequestQueue implements Seeker {
 
   onLink(node: KnownNode): void {
     if (this.isIdle) return
-    const isTarget = node === this.#target || (this.#target !== undefined && !this.#parts.nodes.has(this.#target))
+    const isTarget = node === this.#target || (this.#target !== undefined && !this.nodes.has(this.#target))
     if (isTarget && node.failure === undefined) this.aim(node)
     else if (isTarget) this.#searching()
     this.#search?.onLink(node)
@@ -156,6 +166,7 @@ export class RequestQueue implements Seeker {
     }
     if (!hasEnded || node !== this.#target) return
     node.isStandby = false
+    this.#route.settle()
     if (this.location?.node !== node) this.location = { node, epoch: this.location?.epoch ?? 0 }
     this.#isPaused = false
     this.#endSearch()
@@ -174,17 +185,27 @@ export class RequestQueue implements Seeker {
   }
 
   giveUp(error: Error): void {
-    this.abandonAll(error, this.#search?.sequence)
+    const former = this.nodes
+    if (!this.#route.follow(error)) this.abandonAll(error, this.#search?.sequence)
+    if (this.nodes !== former) this.#changeCluster()
     if (!this.isIdle) this.#begin(this.#parts.clock.monotonicMs())
   }
 
+  /** The open requests keep their lanes, whose answers have moved with the workload. Its epochs and its log begin anew in each cluster. */
+  #changeCluster(): void {
+    this.location = undefined
+    this.#mark = undefined
+    for (const request of this.#open.values()) request.heldBy = undefined
+    this.#flushSoon()
+  }
+
   #begin(nowMs: number): void {
-    const { nodes, resendMs } = this.#parts
+    const { nodes } = this
     const known = this.location?.node
     this.#target = known !== undefined && nodes.has(known) ? known : nodes.all[0]
     this.#isPaused = false
     this.#endSearch(nowMs)
-    this.#timer ??= this.#parts.clock.after(resendMs, this.#onTimer)
+    this.#timer ??= this.#parts.clock.after(this.#parts.resendMs, this.#onTimer)
   }
 
   /** @returns whether the request has ended. */
@@ -305,12 +326,12 @@ export class RequestQueue implements Seeker {
     const [oldest] = this.#open.values()
     const error = oldest && this.#single.send(node, oldest)
     if (oldest === undefined || error === undefined) return true
-    if (node === this.location?.node || this.#parts.nodes.all.length === 1) this.abandon(oldest, error)
+    if (node === this.location?.node || this.nodes.all.length === 1) this.abandon(oldest, error)
     return false
   }
 
   #searching(): WorkloadSearch {
-    const { nodes } = this.#parts
+    const { nodes } = this
     this.#search ??= new WorkloadSearch(
       { workload: this.#workload, sequence: this.#parts.nextSequence(), node: this.#target },
       { nodes, seeker: this },

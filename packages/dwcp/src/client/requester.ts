@@ -18,8 +18,16 @@ export interface WorkloadRequestOptions extends RequestLabels {
   readonly caller?: NamedCaller
 }
 
+/** How the nodes of one cluster are reached. */
+export interface ClusterLinks {
+  readonly addresses: readonly Address[]
+  readonly open: OpenLink
+}
+
 interface RequesterOptions {
   readonly open: OpenLink
+  /** The clusters to which it follows a workload that was handed over, by their names. */
+  readonly clusters?: ReadonlyMap<string, ClusterLinks>
   /** The client's name, if nothing proves it, so that it may take others. */
   readonly claimedName?: string | undefined
   readonly clock: Clock
@@ -47,24 +55,14 @@ export class Requester {
 
   constructor(
     addresses: readonly Address[],
-    { open, claimedName, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
+    { open, clusters, claimedName, clock, resendMs = 100, maxOpenRequests = MAX_OPEN_REQUESTS }: RequesterOptions,
   ) {
     const instance = randomBytes(12).toString('base64url')
     const last = { sequence: 0, lane: 0 }
-    const nodes = new KnownNodes(addresses, {
-      open,
-      clock,
-      listener: {
-        onLink: (node) => {
-          for (const queue of this.#queues.values()) queue.onLink(node)
-        },
-        onReply: (node, reply) => this.#queues.get(reply.workload)?.onReply(node, reply),
-        onResults: (node, { workload, results, mark }) => this.#queues.get(workload)?.onResults(node, results, mark),
-      },
-    })
     this.#parts = {
       instance,
-      nodes,
+      nodes: this.#nodesOf({ addresses, open }, clock),
+      clusters: new Map([...(clusters ?? [])].map(([name, links]) => [name, this.#nodesOf(links, clock)])),
       clock,
       resendMs,
       maxOpenRequests,
@@ -123,11 +121,30 @@ export class Requester {
   }
 
   /** Rejects the open requests and all later ones. @param what - Names what is closed. */
-  close(what: string): Promise<void> {
+  async close(what: string): Promise<void> {
     this.#closed ??= new DwcpError('ERR_CORE_CLOSED', `${what} is closed; a request that was open may have been carried out`)
     for (const queue of this.#queues.values()) queue.abandonAll(this.#closed)
     clearInterval(this.#keepAlive)
-    return this.#parts.nodes.close()
+    await Promise.all([this.#parts.nodes, ...this.#parts.clusters.values()].map((nodes) => nodes.close()))
+  }
+
+  #nodesOf({ addresses, open }: ClusterLinks, clock: Clock): KnownNodes {
+    const asking = (workload: WorkloadId): RequestQueue | undefined => {
+      const queue = this.#queues.get(workload)
+      return queue?.nodes === nodes ? queue : undefined
+    }
+    const nodes: KnownNodes = new KnownNodes(addresses, {
+      open,
+      clock,
+      listener: {
+        onLink: (node) => {
+          for (const queue of this.#queues.values()) if (queue.nodes === nodes) queue.onLink(node)
+        },
+        onReply: (node, reply) => asking(reply.workload)?.onReply(node, reply),
+        onResults: (node, { workload, results, mark }) => asking(workload)?.onResults(node, results, mark),
+      },
+    })
+    return nodes
   }
 
   #queueOf(workload: WorkloadId): RequestQueue {

@@ -426,5 +426,5 @@ export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, Reported
 export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
 export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'
-export { shardedModule } from './workloads/shard-count.js'
+export { programOfShard, shardedModule, unshardedModule } from './workloads/shard-count.js'
 export type { WorkloadState, WorkloadStatus } from './workloads/workload-table.js'

@@ -59,6 +59,8 @@ export interface NodeRules {
   beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
   /** Undefined unless a spec declares the workload. */
   declaredOf?(workload: WorkloadId): DeclaredWorkload | undefined
+  /** Whether some shards of a program are in another cluster, or on their way. Calls between its shards then wait. */
+  isSplit?(program: WorkloadId): boolean
   /** The workloads that the spec of this name declares with `count`. */
   countedBy?(spec: string): readonly WorkloadId[] | undefined
   /** Resolves when the other methods know all that was declared before the call. It needs a majority of the group. */
@@ -111,6 +113,7 @@ export class Rulebook implements NodeRules {
     this.#rules?.beforeManualUpgrade?.(workload, program)
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
+  readonly isSplit: NonNullable<NodeRules['isSplit']> = (program) => this.#rules?.isSplit?.(program) ?? false
   readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
   readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()

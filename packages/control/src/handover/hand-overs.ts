@@ -1,10 +1,10 @@
-import { sleepUntilAborted, withoutUndefined } from '@dwcp/base'
-import type { ArrivalOptions } from '@dwcp/core'
+import { sleepUntilAborted } from '@dwcp/base'
+import { type ArrivalOptions, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import type { Parts } from '../loop/parts.js'
 import { checkTenants } from '../operations/check-tenants.js'
-import { WORKLOADS_MAX } from '../specs/check-specs.js'
 import { digestOf, sendParts } from '../specs/modules.js'
+import { namesOf } from '../specs/spec.js'
 import { specKey } from '../store/contents.js'
 import {
   type Attempt,
@@ -12,14 +12,23 @@ import {
   type HandOverEvent,
   type HandOverRecord,
   hasAccepted,
-  isNamesake,
   NO_RECORD,
   stepsFor,
 } from '../store/hand-over-record.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
-import { checkPapers, demandOf, handOverRefusal, type Papers, papersOf, requireAbleGroup, whyNotAdmitted } from './admission.js'
+import {
+  checkManifest,
+  demandOf,
+  handOverRefusal,
+  type Incoming,
+  manifestOf,
+  requireAbleGroup,
+  requireShardSupport,
+  whyNotAdmitted,
+} from './admission.js'
+import { arrivingSpec } from './arriving-spec.js'
 
 /** A workload that this node has agreed to take. Dispose of it when its source is no longer heard. */
 export interface Admitted extends Disposable {
@@ -59,42 +68,51 @@ export class HandOvers {
     return new Map([...this.#parts.contents.handOvers].flatMap(([name, { open }]) => (open?.step === 'offered' ? [[name, open]] : [])))
   }
 
-  /** What goes along with a workload of this node. @throws `ERR_CONTROL_HAND_OVER` if it cannot leave */
-  async papers(workload: string, signal: AbortSignal): ReturnType<typeof papersOf> {
+  /** The manifest of a workload of this node: what goes along with it. @throws `ERR_CONTROL_HAND_OVER` if it cannot leave */
+  async papers(workload: string, signal: AbortSignal): ReturnType<typeof manifestOf> {
     await this.#parts.store.sync(signal)
     await requireAbleGroup(this.#parts, signal)
-    return papersOf(this.#parts, workload, signal)
+    const manifest = await manifestOf(this.#parts, workload, signal)
+    requireShardSupport(this.#parts, manifest)
+    return manifest
+  }
+
+  /** The cluster that has a workload which this one has handed over, or a shard which it still waits for. */
+  clusterOf(workload: string): string | undefined {
+    return this.#parts.contents.handOvers.get(workload)?.awayAt
   }
 
   /** Agrees to take a workload, and stores its program. @throws `ERR_CONTROL_HAND_OVER`, `ERR_CONTROL_SPEC`, `ERR_CONTROL_QUOTA` */
   async admit(attempt: Attempt, given: unknown, program: Uint8Array): Promise<Admitted> {
     const { node, store } = this.#parts
-    const papers = checkPapers(given)
-    const { domain = 'trusted', name, nodeLabels = {}, replicas, whenFewer } = papers.spec
-    if (digestOf(program) !== papers.spec.program) throw handOverRefusal('the program is not the one that its spec names')
+    const manifest = checkManifest(given)
+    const { workload: name } = manifest
+    const { domain = 'trusted', nodeLabels = {}, replicas, whenFewer } = manifest.spec
+    if (digestOf(program) !== manifest.spec.program) throw handOverRefusal('the program is not the one that its spec names')
     await store.sync(undefined)
     await requireAbleGroup(this.#parts, undefined)
-    await this.tidy(name)
-    await this.#specSteps(attempt, papers)
+    requireShardSupport(this.#parts, manifest)
+    for (const shard of namesOf(manifest.spec)) await this.tidy(shard)
+    await this.#specSteps(attempt, manifest)
     if ((await node.ownership.current(name))?.ended === undefined && node.ownership.known(name) !== undefined)
       throw handOverRefusal(`it has a workload named ${name} already`)
-    await sendParts(program, (part) => putPart(this.#parts, part, { signal: store.closing, tenant: papers.tenant }))
+    await sendParts(program, (part) => putPart(this.#parts, part, { signal: store.closing, tenant: manifest.tenant }))
     this.#receiving.add(attempt.id)
     return {
       workload: name,
       options: {
-        demand: demandOf(papers.spec),
+        demand: demandOf(manifest.spec),
         domain,
         nodeLabels,
         durable: { ...(replicas !== undefined && { replicas }), ...(whenFewer && { whenFewer }) },
       },
       hold: async () => {
-        const { open } = await this.#write(name, 'arrive', { ...attempt, identity: papers.identity }, () =>
-          this.#specSteps(attempt, papers),
+        const { open } = await this.#write(name, 'arrive', { ...attempt, identity: manifest.identity }, () =>
+          this.#specSteps(attempt, manifest),
         )
         if (open?.id !== attempt.id) throw handOverRefusal(`another hand-over of ${name} is not settled yet`)
       },
-      checkMemory: (memoryBytes) => this.#requireAdmitted(attempt, papers, memoryBytes),
+      checkMemory: (memoryBytes) => this.#requireAdmitted(attempt, manifest, memoryBytes),
       [Symbol.dispose]: () => void this.#receiving.delete(attempt.id),
     }
   }
@@ -135,34 +153,19 @@ export class HandOvers {
     }
   }
 
-  #requireAdmitted({ cluster }: Attempt, papers: Papers, memoryBytes?: number): void {
-    const why = whyNotAdmitted(this.#parts, cluster, papers, memoryBytes)
+  #requireAdmitted({ cluster }: Attempt, manifest: Incoming, memoryBytes?: number): void {
+    const why = whyNotAdmitted(this.#parts, cluster, manifest, memoryBytes)
     if (why !== undefined) throw handOverRefusal(why)
   }
 
-  async #specSteps(attempt: Attempt, papers: Papers): Promise<readonly TransactionStep[]> {
-    const { declared, handOvers } = this.#parts.contents
-    const { spec } = papers
-    const [former, { awayAt, open }] = [declared.get(spec.name), handOvers.get(spec.name) ?? NO_RECORD]
-    this.#requireAdmitted(attempt, papers)
-    if (open !== undefined) throw handOverRefusal(`another hand-over of ${spec.name} is not settled yet`)
-    if (isNamesake(handOvers.get(spec.name) ?? NO_RECORD, attempt.cluster, papers.identity))
-      throw handOverRefusal(
-        `the name ${spec.name} belongs to another workload, which it has handed to ${awayAt}; dwcp delete there frees it`,
-      )
-    const isBack = awayAt !== undefined && !former?.isDeleted
-    // One of several workloads of a spec comes back under that spec.
-    if (isBack && former?.spec.count !== undefined) return []
-    const isTaken = former === undefined ? this.#parts.contents.spec('workload', spec.name) !== undefined : !isBack
-    if (isTaken) throw handOverRefusal(`it has a spec named ${spec.name} already`)
-    if (former === undefined && declared.size >= WORKLOADS_MAX) throw handOverRefusal(`it has declared ${WORKLOADS_MAX} workloads already`)
-    await checkTenants(this.#parts, [spec], { signal: this.#parts.store.closing })
-    // Each cluster decides by itself whom it offers a workload to.
-    const own = withoutUndefined({ peers: former?.spec.peers, export: former?.spec.export })
-    const { peers: _peers, export: _export, ...given } = spec
+  async #specSteps(attempt: Attempt, manifest: Incoming): Promise<readonly TransactionStep[]> {
     const { contents, store } = this.#parts
+    this.#requireAdmitted(attempt, manifest)
+    const spec = arrivingSpec(this.#parts, attempt.cluster, manifest)
+    if (spec === undefined) return []
+    await checkTenants(this.#parts, [spec], { signal: store.closing })
     const stamp = { time: new Date(store.clock.nowMs()).toISOString(), who: `cluster:${attempt.cluster}` }
-    return [putLive(specKey(spec), entryFor({ ...given, ...own }, contents.revisions(spec), stamp))]
+    return [putLive(specKey(spec), entryFor(spec, contents.revisions(spec), stamp))]
   }
 
   /** @returns the record afterwards. One that the event does not change is read from the majority. */
@@ -181,7 +184,8 @@ export class HandOvers {
       if (record === former && isSynced) return former
       if (record === former) continue
       const steps = [...stepsFor(workload, record, node.handOvers.holdKey(workload)), ...((await along?.()) ?? []), NEW_VERSION]
-      if (event === 'clear' && record.awayAt === undefined) steps.push(deleteLive(specKey({ kind: 'workload', name: workload })))
+      if (event === 'clear' && record.awayAt === undefined)
+        steps.push(deleteLive(specKey({ kind: 'workload', name: programOfShard(workload) })))
       const entry = { who: `node:${node.id}`, what: `handover.${event}`, subject: workload, why: `${WHY[event]} the cluster ${cluster}` }
       if (await audit.apply([entry], steps, { conditions })) return record
     }

@@ -1,5 +1,5 @@
 import { LinkedAbort, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
-import type { NodeResources, NodeRules } from '@dwcp/core'
+import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { namesOf } from '../specs/spec.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
@@ -176,6 +176,8 @@ export function nodeRules(parts: Parts): NodeRules {
       const { spec } = contents.declared.get(workload) ?? {}
       return spec && { stopped: spec.stopped, replicas: spec.replicas, nodeLabels: spec.nodeLabels, healthMethod: spec.health?.method }
     },
+    isSplit: (program) =>
+      [...contents.handOvers].some(([name, { awayAt, open }]) => programOfShard(name) === program && (awayAt ?? open) !== undefined),
     countedBy(name) {
       const { spec } = contents.spec('workload', name) ?? {}
       return spec?.kind === 'workload' && spec.count !== undefined ? namesOf(spec) : undefined

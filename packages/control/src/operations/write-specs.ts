@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import { similarWord } from '@dwcp/base'
-import type { DryRun, FleetMember, OperationCall } from '@dwcp/core'
+import { type DryRun, type FleetMember, type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
@@ -136,6 +136,9 @@ export async function writeSpecs(
   }
 }
 
+/** How many hand-overs one transaction forgets. Each takes two of its 128 steps. */
+const FORGOTTEN_MAX = 50
+
 /** The spec of a workload stays, marked, until the loop has ended its workloads. Nothing else makes the loop end one. */
 export async function deleteSpec(parts: Parts, order: DeleteOrder, call: OperationCall, isDry = false): Promise<Deletion> {
   const { audit, contents, node, store } = parts
@@ -166,8 +169,8 @@ export async function deleteSpec(parts: Parts, order: DeleteOrder, call: Operati
         ? putLive(key, { ...entryFor(spec, contents.revisions(spec)), isDeleted: true })
         : deleteLive(key)
     const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
-    const steps = [step, ...forgotten, ...leftoversOf({ kind, name }), NEW_VERSION]
-    if (await audit.apply([entry], steps, { conditions: [unchanged], signal })) return deletion
+    const steps = [step, ...forgotten.slice(0, FORGOTTEN_MAX).flat(), ...leftoversOf({ kind, name }), NEW_VERSION]
+    if ((await audit.apply([entry], steps, { conditions: [unchanged], signal })) && forgotten.length <= FORGOTTEN_MAX) return deletion
   }
 }
 
@@ -194,11 +197,16 @@ function describeState({ node }: Parts, running: readonly string[]): string | un
   return places.length === 0 ? undefined : some(places)
 }
 
-function forgetHandOver({ contents, node }: Parts, name: string): readonly TransactionStep[] {
-  const record = contents.handOvers.get(name)
-  if (record?.open !== undefined)
-    throw controlError('ERR_CONTROL_HAND_OVER', `the hand-over of ${name} with ${record.open.cluster} is not settled yet`)
-  return forgetting(name, record, node.handOvers.holdKey(name))
+/**
+ * The steps that forget the hand-overs of a workload, or of each shard of a program. The loop forgets those of declared shards once they
+ * have all ended, since it would start one anew whose record is gone while the spec is not yet marked as deleted.
+ */
+function forgetHandOver({ contents, node }: Parts, name: string): readonly (readonly TransactionStep[])[] {
+  const records = [...contents.handOvers].filter(([one]) => one === name || programOfShard(one) === name)
+  for (const [one, { open }] of records)
+    if (open !== undefined) throw controlError('ERR_CONTROL_HAND_OVER', `the hand-over of ${one} with ${open.cluster} is not settled yet`)
+  if ((contents.declared.get(name)?.spec.shards ?? 1) > 1) return []
+  return records.map(([one, record]) => forgetting(one, record, node.handOvers.holdKey(one))).filter(({ length }) => length > 0)
 }
 
 export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string, tenant?: string): Error {

@@ -353,7 +353,8 @@ function contradictions(spec: Spec): readonly Mistake[] {
   if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
-  if (spec.peers !== undefined && (spec.shards ?? 1) > 1) return mistakeAt('peers', '"peers" is not for shards, which stay in one cluster')
+  if (spec.peers !== undefined && (spec.shards ?? 1) > 1)
+    return mistakeAt('peers', '"peers" is not for shards, which only an order hands over')
   if (spec.health?.method !== undefined && program === undefined) return mistakeAt('health', '"health.method" is only for classes')
   if (spec.health?.port !== undefined && machine === undefined) return mistakeAt('health', '"health.port" is only for machines')
   const onlyFor = (key: string): string => {

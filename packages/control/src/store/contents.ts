@@ -7,6 +7,7 @@ import { parseSpec } from '../specs/check-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
+import { withAwaitedShards } from './awaited-shards.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { ReleaseSchema } from './health-notes.js'
 import { Borders } from './peers.js'
@@ -78,7 +79,7 @@ export class Contents {
 
   /** The record of each workload that has been part of a hand-over between clusters. */
   get handOvers(): ReadonlyMap<string, HandOverRecord> {
-    return (this.#current().handOvers ??= this.#store.valuesUnder('handovers/', RecordSchema))
+    return (this.#current().handOvers ??= withAwaitedShards(this.#store.valuesUnder('handovers/', RecordSchema), () => this.specs()))
   }
 
   get rules(): Rules {

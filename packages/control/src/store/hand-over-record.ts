@@ -9,7 +9,7 @@ export interface Attempt {
   readonly id: string
   /** The other cluster. */
   readonly cluster: string
-  /** Tells this cluster's copy from any other workload of that name. */
+  /** The id of the incarnation, which tells this cluster's copy from any other workload of that name. */
   readonly life: string
   /** The identity of the workload, which is the same in all clusters. Earlier versions send none. */
   readonly identity?: string | undefined
@@ -25,6 +25,8 @@ export interface HandOverRecord {
   readonly guestOf?: string | undefined
   /** The identity of the workload that has left or arrived. It tells that workload from a namesake when it comes back. */
   readonly identity?: string | undefined
+  /** Marks a shard that has never been here, while others of its program have arrived. `awayAt` is the cluster that sent those. */
+  readonly isAwaited?: boolean | undefined
   /** The last attempt that this cluster has accepted from each other one. */
   readonly accepted: readonly (readonly [cluster: string, attempt: string])[]
 }
@@ -40,6 +42,7 @@ export const RecordSchema: v.GenericSchema<HandOverRecord> = v.object({
   awayAt: v.optional(Text),
   guestOf: v.optional(Text),
   identity: v.optional(Text),
+  isAwaited: v.optional(v.boolean()),
   accepted: v.array(v.tuple([Text, Text])),
 })
 
@@ -96,8 +99,9 @@ export function isNamesake({ awayAt, guestOf, identity }: HandOverRecord, from: 
 }
 
 /** The state of a workload that the loop must leave alone. */
-export function reportFor({ awayAt, open }: HandOverRecord): WorkloadReport | undefined {
+export function reportFor({ awayAt, isAwaited, open }: HandOverRecord): WorkloadReport | undefined {
   if (open?.step === 'arriving') return { state: 'starting', why: `the cluster ${open.cluster} is handing it over` }
+  if (isAwaited) return { state: 'waiting', why: `this shard is still in the cluster ${awayAt}, which has not finished the hand-over` }
   if (awayAt !== undefined) return { state: 'handed over', why: `it was handed over to the cluster ${awayAt}` }
   if (open?.step === 'spare') return { state: 'ending', why: `its hand-over from the cluster ${open.cluster} was given up` }
   const why = `it was offered to the cluster ${open?.cluster}, and stays paused until that cluster says whether it has taken it`

@@ -1,5 +1,5 @@
 // What goes with a deleted spec, and what stays.
-import { SECRETS_PREFIX } from '@dwcp/core'
+import { programOfShard, SECRETS_PREFIX } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { namesOf, type SpecName } from '../specs/spec.js'
@@ -43,7 +43,9 @@ export function whatStays(
   }
   if (kind !== 'workload') return undefined
   const names = new Set(spec === undefined ? [name] : namesOf(spec))
-  const away = records.flatMap(([one, { awayAt }]) => (names.has(one) && awayAt !== undefined ? [`${one} in ${awayAt}`] : []))
+  const away = records.flatMap(([one, { awayAt }]) =>
+    (names.has(one) || programOfShard(one) === name) && awayAt !== undefined ? [`${one} in ${awayAt}`] : [],
+  )
   if (away.length > 0) return `what was handed over to another cluster runs on: ${some(away)}`
   return spec?.kind === 'workload' && spec.machine !== undefined ? 'the disks of the machine stay on its node' : undefined
 }

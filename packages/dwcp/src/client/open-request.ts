@@ -19,6 +19,8 @@ export interface OpenRequest extends RequestLabels {
   readonly payload: Uint8Array
   readonly startedMs: number
   readonly named: NamedCaller | undefined
+  /** Tells whether the workload is expected to come, so that its absence is no error. */
+  readonly isExpected?: (() => boolean) | undefined
   /** Undefined until the request gets its turn. */
   lane: number | undefined
   /** Set if it is sent under the client's own name and not on its lane. */

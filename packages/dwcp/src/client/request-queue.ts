@@ -98,9 +98,9 @@ export class RequestQueue implements Seeker {
     request.reject(reason)
   }
 
-  /** Gives up the requests up to a sequence. */
-  abandonAll(reason: unknown, lastSequence: number = Number.POSITIVE_INFINITY): void {
-    for (const request of [...this.#open.values(), ...this.#waiting]) if (request.sequence <= lastSequence) this.abandon(request, reason)
+  /** Gives up all requests, or those that `isOver` picks. */
+  abandonAll(reason: unknown, isOver: (request: OpenRequest) => boolean = () => true): void {
+    for (const request of [...this.#open.values(), ...this.#waiting]) if (isOver(request)) this.abandon(request, reason)
   }
 
   /** Says why a request has no answer yet. */
@@ -186,7 +186,8 @@ export class RequestQueue implements Seeker {
 
   giveUp(error: Error): void {
     const former = this.nodes
-    if (!this.#route.follow(error)) this.abandonAll(error, this.#search?.sequence)
+    const lastSequence = this.#search?.sequence ?? Number.POSITIVE_INFINITY
+    if (!this.#route.follow(error)) this.abandonAll(error, ({ isExpected, sequence }) => sequence <= lastSequence && !isExpected?.())
     if (this.nodes !== former) this.#changeCluster()
     if (!this.isIdle) this.#begin(this.#parts.clock.monotonicMs())
   }

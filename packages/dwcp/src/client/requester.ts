@@ -16,6 +16,8 @@ export interface WorkloadRequestOptions extends RequestLabels {
   readonly timeoutMs?: number
   /** Makes all requests with this name and sequence count as one, whichever clients send them. */
   readonly caller?: NamedCaller
+  /** While this gives true, the request stays open although no node has the workload. @internal */
+  readonly isExpected?: () => boolean
 }
 
 /** How the nodes of one cluster are reached. */
@@ -99,6 +101,7 @@ export class Requester {
         traceparent,
         startedMs: clock.monotonicMs(),
         named: caller && { ...caller },
+        isExpected: options.isExpected,
         lane: undefined,
         ownSequence: undefined,
         heldBy: undefined,

@@ -53,6 +53,8 @@ const FEATURES = [
   'restores-in-place',
   // Its control plane reads specs with `driver`.
   'declared-drivers',
+  // It starts no shard of a program that has only partly arrived from another cluster.
+  'awaited-shards',
 ] as const
 
 /** Something that a node understands from some version on. */

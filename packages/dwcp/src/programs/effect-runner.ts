@@ -15,6 +15,7 @@ import {
 import { RETRY_MS } from '../limits.js'
 import { callAsTenant, type Rulebook } from '../rulebook.js'
 import type { EffectUse, OwnedProgram } from '../workloads/owned-programs.js'
+import { programOfShard } from '../workloads/shard-count.js'
 import { allowedHosts } from './allowed-hosts.js'
 import { whyEffectsFail } from './effect-uses.js'
 import { fetchFor } from './outgoing-fetch.js'
@@ -123,7 +124,10 @@ export class EffectRunner {
       await this.#awaited.get(effect.workload)
       // There is no time limit, since the lane is free again only when the other workload has answered.
       const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
-      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, { caller, signal, timeoutMs: Infinity }))
+      // The shards of a program change clusters one by one. A call between them waits until both are in the same one again.
+      const isExpected = (): boolean => effect.workload === programOfShard(workload) && rules.isSplit(effect.workload)
+      const call = { caller, signal, timeoutMs: Infinity, isExpected }
+      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, call))
     }
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.

@@ -1,8 +1,9 @@
 // What a module says about `env`. The first settings are a section of it, so that they arrive together with the program on any node.
-import { ByteWriter, checkObject, isRecord, withoutUndefined } from '@dwcp/base'
+import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import { customSection } from '@dwcp/migration'
 import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
+import { encodeCustomSection } from '../workloads/custom-section.js'
 import { traitsOf } from '../workloads/owned-programs.js'
 
 export type Settings = Readonly<Record<string, string>>
@@ -25,11 +26,7 @@ export function withSettings(workload: WorkloadId, module: Uint8Array | undefine
   const marks = envOfModule(module)
   if (module === undefined || marks === undefined) throw hasNoEnv(workload)
   if (marks.settings !== undefined) throw new RangeError('this module has settings already: give the one that was built')
-  const content = new ByteWriter()
-    .text(SETTINGS_SECTION)
-    .raw(Buffer.from(JSON.stringify(settings)))
-    .finish()
-  return Buffer.concat([module, new ByteWriter().u8(0).varint(content.length).raw(content).finish()])
+  return Buffer.concat([module, encodeCustomSection(SETTINGS_SECTION, JSON.stringify(settings))])
 }
 
 /** Its errors never have a value. @throws TypeError, RangeError */

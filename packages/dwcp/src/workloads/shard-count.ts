@@ -1,7 +1,7 @@
 // How a node knows and tells the number of a program's shards. docs/wire/requests.md describes the bytes.
-import { ByteWriter } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { customSection, moduleTraits } from '@dwcp/migration'
+import { encodeCustomSection } from './custom-section.js'
 import type { Answering } from './held-calls.js'
 import { checkClientRequest, outlineOf, traitsOf, type WithModule } from './owned-programs.js'
 
@@ -23,12 +23,17 @@ export function shardedModule(workload: WorkloadId, module: Uint8Array | undefin
   }
   if (customSection(module, SHARDS_SECTION) !== undefined)
     throw new RangeError('this is the module of a shard: give the one that was built')
-  const content = new ByteWriter()
-    .text(SHARDS_SECTION)
-    .raw(Buffer.from(String(count)))
-    .finish()
-  return Buffer.concat([module, new ByteWriter().u8(0).varint(content.length).raw(content).finish()])
+  return Buffer.concat([module, sectionOf(count)])
 }
+
+/** Gives the module as it was built, from that of a shard. Any other module is given back as it is. */
+export function unshardedModule(module: Uint8Array): Uint8Array {
+  const section = sectionOf(shardCountOf({ module }) ?? 1)
+  const at = Buffer.from(module.buffer, module.byteOffset, module.length).lastIndexOf(section)
+  return at < 0 ? module : Buffer.concat([module.subarray(0, at), module.subarray(at + section.length)])
+}
+
+const sectionOf = (count: number): Uint8Array => encodeCustomSection(SHARDS_SECTION, String(count))
 
 /** How many shards the program of a workload has. Undefined if it is no class. */
 export function shardCountOf(workload: WithModule | undefined): number | undefined {

@@ -1,8 +1,8 @@
 // What the source of a hand-over says to its target. Each message is an object, whose receipt is the answer (docs/wire/handover.md).
 import { ByteReader, ByteWriter, LinkedAbort, readStreamLimited } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
-import type { DurableOptions } from '@dwcp/core'
-import type { MessageTransport, NodeId, ObjectProgress } from '@dwcp/interface'
+import type { DurableOptions, FleetMigrationReport } from '@dwcp/core'
+import { DwcpError, type MessageTransport, type NodeId, type ObjectProgress } from '@dwcp/interface'
 import * as v from 'valibot'
 import { federationError } from '../errors.js'
 import type { Parts } from '../parts.js'
@@ -29,6 +29,9 @@ export type Attempt = Parameters<Control['handOvers']['offer']>[1]
 /** What goes along with a workload: its spec, its tenant, its identity and its program. */
 export type Manifest = Awaited<ReturnType<Control['handOvers']['papers']>>
 
+/** What a hand-over has measured. */
+export type Figures = Pick<FleetMigrationReport, 'epoch' | 'pausedMs' | 'rawBytes' | 'wireBytes'>
+
 export type Message = { readonly attempt: string } & (
   | { readonly kind: 'admit'; readonly papers: unknown; readonly durable: DurableOptions }
   | { readonly kind: 'checkpoint' }
@@ -38,6 +41,8 @@ export type Message = { readonly attempt: string } & (
 type Body = AsyncIterable<Uint8Array> | readonly Uint8Array[]
 
 export const malformed = (why: string): Error => federationError('ERR_FEDERATION_PROTOCOL', `a message of a hand-over is malformed: ${why}`)
+
+export const refusal = (message: string): DwcpError => new DwcpError('ERR_CONTROL_HAND_OVER', message)
 
 export const noAnswer = (timeoutMs: number): Error => new Error(`there was no answer for ${timeoutMs / 1000} s`)
 

@@ -4,8 +4,9 @@ import type { FleetMigrateOptions, FleetMigrationReport } from '@dwcp/core'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { Border } from '../border.js'
 import type { Parts } from '../parts.js'
-import type { Manifest } from './messages.js'
+import { type Figures, type Manifest, refusal } from './messages.js'
 import type { Offers } from './offers.js'
+import { handOverShards } from './shards.js'
 import { Shipment } from './shipment.js'
 
 /** What only a border node has. */
@@ -23,12 +24,8 @@ interface Order {
   readonly signal: AbortSignal
 }
 
-type Figures = Pick<FleetMigrationReport, 'epoch' | 'pausedMs' | 'rawBytes' | 'wireBytes'>
-
 /** The end of an attempt: the target runs the workload, or it certainly goes on here. */
 type Outcome = { readonly isTaken: true; readonly figures: Figures } | { readonly isTaken: false; readonly error: unknown }
-
-const refusal = (message: string): DwcpError => new DwcpError('ERR_CONTROL_HAND_OVER', message)
 
 /** Hands the workloads of this member over to other clusters. */
 export class Source {
@@ -49,7 +46,11 @@ export class Source {
     const peer = control.peers().find(({ spec }) => spec.name === cluster)
     if (peer === undefined) throw refusal(`there is no peer ${cluster}: apply its card, or see dwcp peer list`)
     const order = { workload, cluster, manifest, options, signal: ending.signal }
-    const figures = this.#links === undefined && peer.isLinked ? await this.#sendByBorderNode(order) : await this.#send(order)
+    const send = (given: Manifest): Promise<Figures> =>
+      this.#links === undefined && peer.isLinked ? this.#sendByBorderNode(order) : this.#send({ ...order, manifest: given })
+    // The shard that leaves before it gives the program its identity, so the manifest of the first shard is read again.
+    const sendFirstShard = async (): Promise<Figures> => send(await control.handOvers.papers(workload, ending.signal))
+    const figures = await (manifest.shard === 0 ? handOverShards(this.#parts, order, sendFirstShard) : send(manifest))
     return { ...figures, workload, from: node.id, to: `cluster:${cluster}`, totalMs: clock.monotonicMs() - startMs }
   }
 

@@ -1,0 +1,62 @@
+// What a cluster stores as the spec of a workload that arrives, and when the workload's name is not free for it.
+import { withoutUndefined } from '@dwcp/base'
+import type { Parts } from '../loop/parts.js'
+import { WORKLOADS_MAX } from '../specs/check-specs.js'
+import { namesOf, type WorkloadSpec } from '../specs/spec.js'
+import { identityOf } from '../store/awaited-shards.js'
+import { isNamesake, NO_RECORD } from '../store/hand-over-record.js'
+import { demandOf, handOverRefusal, type Incoming } from './admission.js'
+
+/** @returns undefined if the stored spec stays as it is. @throws `ERR_CONTROL_HAND_OVER` */
+export function arrivingSpec(parts: Parts, cluster: string, incoming: Incoming): WorkloadSpec<string> | undefined {
+  const { contents } = parts
+  const { declared, handOvers } = contents
+  const { spec, workload } = incoming
+  const former = declared.get(spec.name)
+  const hasShardsHere = checkNames(parts, cluster, incoming)
+  const isBack = handOvers.get(workload)?.awayAt !== undefined && !former?.isDeleted
+  // One of several workloads of a spec comes back under that spec.
+  if (isBack && former?.spec.count !== undefined && workload === spec.name && (spec.shards ?? 1) === 1) return undefined
+  const isTaken =
+    former === undefined
+      ? contents.spec('workload', spec.name) !== undefined
+      : !isBack || (former.spec.shards ?? 1) !== (spec.shards ?? 1) || former.spec.count !== undefined
+  if (isTaken) throw handOverRefusal(`it has a spec named ${spec.name} already`)
+  if (former === undefined && declared.size + namesOf(spec).length > WORKLOADS_MAX)
+    throw handOverRefusal(`it would declare more than ${WORKLOADS_MAX} workloads`)
+  if (former !== undefined && hasShardsHere) return specForFurtherShard(former.spec, spec)
+  // Each cluster decides by itself whom it offers a workload to.
+  const { peers: _peers, export: _export, ...given } = spec
+  return { ...given, ...withoutUndefined({ peers: former?.spec.peers, export: former?.spec.export }) }
+}
+
+/** Refuses a workload whose name, or that of another shard of its program, belongs to something else. @returns whether such shards run here. */
+function checkNames({ contents: { handOvers }, node }: Parts, cluster: string, { identity, spec, workload }: Incoming): boolean {
+  const names = namesOf(spec)
+  let hasShardsHere = false
+  for (const name of names) {
+    const record = handOvers.get(name) ?? NO_RECORD
+    const { awayAt, isAwaited, open } = record
+    if (open !== undefined && (name === workload || awayAt === undefined))
+      throw handOverRefusal(`another hand-over of ${name} is not settled yet`)
+    if (!isAwaited && isNamesake(record, cluster, identity))
+      throw handOverRefusal(`the name ${name} belongs to another workload, which it has handed to ${awayAt}; dwcp delete there frees it`)
+    const grant = node.ownership.known(name)
+    hasShardsHere ||= name !== workload && awayAt === undefined && grant !== undefined && grant.ended === undefined
+  }
+  const { awayAt, isAwaited } = handOvers.get(workload) ?? NO_RECORD
+  const isSameProgram = awayAt !== undefined && identity !== undefined && identity === identityOf(handOvers, names)
+  // The cluster that has sent the former shards may begin anew once they have all left.
+  if (!isSameProgram && (hasShardsHere || (isAwaited && awayAt !== cluster)))
+    throw handOverRefusal(`it has shards of another program named ${spec.name}`)
+  return hasShardsHere
+}
+
+/** The spec stays that of the shards which run here. Only its demand grows, to the memory of the largest shard. */
+function specForFurtherShard(present: WorkloadSpec<string>, arriving: WorkloadSpec<string>): WorkloadSpec<string> | undefined {
+  // The loop would give the shard the other code at once.
+  if (present.program !== arriving.program)
+    throw handOverRefusal(`its shards of ${present.name} run another program: apply the same one in both clusters`)
+  const isLarger = demandOf(arriving).memoryBytes > demandOf(present).memoryBytes
+  return isLarger ? { ...present, demand: { ...present.demand, memory: arriving.demand?.memory } } : undefined
+}

@@ -20,7 +20,7 @@ interface HandOverParts extends Pick<EffectParts, 'options' | 'rules'> {
   readonly table: WorkloadTable
   readonly view: FleetView
   readonly targets: MigrationTargets
-  readonly scheduler: {
+  readonly starter: {
     run(what: Runnable, options: Omit<ArrivalOptions, 'checkpoint' | 'hold' | 'life'> & { id: WorkloadId }): Promise<{ isNew?: boolean }>
   }
 }
@@ -80,13 +80,13 @@ async function depart({ durable, ownership, table }: HandOverParts, id: Workload
 }
 
 async function receive(
-  { durable, scheduler }: HandOverParts,
+  { durable, starter }: HandOverParts,
   id: WorkloadId,
   { checkpoint, hold, life, ...options }: ArrivalOptions,
 ): Promise<LogShipping> {
   const image = { lengthBytes: 0, stream: () => checkpoint }
   const spec = { kind: PROGRAM_KIND, isCheckpoint: true, image, arrival: new ForeignArrival(life, hold) }
-  const { isNew } = await scheduler.run(spec, { ...options, id })
+  const { isNew } = await starter.run(spec, { ...options, id })
   const shipping = isNew ? (await durable.open()).holds.shippingOf(id) : undefined
   if (shipping === undefined) throw nameTaken(id, 'end it')
   return shipping

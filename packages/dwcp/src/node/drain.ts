@@ -4,11 +4,15 @@ import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwc
 import type { MigrationProgress } from '@dwcp/migration'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { FleetDisks } from './fleet-disks.js'
+import type { Mover } from './mover.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
-interface DrainParts extends NodeContext, Runtime {
-  readonly scheduler: Scheduler
+interface DrainParts
+  extends Pick<NodeContext, 'clock' | 'closing' | 'domains' | 'logger' | 'options' | 'room' | 'rules'>,
+    Pick<Runtime, 'durable' | 'migrator' | 'ownership' | 'table'> {
+  readonly scheduler: Pick<Scheduler, 'keeperCandidates'>
+  readonly mover: Pick<Mover, 'moveAway'>
   readonly disks: FleetDisks
   readonly doors: () => readonly DoorStatus[]
 }
@@ -87,7 +91,7 @@ export class Drain {
   }
 
   async #migrate(workload: WorkloadId, signal: AbortSignal): Promise<DrainReport['moved'][number]> {
-    const { disks, domains, migrator, options, room, scheduler } = this.#parts
+    const { disks, domains, migrator, mover, options, room } = this.#parts
     // What was started on a trusted node by name may be meant for no other eyes.
     const { domain } = (this.#off().includes(workload) && disks.local.needsOf(workload)) || room.needsOf(workload)
     const staysTrusted = !this.#options.toUntrusted && domain !== 'any' && !domains.isUntrusted(options.id)
@@ -101,7 +105,7 @@ export class Drain {
     for (;;) {
       try {
         // A longer pause is better than staying on a node that is about to stop.
-        const { to, pausedMs, throttled, isOff } = await scheduler.moveAway(
+        const { to, pausedMs, throttled, isOff } = await mover.moveAway(
           workload,
           { exceedDowntime: true, signal, onProgress },
           { failed, staysTrusted },

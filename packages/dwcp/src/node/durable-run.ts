@@ -15,7 +15,12 @@ import type { WorkloadStatus } from '../workloads/workload-table.js'
 import type { StartedWorkload } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-type Parts = NodeContext & Runtime & { readonly calls: FleetCalls; readonly names: WorkloadNames }
+export interface DurableRunParts
+  extends Pick<NodeContext, 'clock' | 'closing' | 'group' | 'network' | 'options'>,
+    Pick<Runtime, 'crashRecovery' | 'durable' | 'migrator' | 'ownership' | 'table'> {
+  readonly calls: FleetCalls
+  readonly names: WorkloadNames
+}
 
 interface DurableRun {
   readonly launch: Launch
@@ -30,7 +35,7 @@ const MAX_LOOKUPS = 20
 const POLL_MS = 10
 
 /** Starts a durable workload, unless it exists. Start scripts of several nodes may do that at the same time. */
-export async function runDurable(parts: Parts, run: DurableRun): Promise<StartedWorkload> {
+export async function runDurable(parts: DurableRunParts, run: DurableRun): Promise<StartedWorkload> {
   const { clock, crashRecovery, group } = parts
   const { launch, signal } = run
   checkOptions(parts, run)
@@ -49,14 +54,14 @@ export async function runDurable(parts: Parts, run: DurableRun): Promise<Started
   }
 }
 
-function checkOptions({ group, options: { id } }: Parts, { options, launch }: DurableRun): void {
+function checkOptions({ group, options: { id } }: DurableRunParts, { options, launch }: DurableRun): void {
   const unknown = Object.keys(options).find((name) => !DURABLE_OPTIONS.includes(name))
   if (unknown !== undefined) throw new RangeError(`durable has no "${unknown}": choose from ${DURABLE_OPTIONS.join(', ')}`)
   if (settingsFor(options, launch.needs).replicas > 0 && group === undefined)
     throw new DwcpError('ERR_CORE_NO_GROUP', `replicas need a group, and node ${id} is a member of none: start it with "group"`)
 }
 
-async function findExisting(parts: Parts, run: DurableRun): Promise<WorkloadStatus | undefined> {
+async function findExisting(parts: DurableRunParts, run: DurableRun): Promise<WorkloadStatus | undefined> {
   const { clock, closing, durable, group, options, table } = parts
   const { workload } = run.launch
   await group?.ownership.current(workload)
@@ -77,7 +82,7 @@ async function findExisting(parts: Parts, run: DurableRun): Promise<WorkloadStat
 type Place = Pick<Grant, 'owner' | 'epoch' | 'keepers'>
 
 async function locate(
-  { group, migrator, names, options, ownership }: Parts,
+  { group, migrator, names, options, ownership }: DurableRunParts,
   { asksFleet, launch }: DurableRun,
 ): Promise<Place | undefined> {
   const known = ownership.known(launch.workload)
@@ -95,7 +100,7 @@ async function locate(
 }
 
 async function askOwner(
-  { calls, closing, durable, network }: Parts,
+  { calls, closing, durable, network }: DurableRunParts,
   { launch, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {

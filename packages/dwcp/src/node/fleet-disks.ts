@@ -10,7 +10,7 @@ import { nameTaken } from '../workloads/free-name.js'
 import { type LocalDisks, noteText } from './local-disks.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
-interface FleetDiskParts extends NodeContext, Runtime {
+interface FleetDiskParts extends Pick<NodeContext, 'domains' | 'group' | 'options'>, Pick<Runtime, 'ownership' | 'table'> {
   readonly local: LocalDisks
   readonly view: FleetView
   readonly calls: FleetCalls

@@ -27,16 +27,20 @@ import type { WorkloadStatus } from '../workloads/workload-table.js'
 import { FleetDisks } from './fleet-disks.js'
 import { handOverLead } from './hand-over-lead.js'
 import type { LocalDisks } from './local-disks.js'
+import { Mover } from './mover.js'
 import type { NodeOptions } from './node-options.js'
 import { warningsOf } from './node-warnings.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import { Scheduler } from './scheduler.js'
+import { Starter } from './starter.js'
 
 /** The parts of a node that deal with its fleet. */
 export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
   readonly publisher: Publisher
   readonly scheduler: Scheduler
+  readonly starter: Starter
+  readonly mover: Mover
   readonly targets: MigrationTargets
   readonly calls: FleetCalls
   readonly names: WorkloadNames
@@ -131,7 +135,10 @@ export function openFleet(
   room.keepWhile((workload) => names.isStarting(workload))
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
   const targets = new MigrationTargets()
-  const scheduler = new Scheduler({ ...context, ...runtime, disks, view, publisher, calls, launches, names, reputation, targets })
+  const scheduler = new Scheduler(options.id, { ...context, ownership, view, calls })
+  const shared = { ...context, ...runtime, scheduler, view, publisher, calls, disks }
+  const starter = new Starter(options.id, { ...shared, launches, names })
+  const mover = new Mover(options.id, { ...shared, starter, targets, reputation })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
   const { doors } = own(
     openGuestNetworks({
@@ -150,6 +157,8 @@ export function openFleet(
     view,
     publisher,
     scheduler,
+    starter,
+    mover,
     targets,
     calls,
     names,

@@ -41,7 +41,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const { changes, closing, flags, group, kinds, network, room } = context
   const { id } = context.options
   const { close, operations, state } = parts
-  const { publisher, scheduler, view } = parts.fleet
+  const { mover, publisher, starter, view } = parts.fleet
   const { durable, migrator, table } = parts.runtime
   const requireGroup = (): NodeGroup => {
     if (group !== undefined) return group
@@ -51,7 +51,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     checkString('workload', workload)
     const details = { workload }
     if (!table.isDurable(workload)) {
-      scheduler.localWorkload(workload)
+      mover.localWorkload(workload)
       kinds.requireCapability(room.needsOf(workload).kind, capability)
       throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable: end it, and run it with "durable"`, { details })
     }
@@ -74,7 +74,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     const last = table.location(workload)?.owner ?? view.workloadsOfGone().find((each) => each.id === workload)?.node
     return last !== undefined && !view.isMember(last)
   }
-  const shards = new ShardOrders({ scheduler, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
+  const shards = new ShardOrders({ starter, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
   const statusesOf = (only: WorkloadId | undefined): readonly WorkloadStatus[] =>
     only === undefined ? table.statuses() : parts.runtime.ownership.known(only) ? [table.status(only)] : []
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
@@ -82,7 +82,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     checkString('workload', workload)
     checkTarget(to)
     checkMigrateOptions(options)
-    return whileOpen(() => scheduler.migrate(workload, to, options))
+    return whileOpen(() => mover.migrate(workload, to, options))
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   function workloadOf(workload: WorkloadId): NodeWorkload | undefined
@@ -97,7 +97,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const run = async (what: Runnable, options: RunOptions = {}): Promise<StartedWorkload> => {
     const count = options.shards ?? 1
     checkInteger('shards', count, { min: 1, max: MAX_SHARDS })
-    return whileOpen(() => (count > 1 ? shards.run(what, count, options) : scheduler.run(what, options)))
+    return whileOpen(() => (count > 1 ? shards.run(what, count, options) : starter.run(what, options)))
   }
 
   return {
@@ -156,14 +156,14 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkString('workload', workload)
       checkTarget(to)
       checkMigrateOptions(options)
-      return whileOpen(() => scheduler.prefetch(workload, to, options))
+      return whileOpen(() => mover.prefetch(workload, to, options))
     },
     async end(workload, reason = 'ended by its operator') {
       checkString('workload', workload)
       checkString('reason', reason)
       closing.throwIfAborted()
       if (table.isDurable(workload)) requireDurable(workload, 'durable')
-      else scheduler.localWorkload(workload)
+      else mover.localWorkload(workload)
       const [count, endFirst] = [countOf(workload), () => table.end(workload, encodeEnding('ordered', reason))]
       await (count === 1 || isLaterShard(workload) ? endFirst() : shards.end(workload, count, { reason, endFirst }))
     },
@@ -194,10 +194,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       setDraining(true)
       try {
         const { Drain } = await import('./drain.js')
-        return await new Drain(
-          { ...context, ...parts.runtime, scheduler, disks: parts.fleet.disks, doors: parts.fleet.doors },
-          options,
-        ).run()
+        return await new Drain({ ...context, ...parts.runtime, ...parts.fleet }, options).run()
       } catch (error) {
         setDraining(wasDraining)
         throw error

@@ -172,7 +172,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
 
 /** @throws `ERR_CORE_NO_ROOM` if the rules keep the workload from that node. */
 export async function requireAllowed(
-  { group, rules }: NodeContext,
+  { group, rules }: Pick<NodeContext, 'group' | 'rules'>,
   workload: WorkloadId,
   node: NodeId,
   signal?: AbortSignal,

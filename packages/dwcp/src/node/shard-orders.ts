@@ -7,10 +7,10 @@ import type { ShardRouter } from '../programs/shard-router.js'
 import { isLaterShard, laterShards } from '../programs/shards.js'
 import { shardedModule } from '../workloads/shard-count.js'
 import type { RunOptions, StartedWorkload } from './node-options.js'
-import type { Scheduler } from './scheduler.js'
+import type { Starter } from './starter.js'
 
 interface ShardOrderParts {
-  readonly scheduler: Scheduler
+  readonly starter: Pick<Starter, 'run'>
   readonly router: ShardRouter
   readonly orders: Pick<NodeFleet, 'end' | 'upgrade'>
   /** Whether the workload was last on a node that is away. */
@@ -26,11 +26,11 @@ export class ShardOrders {
   }
 
   async run(what: Runnable, count: number, options: RunOptions): Promise<StartedWorkload> {
-    const { orders, router, scheduler } = this.#parts
+    const { orders, router, starter } = this.#parts
     const { id, durable, signal } = options
     if (id === undefined || isLaterShard(id)) throw new RangeError('a program with shards needs an id that does not end in ~ and a number')
     const module = shardedModule(id, types.isUint8Array(what) ? what : undefined, count)
-    const first = await scheduler.run(module, options)
+    const first = await starter.run(module, options)
     // A start script must work while the owner is down or the program has failed. The other shards are then left as they are.
     if (first.isNew === false && (first.reason !== undefined || first.state === 'waiting')) return first
     const found = first.isNew === false ? await router.count(id, signal ? { signal } : {}) : count
@@ -41,7 +41,7 @@ export class ShardOrders {
     const started = [id]
     for (const shard of laterShards(id, count)) {
       try {
-        await scheduler.run(module, { ...options, id: shard })
+        await starter.run(module, { ...options, id: shard })
         started.push(shard)
       } catch (error) {
         // Durable shards may have answered a client by now, so they stay.

@@ -112,7 +112,7 @@ export const OWNER_OPERATIONS: Operations = {
       isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
     },
     async preview({ workload }, { fleet, node, runtime: { table } }) {
-      if (!table.isDurable(workload)) fleet.scheduler.localWorkload(workload)
+      if (!table.isDurable(workload)) fleet.mover.localWorkload(workload)
       const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
       const others = shards > 1 && !isLaterShard(workload) ? `, with all ${shards} shards of its program` : ''
       const hasDisks = fleet.disks.local.records().some(({ id, isOff }) => id === workload && !isOff)

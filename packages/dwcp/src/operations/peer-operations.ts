@@ -97,7 +97,7 @@ export const PEER_OPERATIONS: Operations = {
     right: 'deploy',
     args: RunSchema,
     result: Epoch,
-    handle: (request, context) => context.fleet.scheduler.runFor(peerOf(context), request, context.signal),
+    handle: (request, context) => context.fleet.starter.runFor(peerOf(context), request, context.signal),
   }),
 }
 

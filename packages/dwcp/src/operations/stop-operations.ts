@@ -81,7 +81,7 @@ export const STOP_OPERATIONS: Operations = {
       }
       const own = async (): Promise<boolean> => {
         if (isProgram(workload, context)) return setStopped(workload, (now) => (isDeclared && now === 'order' ? now : undefined), context)
-        context.fleet.scheduler.localWorkload(workload)
+        context.fleet.mover.localWorkload(workload)
         return false
       }
       const { hasChanged, workloads } = await orderAll('start', args, own, context)

@@ -54,7 +54,7 @@ export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, conte
 /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_CORE_UNKNOWN_WORKLOAD` */
 async function durableOf(workload: WorkloadId, { fleet, runtime }: OperationContext): Promise<DurableWorkloads> {
   if (runtime.table.isDurable(workload)) return runtime.durable.open()
-  fleet.scheduler.localWorkload(workload)
+  fleet.mover.localWorkload(workload)
   throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable, so it has no upgrades`, { details: { workload } })
 }
 

@@ -150,7 +150,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
     async handle({ domain, to }, { context: { network }, emit, fleet, node, runtime: { relay }, send, signal }) {
       if (relay === undefined)
         throw new DwcpError('ERR_CORE_UNSUPPORTED', `${node.id} carries no domains of libvirt: start both nodes with --libvirt-sockets`)
-      const peer = await fleet.scheduler.peerAt(to, signal)
+      const peer = await fleet.mover.peerAt(to, signal)
       if (peer === node.id) throw new RangeError(`${domain} is on ${peer} already`)
       network.links.use(peer)
       await network.links.classified(peer, CLASSIFY_TIMEOUT_MS)

@@ -1,0 +1,193 @@
+import { isDeepStrictEqual } from 'node:util'
+import { withoutUndefined } from '@dwcp/base'
+import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
+import type { Reputation } from '@dwcp/security/reputation'
+import { requireKeeping } from '../durable/keeping.js'
+import type { FleetCalls } from '../fleet/fleet-calls.js'
+import type { NodeMigrationReport } from '../fleet/fleet-types.js'
+import type { FleetView } from '../fleet/fleet-view.js'
+import { whyUnable } from '../fleet/node-filter.js'
+import type { Publisher } from '../fleet/publisher.js'
+import { NO_NEEDS, noRoom } from '../fleet/room.js'
+import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
+import { isOfImage, MACHINE_KIND } from '../kinds/machines.js'
+import { parseAddress } from '../links/peer-directory.js'
+import type { MigrationTargets } from '../scheduling/migration-targets.js'
+import { stoppedByOf } from '../workloads/stopped.js'
+import type { FleetDisks } from './fleet-disks.js'
+import type { NodeContext, Runtime } from './runtime.js'
+import type { Scheduler } from './scheduler.js'
+import type { Starter } from './starter.js'
+
+interface MoverParts
+  extends Pick<NodeContext, 'closing' | 'counter' | 'domains' | 'group' | 'network' | 'room'>,
+    Pick<Runtime, 'migrator' | 'ownership' | 'progress' | 'table'> {
+  readonly scheduler: Scheduler
+  readonly starter: Pick<Starter, 'open'>
+  readonly targets: MigrationTargets
+  readonly view: FleetView
+  readonly publisher: Publisher
+  readonly calls: FleetCalls
+  readonly reputation: Reputation
+  readonly disks: FleetDisks
+}
+
+const GREETING_WAIT_MS = 5_000
+
+/** Moves the workloads of this node: to a node that the caller names, or to the best one. */
+export class Mover {
+  readonly #parts: MoverParts
+  readonly #self: NodeId
+
+  constructor(self: NodeId, parts: MoverParts) {
+    this.#self = self
+    this.#parts = parts
+  }
+
+  async migrate(workload: WorkloadId, to: NodeId | Address, options: MigrateOptions): Promise<NodeMigrationReport> {
+    if (this.#parts.scheduler.isAuto(to)) return this.moveAway(workload, options)
+    return this.#onOrOff(workload, options, async (here, each) => this.#migrateTo(here, await this.peerAt(to, options.signal), each))
+  }
+
+  async prefetch(workload: WorkloadId, to: NodeId | Address, options: PrefetchOptions): Promise<PrefetchReport> {
+    const here = this.localWorkload(workload)
+    const target = await this.peerAt(to, options.signal)
+    await this.#requireTarget(workload, target)
+    return this.#parts.migrator.prefetch(here, target, options)
+  }
+
+  /** Finds the name of a node that is given by its name or its address. */
+  async peerAt(to: NodeId | Address, signal: AbortSignal | undefined): Promise<NodeId> {
+    const { network, view } = this.#parts
+    // A node without gossip may be known only from what another member has published.
+    const listed = typeof to === 'string' && network.peers.lookup(to).length === 0 ? view.nodes().find(({ id }) => id === to) : undefined
+    if (listed?.address && !listed.isSelf) network.peers.set(listed.id, listed.address)
+    if (typeof to === 'string' && (to === this.#self || network.peers.lookup(to).length > 0)) return to
+    if (typeof to === 'string' && !to.includes(':')) {
+      const remedy = ['give its address as host:port', ...this.#parts.targets.hints(to)].join(', or ')
+      throw new DwcpError('ERR_CORE_ADDRESS', `${this.#self} knows no node "${to}": ${remedy}`)
+    }
+    return network.resolve(typeof to === 'string' ? parseAddress(to) : to, signal)
+  }
+
+  /**
+   * Moves a workload to the best other node that has not `failed`. Its keepers come first, since no further copy is needed then.
+   * With `staysTrusted`, it is treated as if it demanded the trusted domain.
+   */
+  async moveAway(
+    workload: WorkloadId,
+    options: MigrateOptions,
+    { failed = new Map(), staysTrusted = false }: { readonly failed?: ReadonlyMap<NodeId, string>; readonly staysTrusted?: boolean } = {},
+  ): Promise<NodeMigrationReport> {
+    return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, staysTrusted))
+  }
+
+  /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
+  localWorkload(workload: WorkloadId): HostedWorkload {
+    const { table, view } = this.#parts
+    const found = table.findLoaded(workload)
+    if (found !== undefined) return found
+    const there = table.location(workload)?.owner ?? view.holders(workload)[0]?.node
+    const hint = there === undefined ? `it runs ${table.names().join(', ') || 'none'}` : `it is on ${there}`
+    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload} on node ${this.#self}: ${hint}`, {
+      details: { workload },
+    })
+  }
+
+  /** Calls `move` with a workload of this node, which is opened for that if it is off. */
+  #onOrOff(
+    workload: WorkloadId,
+    options: MigrateOptions,
+    move: (here: HostedWorkload, options: MigrateOptions) => Promise<NodeMigrationReport>,
+  ): Promise<NodeMigrationReport> {
+    const { signal } = options
+    return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#parts.starter.open(launch, signal), signal }, async (isOff) => {
+      const here = this.localWorkload(workload)
+      if (isOff) return move(here, { ...options, exceedDowntime: true })
+      const condition = stoppedByOf(here) ? 'stopped' : here.condition?.name
+      return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
+    })
+  }
+
+  async #moveAway(
+    here: HostedWorkload,
+    options: MigrateOptions,
+    failed: ReadonlyMap<NodeId, string>,
+    staysTrusted: boolean,
+  ): Promise<NodeMigrationReport> {
+    const { domains, ownership, room } = this.#parts
+    const workload = here.id
+    const { demand, ...rest } = room.needsOf(workload)
+    const needs = { ...rest, demand: { ...demand, memoryBytes: demand.memoryBytes || (await here.stats()).memoryBytes } }
+    const moveTo = async (node: NodeId): Promise<MigrationReport> => {
+      const why = staysTrusted ? await domains.whyNotTrusted(node) : undefined
+      if (why !== undefined) throw noRoom(workload, { [node]: why })
+      return this.#migrateTo(here, node, options, true)
+    }
+    const task = { workload, needs, from: this.#self, keepers: ownership.known(workload)?.keepers }
+    const report = await this.#parts.scheduler.onBestNode(task, new Map([...failed, [this.#self, 'it runs the workload now']]), moveTo)
+    await this.#parts.scheduler.awaitNews(workload, report.to)
+    return report
+  }
+
+  /** Refuses a node that may not get the workload's state. */
+  async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
+    const { group, network, reputation, room, table, view } = this.#parts
+    group?.requireMember(target)
+    if (room.needsOf(workload).kind === MACHINE_KIND && table.isDurable(workload)) requireKeeping(view, target, workload)
+    if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
+    if (this.#parts.disks.local.records().some(({ fields, id }) => id === workload && isOfImage(fields)))
+      this.#parts.scheduler.requireImages(workload, target)
+    if (table.find(workload)?.network && view.isAlive(target) && !view.supports(target, 'machine-ports'))
+      throw noRoom(workload, { [target]: 'it is too old to run machines with "ports"' })
+    await this.#parts.scheduler.requireAllowed(workload, target)
+    network.links.use(target, 'state')
+    await this.#parts.scheduler.requireDomain({ workload, needs: room.needsOf(workload) }, target)
+  }
+
+  async #migrateTo(workload: HostedWorkload, target: NodeId, options: MigrateOptions, asksFirst = false): Promise<MigrationReport> {
+    const { calls, closing, counter, migrator, network, progress, publisher, room, view } = this.#parts
+    await this.#requireTarget(workload.id, target)
+    const uses = this.#parts.table.programs.usesOf(workload.id)
+    if (uses.length > 0 && target !== this.#self && view.supports(target, 'effect-checks'))
+      await this.#parts.scheduler.ask(target, { kind: 'effects', workload: workload.id, uses }, options.signal)
+    const needs = room.needsOf(workload.id)
+    if (asksFirst || !isDeepStrictEqual(needs, NO_NEEDS)) {
+      // Only a node's greeting tells whether it understands the question.
+      const { fleet, greetings } = network
+      const isKnown = (): boolean => target === this.#self || view.isMember(target) || greetings.fleets.has(target)
+      if (!isKnown()) greetings.dial(target)
+      await view.until(isKnown, GREETING_WAIT_MS)
+      if (needs.domain === 'trusted' && target !== this.#self) {
+        // Only its record tells whether the node would keep the demand.
+        await view.until(() => view.isMember(target), GREETING_WAIT_MS)
+        const why = whyUnable(view.metadata(target)?.kinds, needs)
+        if (why !== undefined) throw noRoom(workload.id, { [target]: why })
+      }
+      if (view.isMember(target) || greetings.fleets.get(target) === fleet)
+        await this.#parts.scheduler.ask(target, { kind: 'expect', workload: workload.id, needs }, options.signal)
+    }
+    closing.throwIfAborted()
+    return counter.migration({ workload: workload.id, to: target, signal: options.signal }, async ({ phases, trace }) => {
+      if (trace !== undefined && view.isAlive(target) && view.supports(target, 'traces'))
+        await calls.call(target, { kind: 'trace', workload: workload.id, trace }, options.signal).catch(() => undefined)
+      return migrator
+        .migrate(workload, target, {
+          ...options,
+          onProgress: (now) => {
+            if (phases.at(-1)?.phase !== now.phase) phases.push({ phase: now.phase, startMs: performance.now() })
+            progress.set(workload, now)
+            publisher.publishSoon()
+            options.onProgress?.(now)
+          },
+        })
+        .catch((error: unknown) => {
+          if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) throw reworded(error, whyNoLink(view, this.#self, target))
+          // The driver of machines speaks of files and of "the target", and does not know the name of its node.
+          if (needs.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
+          throw reworded(error, `the target ${target} refuses ${workload.id}: ${error.message}`)
+        })
+    })
+  }
+}

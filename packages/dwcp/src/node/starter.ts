@@ -1,0 +1,193 @@
+import { randomUUID } from 'node:crypto'
+import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { keepingOf, keptSettings, requireKeeping } from '../durable/keeping.js'
+import { Epoch, type RunRequest } from '../fleet/fleet-messages.js'
+import type { FleetView } from '../fleet/fleet-view.js'
+import { type Launch, type Launches, specOf } from '../fleet/launches.js'
+import { whyUnable } from '../fleet/node-filter.js'
+import type { Publisher } from '../fleet/publisher.js'
+import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind } from '../fleet/room.js'
+import { isOfImage, MACHINE_KIND } from '../kinds/machines.js'
+import { parseSpec, type Runnable } from '../kinds/run-spec.js'
+import { setBounded } from '../links/bounded-map.js'
+import { freeName, nameTaken } from '../workloads/free-name.js'
+import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { DurableRunParts } from './durable-run.js'
+import type { FleetDisks } from './fleet-disks.js'
+import type { RunOptions, StartedWorkload } from './node-options.js'
+import type { NodeContext } from './runtime.js'
+import type { Scheduler } from './scheduler.js'
+
+interface StarterParts extends DurableRunParts, Pick<NodeContext, 'kinds' | 'room' | 'survivors'> {
+  readonly scheduler: Scheduler
+  readonly view: FleetView
+  readonly publisher: Publisher
+  readonly launches: Launches
+  readonly disks: FleetDisks
+}
+
+/** Without any demand, `auto` would never see a node fill up. */
+const AUTO_DEMAND = { cpuMilli: 100, memoryBytes: 64 << 20 }
+
+/** Starts workloads: here, on a node that the caller names, or on the best one. */
+export class Starter {
+  readonly #parts: StarterParts
+  readonly #self: NodeId
+  /** The nodes that were sent a workload, and have not said whether they started it. */
+  readonly #inDoubt = new Map<WorkloadId, NodeId>()
+
+  constructor(self: NodeId, parts: StarterParts) {
+    this.#self = self
+    this.#parts = parts
+  }
+
+  async run(what: Runnable, options: RunOptions & Pick<Launch, 'onBehalfOf'>): Promise<StartedWorkload> {
+    const { disks, kinds, view } = this.#parts
+    const { kind, image, fields, id: defaultId } = parseSpec(what)
+    const { id = defaultId, on, seed, demand, nodeLabels, durable = false, signal, onBehalfOf } = options
+    signal?.throwIfAborted()
+    const isAuto = this.#parts.scheduler.isAuto(on)
+    const { domain = isAuto ? 'any' : undefined } = options
+    const needs = {
+      demand: checkResources(demand, isAuto && demand === undefined ? AUTO_DEMAND : NO_NEEDS.demand, 'demand'),
+      nodeLabels: checkLabels(nodeLabels, 'nodeLabels'),
+      ...withoutUndefined({ domain }),
+    }
+    const given: Launch = {
+      workload: id ?? `w-${randomUUID()}`,
+      needs: withKind(needs, kind),
+      fields: { ...fields, ...withoutUndefined({ seed }), ...(kind === MACHINE_KIND && options.durable === false && { isDurable: false }) },
+      ...withoutUndefined({ image, onBehalfOf }),
+      ...((kind === MACHINE_KIND || kinds.find(kind)?.disks) && { hasDisks: true }),
+    }
+    if (durable !== false) kinds.requireCapability(kind, 'durable')
+    // Another node may have what this one lacks.
+    const inspecting = this.#inspect(given)
+    const launch = await inspecting.catch(() => given)
+    const home = await disks.homeOf(launch, isAuto ? undefined : on)
+    const target = home === undefined || (on === undefined && home === this.#self) ? on : home
+    if ((target ?? this.#self) === this.#self) await inspecting
+    // Nodes that know each other only as peers could always use the same names, and programs rely on that.
+    const asksFleet = on !== undefined || (id !== undefined && [this.#self, ...view.alive()].some((node) => view.metadata(node)?.hasJoined))
+    const start = async (each: Launch): Promise<StartedWorkload> => {
+      await this.#settleDoubt(each.workload, signal)
+      if (home !== undefined && target === home && target !== on)
+        return {
+          ...(await this.#runOn(home, each, signal)),
+          placement: { node: home, reason: `${home} has its newest disks`, refused: {} },
+        }
+      if (on !== undefined) return this.#runOn(on, each, signal)
+      await this.#parts.scheduler.requireDomain(each, this.#self)
+      return this.#runHere(each, asksFleet, signal)
+    }
+    if (durable === false) return start(launch)
+    if (id === undefined) throw new RangeError('a durable workload needs an id, by which it is found after a restart')
+    const { runDurable } = await import('./durable-run.js')
+    return runDurable(this.#parts, { launch, options: durable === true ? {} : withoutUndefined({ ...durable }), asksFleet, signal, start })
+  }
+
+  /** Starts a workload for another node. @returns its epoch */
+  async runFor(from: NodeId, request: RunRequest, signal: AbortSignal | undefined): Promise<number> {
+    const { launches, publisher, room } = this.#parts
+    room.takeExpected(request.workload, from)
+    const { epoch } = await launches.receive(request, async (launch) => this.#runHere(await this.#inspectOrRefuse(launch), true, signal))
+    publisher.publish()
+    return epoch
+  }
+
+  /** Opens a workload that is off, so that it can be moved. */
+  open(launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
+    return this.#runHere(launch, true, signal)
+  }
+
+  async #runOn(on: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<StartedWorkload> {
+    const { view } = this.#parts
+    const { workload } = launch
+    const runOn = async (node: NodeId): Promise<WorkloadStatus> => {
+      await this.#parts.scheduler.requireDomain(launch, node)
+      if (node !== this.#self) await this.#parts.scheduler.requireAllowed(workload, node, signal)
+      return node === this.#self ? this.#runHere(await this.#inspectOrRefuse(launch), true, signal) : this.#runThere(node, launch, signal)
+    }
+    if (this.#parts.scheduler.isAuto(on)) return this.#parts.scheduler.onBestNode(launch, new Map(), runOn)
+    const member = view.nodes().find((node) => node.id === on)
+    if (member === undefined) throw this.#parts.scheduler.unknownNode(on)
+    const why = whyUnfit(member) ?? whyUnable(member.kinds, launch.needs)
+    if (why !== undefined) throw noRoom(workload, { [on]: why })
+    if (!member.isSelf) this.#parts.group?.requireMember(on)
+    return runOn(on)
+  }
+
+  /** Raises the demand to the memory that the driver names. @throws why this node cannot run the workload */
+  async #inspect(launch: Launch): Promise<Launch> {
+    const { fields, needs, workload } = launch
+    const driver = this.#parts.kinds.require(needs.kind)
+    const { memoryBytes = 0, hasDisks = true } = (await driver.inspect?.({ ...fields, id: workload })) ?? {}
+    return {
+      ...launch,
+      ...(driver.disks && { hasDisks }),
+      needs: { ...needs, demand: { ...needs.demand, memoryBytes: Math.max(memoryBytes, needs.demand.memoryBytes) } },
+    }
+  }
+
+  #inspectOrRefuse(launch: Launch): Promise<Launch> {
+    return this.#inspect(launch).catch((error: unknown) => Promise.reject(noRoom(launch.workload, { [this.#self]: messageOf(error) })))
+  }
+
+  async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
+    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, room, survivors, table } = this.#parts
+    const { workload, needs } = launch
+    if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
+    await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
+    // A workload that is off is opened only to leave, so it needs neither room nor the right to be here.
+    if (!launch.isOff) await this.#parts.scheduler.requireAllowed(workload, this.#self, signal)
+    closing.throwIfAborted()
+    await table.endIfFinished(workload)
+    await disks.freeName(launch)
+    if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
+    if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
+    // In a group, the log decides who has a name.
+    return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
+      signal?.throwIfAborted()
+      const driver = kinds.require(needs.kind)
+      const kept = await keptSettings(launch, driver, group !== undefined)
+      const make = await disks.maker(keepingOf(driver) ? { ...launch, fields: { ...launch.fields, durable: kept } } : launch, driver)
+      if (launch.isOff) room.restore(workload, needs)
+      else room.reserve(workload, needs)
+      if (survivors.outlivesNode(workload)) await survivors.save()
+      if (kept !== undefined) await (await durable.open()).beginKept(workload, make)
+      else if (launch.durable === undefined) await table.begin(make)
+      else await durable.begin(specOf(launch), launch.durable)
+      return table.status(workload)
+    })
+  }
+
+  async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
+    const { calls, launches, network, view } = this.#parts
+    const { workload, needs } = launch
+    if (isOfImage(launch.fields)) this.#parts.scheduler.requireImages(workload, node)
+    if (needs.kind === MACHINE_KIND && launch.durable !== undefined) requireKeeping(view, node, workload)
+    await this.#parts.scheduler.ask(node, { kind: 'expect', workload, needs }, signal)
+    const call = (request: RunRequest): Promise<unknown> =>
+      calls.call(node, request, signal).catch((error: unknown) => {
+        if (signal?.aborted || isDwcpError(error, 'ERR_CORE_NO_ANSWER')) setBounded(this.#inDoubt, workload, node)
+        throw error
+      })
+    const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: !view.supports(node, 'images'), signal }, call))
+    await this.#parts.scheduler.awaitNews(workload, node)
+    const address = network.peers.lookup(node)[0]
+    return { id: workload, state: 'running', epoch, owner: node, ...withoutUndefined({ address, kind: needs.kind }) }
+  }
+
+  async #settleDoubt(workload: WorkloadId, signal: AbortSignal | undefined): Promise<void> {
+    const node = this.#inDoubt.get(workload)
+    if (node === undefined) return
+    const epoch = await this.#parts.calls.call(node, { kind: 'find', workload, isStarting: true }, signal).catch((cause: unknown) => {
+      signal?.throwIfAborted()
+      throw nameTaken(workload, `it was sent to ${node}, which does not say whether it runs there; wait for ${node}`, cause)
+    })
+    if (v.is(Epoch, epoch)) throw nameTaken(workload, `it is on ${node}; end it there`)
+    this.#inDoubt.delete(workload)
+  }
+}

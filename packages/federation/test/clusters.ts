@@ -32,7 +32,12 @@ export interface ClusterOptions {
   /** The members that open a port for peers. @defaultValue all */
   readonly borders?: readonly string[]
   readonly node?: Partial<NodeOptions>
+  /** The version that a member runs. @defaultValue today's */
+  readonly buildOf?: (member: string) => Build | undefined
 }
+
+const TODAY = { startNode, startControl, startFederation }
+export type Build = typeof TODAY
 
 /** What an administrator adds to a card. */
 export type Terms = Partial<PeerSpec>
@@ -158,7 +163,8 @@ export class Clusters {
     const { ids = [], options = {} } = this.#clusters.get(cluster) ?? {}
     const directory = this.#directory(cluster, id)
     const [tls, trust] = [await openIdentity(directory), await openTrustStore(directory)]
-    const node = await startNode({
+    const build = options.buildOf?.(id) ?? TODAY
+    const node = await build.startNode({
       id,
       dataDirectory: join(this.home, cluster.name, id, 'data'),
       tls,
@@ -170,9 +176,9 @@ export class Clusters {
       peers: Object.fromEntries(cluster.members.flatMap((other) => (other.node.id === id ? [] : [[other.node.id, other.node.address]]))),
       ...options.node,
     })
-    const control = startControl(node, { clock: this.clock })
+    const control = build.startControl(node, { clock: this.clock })
     const listen = (options.borders ?? ids).includes(id) ? { host: '127.0.0.1', port: 0 } : undefined
-    const federation = await startFederation(node, control, { directory, listen, clock: this.clock })
+    const federation = await build.startFederation(node, control, { directory, listen, clock: this.clock })
     const close = async (): Promise<void> => {
       await federation.close()
       await node.close()

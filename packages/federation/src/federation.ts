@@ -1,4 +1,4 @@
-import { checkObject, checkString, completeLogger, SharedAbort, unlessAborted, writeAddress } from '@dwcp/base'
+import { checkObject, checkString, completeLogger, Owned, SharedAbort, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Control } from '@dwcp/control'
 import type { DwcpNode } from '@dwcp/core'
 import { openIdentity, openTrustStore } from '@dwcp/core/security'
@@ -48,18 +48,17 @@ export async function startFederation(node: DwcpNode, control: Control, options:
   checkString('directory', options.directory)
   if (options.listen !== undefined) checkObject('listen', options.listen)
   const closing = new SharedAbort()
-  const owned: (() => unknown)[] = []
+  const owned = new Owned()
   const close = async (): Promise<void> => {
     closing.abort(new DwcpError('ERR_CORE_CLOSED', `the federation of ${node.id} is closed`))
-    for (const end of owned.splice(0).toReversed()) await end()
+    await owned.close()
   }
   const ready = async (signal: AbortSignal | undefined): Promise<Opened> => (await Promise.all([opening, control.borders.read(signal)]))[0]
   const card: Federation['card'] = async (signal) => ready(signal).then(({ address, parts }) => cardOf(parts, address))
   const peers: Federation['peers'] = async (signal) => ready(signal).then(({ catalogue, parts }) => listPeers(parts, catalogue))
   // The node's control socket may be open already, so this comes before anything is awaited.
-  const added = node.operations.add(peerOperations(card, peers))
-  owned.push(() => added[Symbol.dispose]())
-  const opening = open({ node, control, closing: closing.signal }, options, (end) => owned.push(end))
+  owned.own(node.operations.add(peerOperations(card, peers)))
+  const opening = open({ node, control, closing: closing.signal }, options, owned)
   try {
     const { address, border } = await opening
     return { address, border, card, peers, close, [Symbol.asyncDispose]: close }
@@ -76,16 +75,14 @@ interface Opened {
   readonly catalogue?: Catalogue
 }
 
-/** @param onClose - Takes what ends a part. The last is called first. */
 async function open(
   given: Pick<Parts, 'closing' | 'control' | 'node'>,
   { clock = systemClock, directory, listen, logger, postQuantum }: FederationOptions,
-  onClose: (end: () => unknown) => void,
+  { own }: Owned,
 ): Promise<Opened> {
-  const trust = await openTrustStore(directory, { clock })
-  onClose(() => trust[Symbol.dispose]())
-  const identity = await openIdentity(directory, { clock, nodeId: given.node.id })
-  onClose(() => identity[Symbol.dispose]())
+  const onClose = (end: () => Promise<void>): void => void own({ [Symbol.asyncDispose]: end })
+  const trust = own(await openTrustStore(directory, { clock }))
+  const identity = own(await openIdentity(directory, { clock, nodeId: given.node.id }))
   const { cluster } = trust
   const parts = { ...given, cluster, identity, trust, clock, logger: completeLogger(logger) }
   if (listen === undefined) {

@@ -2,7 +2,7 @@
 // upgrade. So a crash leaves each with its former or its restored state, and the loop never finds one missing.
 
 import { messageOf } from '@dwcp/base'
-import type { OperationCall } from '@dwcp/core'
+import { type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
@@ -64,8 +64,6 @@ interface Saved {
 /** A transaction has at most 128 steps, and one entry of the log about 500 KiB. */
 const BATCH = { steps: 100, bytes: 256 << 10 }
 
-const firstShardOf = (workload: string): string => workload.replace(/~\d+$/, '')
-
 /** @throws `ERR_CONTROL_BACKUP`, `ERR_CONTROL_BACKUP_DAMAGED`; what `apply` throws for the specs that come back. */
 export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: InPlaceOrder, call: OperationCall): Promise<InPlaceOutcome> {
   const { audit, contents, node, store } = parts
@@ -78,7 +76,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   const saved = await readSaved(parts, backup, order, signal)
   const ofSpec = [contents.spec('workload', workload ?? '')?.spec, ...saved.specs].flatMap((spec) => (spec ? namesOf(spec) : []))
   const isMeant = (name: string): boolean =>
-    workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, firstShardOf(name)].includes(workload) || ofSpec.includes(name)
+    workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, programOfShard(name)].includes(workload) || ofSpec.includes(name)
   const all = workloadsIn(backup.manifest)
   const found = all.filter((part) => isMeant(part.workload))
   if (workload !== undefined && found.length === 0)
@@ -194,8 +192,8 @@ function whyNotRestored(
   if (!isProgram || (running.includes(name) && node.ownership.known(name)?.keepers === undefined))
     return 'what has that name now is no durable program; delete that first, or restore a copy with --as'
   // An object would be looked for in the wrong shard. Without its first shard, a class is one that an earlier attempt has begun to start.
-  const first = firstShardOf(name)
-  const countIn = (names: readonly string[]): number => names.filter((one) => firstShardOf(one) === first).length
+  const first = programOfShard(name)
+  const countIn = (names: readonly string[]): number => names.filter((one) => programOfShard(one) === first).length
   const saved = countIn(all.map(({ workload }) => workload))
   const present =
     contents.declared.get(first)?.spec.shards ?? (contents.declared.has(first) ? 1 : running.includes(first) ? countIn(running) : saved)

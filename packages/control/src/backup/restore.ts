@@ -1,5 +1,5 @@
 import { isRecord, messageOf, readFileLimited } from '@dwcp/base'
-import type { CheckpointReport } from '@dwcp/core'
+import { type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
@@ -114,7 +114,7 @@ export async function restoreWorkload(
 ): Promise<Restored> {
   const { contents, node, store } = parts
   const all = workloadsIn(backup.manifest)
-  const shards = all.filter((part) => part.workload === workload || part.workload.replace(/~\d+$/, '') === workload)
+  const shards = all.filter((part) => part.workload === workload || programOfShard(part.workload) === workload)
   const names = all.slice(0, 10).map((part) => part.workload)
   if (shards.length === 0)
     throw backupError(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)

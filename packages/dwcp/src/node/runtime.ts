@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { withoutUndefined } from '@dwcp/base'
+import { Owned, withoutUndefined } from '@dwcp/base'
 
 import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
 
@@ -38,7 +38,7 @@ import { linkEncoding } from '../links/link-encoding.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import { membersOf } from '../membership/group-members.js'
-import { type Own, Owned } from '../owned.js'
+import type { Own } from '../owned.js'
 import type { Rulebook } from '../rulebook.js'
 import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recovery.js'
 import { deleteEndedBaselines } from '../workloads/ended-baselines.js'

@@ -1,4 +1,4 @@
-import { LinkedAbort, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { namesOf } from '../specs/spec.js'
@@ -16,15 +16,9 @@ const DRAIN_MS = 60_000
 const RETRY_MS = 30_000
 const RESOURCES = ['cpuMilli', 'memoryBytes'] as const
 
-interface Sample extends NodeResources {
-  readonly atMs: number
-  readonly busyMs: number
-}
-
-/** Does for the loop what only this node can: it measures its workloads, obeys its own spec, and changes the voters if it leads the group. */
+/** Does for the loop what only this node can: it reports what its workloads use, obeys its own spec, and changes the voters if it leads the group. */
 export class Member {
   readonly #parts: Parts
-  #samples = new Map<string, Sample>()
   #isDrained = false
   /** When the machines whose move has failed are tried again. */
   readonly #retryMs = new Map<string, number>()
@@ -52,37 +46,25 @@ export class Member {
     }
     await Promise.all([
       obey(),
-      every(() => this.#measure()),
+      every(() => this.#reportUsage()),
       every(() => this.#drainCopies()),
       every(() => this.#drainDisks()),
       every(() => this.#replaceVoter()),
     ])
   }
 
-  async #measure(): Promise<void> {
+  /** Tells the loop of the workloads that use more than they demand. */
+  async #reportUsage(): Promise<void> {
     const { contents, node, store } = this.#parts
-    using late = new LinkedAbort(store.closing).abortAfter(store.clock, TICK_MS, () => undefined)
-    const samples = new Map<string, Sample>()
     const usage = new Map<string, NodeResources>()
-    const here = [...contents.declared.values()].flatMap(({ demand, name }) => {
-      const workload = node.workload(name)
-      return workload === undefined ? [] : [{ demand, name, workload }]
-    })
-    const measured = here.map(async ({ demand, name, workload }) => {
-      const { busyMs, memoryBytes } = await workload.stats()
-      const [atMs, last] = [store.clock.monotonicMs(), this.#samples.get(name)]
-      const latest = last === undefined ? 0 : Math.max(0, (1000 * (busyMs - last.busyMs)) / (atMs - last.atMs))
-      const cpuMilli = Math.round(last?.cpuMilli ? (last.cpuMilli + latest) / 2 : latest)
-      samples.set(name, { atMs, busyMs, cpuMilli, memoryBytes })
+    for (const { demand, name } of contents.declared.values()) {
+      const { cpuMilli = 0, memoryBytes = 0 } = node.usageOf(name) ?? {}
       const use = {
         cpuMilli: cpuMilli > Math.max(demand.cpuMilli, IDLE_CPU_MILLI) ? cpuMilli : 0,
         memoryBytes: memoryBytes > demand.memoryBytes ? memoryBytes : 0,
       }
       if (use.cpuMilli + use.memoryBytes > 0) usage.set(name, use)
-    })
-    // A workload that has failed or is leaving gives no figures.
-    await unlessAborted(late.signal, Promise.allSettled(measured)).catch(() => undefined)
-    this.#samples = samples
+    }
     const written = contents.usage(node.id)
     if (written.size === usage.size && [...usage].every(([name, use]) => isNear(use, written.get(name)))) return
     const step = usage.size === 0 ? deleteLive(`usage/${node.id}`) : putLive(`usage/${node.id}`, Object.fromEntries(usage))

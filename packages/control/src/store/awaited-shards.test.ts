@@ -6,7 +6,9 @@ import type { HandOverRecord } from './hand-over-record.ts'
 function awaited(stored: Readonly<Record<string, Partial<HandOverRecord>>>, isDeleted = false): readonly string[] {
   const records = new Map(Object.entries(stored).map(([name, record]) => [name, { accepted: [], ...record }]))
   const spec = { kind: 'workload', name: 'cart', program: 'sha256:0', shards: 3 } as const
-  return [...withAwaitedShards(records, () => [{ spec, revision: 1, isDeleted }])].flatMap(([name, { isAwaited }]) => (isAwaited ? name : []))
+  return [...withAwaitedShards(records, () => [{ spec, revision: 1, isDeleted }])].flatMap(([name, { isAwaited }]) =>
+    isAwaited ? name : [],
+  )
 }
 
 const attempt = { id: '1', cluster: 'lab', life: 'l', identity: 'i' }

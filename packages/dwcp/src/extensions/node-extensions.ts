@@ -1,3 +1,5 @@
+import type { WorkloadId } from '@dwcp/interface'
+import type { NodeResources } from '../fleet/fleet-types.js'
 import type { NodeRules } from '../rulebook.js'
 import type { MigrationTarget } from '../scheduling/migration-targets.js'
 import type { FindProblems } from '../workloads/health-types.js'
@@ -12,6 +14,8 @@ export interface NodeExtensions {
   readonly handOvers: HandOverAccess
   /** Lets `fleet.migrate` move this node's workloads to `SCHEME:NAME`, until the result is disposed. */
   addMigrationTarget(target: MigrationTarget): Disposable
+  /** What a program of this node has used in the last few seconds. Undefined if no such program is here. */
+  usageOf(workload: WorkloadId): NodeResources | undefined
   /** Gives it rules, as `startControl` does. Call this before the first `await` after `startNode`, so that no workload runs without them. */
   obey(rules: NodeRules): void
   /** Adds what `find` gives to the node's problems, and so to `--check`, the metrics and the dashboard, until the result is disposed. */

@@ -1,7 +1,7 @@
 import { join } from 'node:path'
 import type { Group } from '@dwcp/acp'
 import type { State } from '@dwcp/ass'
-import { Owned, disposable, packageFolder, SharedAbort, versionOfBuild, withoutUndefined } from '@dwcp/base'
+import { disposable, Owned, packageFolder, SharedAbort, versionOfBuild, withoutUndefined } from '@dwcp/base'
 import type { DoorStatus, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'

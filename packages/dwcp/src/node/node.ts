@@ -131,6 +131,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     obey: (rules) => context.rules.obey(rules),
     reportProblems: (find) => context.warnings.add(find),
     handOvers: handOverAccess({ ...context, ...parts.runtime, ...parts.fleet }),
+    usageOf(workload) {
+      const program = workloadOf(workload)
+      return program && context.counter.meters.usage(program)
+    },
     addMigrationTarget: (target) => parts.fleet.targets.add(target),
     get group() {
       return requireGroup().group

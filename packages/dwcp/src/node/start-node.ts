@@ -1,7 +1,7 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
-import { Owned, completeLogger, disposable, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
+import { completeLogger, disposable, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration'
 import { createReputation } from '@dwcp/security/reputation'

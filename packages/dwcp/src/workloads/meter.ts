@@ -31,6 +31,7 @@ export class Meter {
   #former: CallCounts | undefined
   #use: Use = { memoryBytes: 0 }
   #cpuMs: number | undefined
+  #cpuMilli = Number.NaN
   /** The totals at the last point. */
   #last: CallCounts & { readonly atMs: number; readonly counts: Float64Array; readonly cpuMs?: number | undefined }
 
@@ -77,10 +78,15 @@ export class Meter {
     if (atMs <= last.atMs) return
     const { calls, failures } = since(last, this.#total)
     const counts = this.#counts.map((count, at) => count - (last.counts[at] ?? 0))
-    const cpuMilli = (1000 * ((this.#cpuMs ?? Number.NaN) - (last.cpuMs ?? Number.NaN))) / (atMs - last.atMs)
-    const point = [atMs, calls, failures, quantile(counts, 0.5), quantile(counts, 0.99), cpuMilli, this.#use.memoryBytes]
+    this.#cpuMilli = (1000 * ((this.#cpuMs ?? Number.NaN) - (last.cpuMs ?? Number.NaN))) / (atMs - last.atMs)
+    const point = [atMs, calls, failures, quantile(counts, 0.5), quantile(counts, 0.99), this.#cpuMilli, this.#use.memoryBytes]
     this.#points.set(point, (this.#pointCount++ % POINTS_MAX) * POINT_WIDTH)
     this.#last = { ...this.#total, atMs, counts: this.#counts.slice(), cpuMs: this.#cpuMs }
+  }
+
+  /** The processor time between the last two points, and the last size of the memory. */
+  usage(): { readonly cpuMilli: number; readonly memoryBytes: number } {
+    return { cpuMilli: Math.round(this.#cpuMilli || 0), memoryBytes: this.#use.memoryBytes }
   }
 
   /** Oldest first. */

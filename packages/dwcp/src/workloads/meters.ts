@@ -78,6 +78,10 @@ export class Meters {
     return { workload: id, node: this.#node, ...this.#meterOf(workload).figures() }
   }
 
+  usage(workload: Metered): ReturnType<Meter['usage']> {
+    return this.#meterOf(workload).usage()
+  }
+
   points(workload: Metered): readonly FigurePoint[] {
     return this.#meterOf(workload).points()
   }

@@ -1,6 +1,6 @@
 import type { FleetMember } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/fleet/fleet-view.js'
+import type { FleetView } from '../src/control/fleet-view.js'
 import { conditionOf, reserved } from './node-details.js'
 
 interface PictureProps {

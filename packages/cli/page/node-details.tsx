@@ -1,7 +1,7 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, NodeResources, RelayedLink } from '@dwcp/core'
 import type { VNode } from 'preact'
-import type { FleetView } from '../src/fleet/fleet-view.js'
+import type { FleetView } from '../src/control/fleet-view.js'
 import { formatBytes, formatCount } from '../src/units.js'
 import { Bar } from './panel.js'
 import { hrefOf } from './route.js'

@@ -1,7 +1,7 @@
 import type { CostReport } from '@dwcp/cloud'
 import type { Command } from '../command.js'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import type { DirectoryFlags } from '../node/node-flags.js'
+import type { DirectoryFlags } from '../control/node-flags.js'
 import type { Output } from '../output.js'
 import { addControlFlags, withControl } from '../specs/reach-control.js'
 import { formatTable, right } from '../table.js'

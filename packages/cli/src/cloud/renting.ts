@@ -3,7 +3,7 @@ import { awsProvider, azureProvider, gcpProvider, localProvider, type RentingOpt
 import type { PoolSite } from '@dwcp/control'
 import type { NodeGroupOptions, NodeOptions } from '@dwcp/core'
 import type { MachineProvider } from '@dwcp/interface'
-import { ownCommand } from '../demo/child.js'
+import { ownCommand } from '../control/child.js'
 import { usageError } from '../errors.js'
 import type { Security } from '../security-flags.js'
 

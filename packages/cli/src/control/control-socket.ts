@@ -11,7 +11,7 @@ export const onlyApiIn = ([first = '', second]: readonly string[]): string | und
 
 /** @throws `ERR_CLI_NO_NODE` if no node listens there. */
 export async function callNode(directory: string): Promise<ControlCaller> {
-  if (isApi(directory)) return (await import('../gateway/api-caller.js')).callApi(directory)
+  if (isApi(directory)) return (await import('./api-caller.js')).callApi(directory)
   const socket = await connectPrivately(directory).catch(async (cause: unknown) => {
     throw cliError('ERR_CLI_NO_NODE', await whyNoSocket(directory, cause), cause)
   })

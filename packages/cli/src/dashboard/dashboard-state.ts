@@ -1,5 +1,5 @@
 import type { FleetMigrationReport, FleetWorkload } from '@dwcp/core'
-import type { FleetView } from '../fleet/fleet-view.js'
+import type { FleetView } from '../control/fleet-view.js'
 
 /** A migration that has ended while the dashboard ran. */
 export interface PastMigration {

@@ -2,8 +2,8 @@ import { type ControlArguments, LinkedAbort, Listeners, sleep, sleepUntilAborted
 import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
+import type { FleetView } from '../control/fleet-view.js'
 import { cliError } from '../errors.js'
-import type { FleetView } from '../fleet/fleet-view.js'
 import { reachNode } from '../state-directory.js'
 import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
 

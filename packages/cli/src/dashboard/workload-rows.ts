@@ -1,5 +1,5 @@
 import type { FleetWorkload } from '@dwcp/core'
-import type { FleetView } from '../fleet/fleet-view.js'
+import type { FleetView } from '../control/fleet-view.js'
 import { byUrgency } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */

@@ -7,11 +7,11 @@ import { type CostReport, localProvider } from '@dwcp/cloud'
 import { ControlClient, type PoolSpec } from '@dwcp/control'
 import { connectClient, foundCluster, kv } from '@dwcp/core'
 import { costOf, printCost } from '../cloud/cost-command.js'
+import { ownCommand, startNodeProcess } from '../control/child.js'
+import { statusOf } from '../control/running-node.js'
 import { cliError } from '../errors.js'
-import { statusOf } from '../node/running-node.js'
 import type { Output } from '../output.js'
 import { readSecurity } from '../security-flags.js'
-import { ownCommand, startNodeProcess } from './child.js'
 import { type CleanUp, withCleanUp } from './demo-stage.js'
 
 interface BurstReport {

@@ -1,14 +1,14 @@
 import { writeAddress } from '@dwcp/base'
 import type { FleetMember, FleetWorkload, RelayedLink } from '@dwcp/core'
 import type { Command } from '../command.js'
+import type { FleetView } from '../control/fleet-view.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { isFleetView, reachFleet } from '../control/reach-fleet.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { copiesText, offText } from '../node/workload-text.js'
 import { checkProblems, groupText } from '../problems.js'
 import { formatTable, right } from '../table.js'
 import { formatBytes } from '../units.js'
-import type { FleetView } from './fleet-view.js'
-import { isFleetView, reachFleet } from './reach-fleet.js'
 
 interface FleetFlags extends DirectoryFlags {
   readonly watch?: boolean

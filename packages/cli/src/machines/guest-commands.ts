@@ -1,8 +1,8 @@
 import type { ControlArguments } from '@dwcp/base'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { listenForInterruption } from '../interruption.js'
-import { addDirectoryFlag, type DirectoryFlags } from '../node/node-flags.js'
 import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../units.js'
 import { explainOldNode, reachMachine } from './reach-machine.js'
 

@@ -1,8 +1,8 @@
 import { isDwcpError } from '@dwcp/interface'
 import { isUnknownOperation } from '../control/call.js'
+import { reachFleet } from '../control/reach-fleet.js'
+import { findOnlyNode, findOrderTaker } from '../control/running-node.js'
 import { cliError } from '../errors.js'
-import { reachFleet } from '../fleet/reach-fleet.js'
-import { findOnlyNode, findOrderTaker } from '../node/running-node.js'
 import { closeAll, type ReachedNode, reachNodes } from '../state-directory.js'
 
 /** Finds a node that can give an order to a machine. If there is only one, it is asked nothing else, since a tenant may not do that. */

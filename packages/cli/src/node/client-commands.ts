@@ -2,17 +2,17 @@ import { withoutUndefined, writeAddress } from '@dwcp/base'
 import type { FeedOptions } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
+import type { WorkloadCaller } from '../control/api-caller.js'
+import { parseApiUrl } from '../control/node-flags.js'
+import { type NodeStatus, statusOf } from '../control/running-node.js'
 import { usageError } from '../errors.js'
 import { parseAddress, parsePath } from '../flag-values.js'
-import type { WorkloadCaller } from '../gateway/api-caller.js'
 import { listenForInterruption } from '../interruption.js'
 import { addSecurityFlags, readSecurity, type SecurityFlags } from '../security-flags.js'
 import { noNode, reachNodes } from '../state-directory.js'
 import { bytesRecord, bytesText } from '../text-of-bytes.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { hasSecurityFlags, notedSecurity } from './client-security.js'
-import { parseApiUrl } from './node-flags.js'
-import { type NodeStatus, statusOf } from './running-node.js'
 
 interface CallFlags extends ClientFlags, Pick<FeedOptions, 'from'> {
   readonly object?: string
@@ -140,7 +140,7 @@ function addClientFlags(command: Command): Command {
 }
 
 async function connect(workload: string, flags: ClientFlags): Promise<WorkloadCaller> {
-  if (flags.api !== undefined) return (await import('../gateway/api-caller.js')).workloadsAt(flags.api)
+  if (flags.api !== undefined) return (await import('../control/api-caller.js')).workloadsAt(flags.api)
   const { nodes, security } =
     flags.nodes === undefined ? await ownNodes(workload, flags.dir ?? []) : { nodes: flags.nodes.split(','), security: {} }
   for (const node of nodes) parseAddress(node, '--nodes')

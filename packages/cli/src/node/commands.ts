@@ -6,6 +6,7 @@ import type { ImageSpec, NodeGroupOptions, NodeOptions, NodeRights } from '@dwcp
 import type { Address, NetworkMode } from '@dwcp/interface'
 import { Option } from 'commander'
 import type { Command } from '../command.js'
+import { addDurableFlags, addPeer, addRestriction, addShardsFlag, type DurableFlags, readDurable } from '../control/node-flags.js'
 import { usageError } from '../errors.js'
 import { parseAddress, parsePairs, parsePath, parseResources } from '../flag-values.js'
 import { addGatewayFlags, type GatewayFlags, readGateways } from '../gateway/gateway-flags.js'
@@ -13,6 +14,7 @@ import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/op
 import { listenForInterruption } from '../interruption.js'
 import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { attendImage, prepareKernel } from '../machines/start-image.js'
+import { LOG_LEVELS, type LogLevel, outputTo } from '../node-log.js'
 import { outputFor } from '../output.js'
 import { defaultName } from '../program-source.js'
 import { admitTo, openInvitation } from '../security/open-invitation.js'
@@ -21,8 +23,6 @@ import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
 import { parseDuration, wholeNumber } from '../units.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
-import { addDurableFlags, addPeer, addRestriction, addShardsFlag, type DurableFlags, readDurable } from './node-flags.js'
-import { LOG_LEVELS, type LogLevel, outputTo } from './node-log.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
 const CARRIERS: NonNullable<NodeOptions['carriers']> = ['shared-memory', 'rdma']

@@ -1,15 +1,15 @@
 import type { DrainProgress, DrainReport } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith, hasFields } from '../control/call.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { findOnlyNode } from '../control/running-node.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { throttleLines } from '../migration-text.js'
+import { stamped } from '../node-log.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
-import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
-import { stamped } from './node-log.js'
-import { findOnlyNode } from './running-node.js'
 import { portsText } from './workload-text.js'
 
 interface DrainFlags extends DirectoryFlags {

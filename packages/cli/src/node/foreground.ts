@@ -4,6 +4,7 @@ import type { DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload
 import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { asUsageError } from '../errors.js'
+import { createNodeLog, type LogLevel, type NodeLog, stamped } from '../node-log.js'
 import { type Output, printNotice } from '../output.js'
 import { loadProgram } from '../program-source.js'
 import { invitationRecord, invitationText, type OpenInvitation } from '../security/open-invitation.js'
@@ -11,7 +12,6 @@ import { type SecurityFlags } from '../security-flags.js'
 import { noteSecurity } from './client-security.js'
 import { showDrain } from './drain-command.js'
 import { logChanges, watchGroup } from './log-changes.js'
-import { createNodeLog, type LogLevel, type NodeLog, stamped } from './node-log.js'
 import { loadServices, type ServiceOptions, serveHttp } from './node-services.js'
 
 interface Program extends Pick<RunOptions, 'id' | 'seed' | 'shards' | 'env'> {

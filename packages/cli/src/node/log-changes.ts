@@ -1,7 +1,7 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { DwcpNode, FleetMember, WorkloadStatus } from '@dwcp/core'
 import { evidenceText, quorumText } from '../group/group-text.js'
-import type { LogLevel, NodeLog } from './node-log.js'
+import type { LogLevel, NodeLog } from '../node-log.js'
 import { workloadText } from './workload-text.js'
 
 /** Changes of a fleet come in bursts, and listing a large one takes time. */

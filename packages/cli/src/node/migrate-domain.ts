@@ -4,12 +4,12 @@ import { Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import type { LibvirtProgress, LibvirtReport, LibvirtSockets } from '@dwcp/core/machines'
 import { isDwcpError } from '@dwcp/interface'
 import { answerWith, hasFields } from '../control/call.js'
+import { findOnlyNode } from '../control/running-node.js'
 import { cliError, usageError } from '../errors.js'
 import { packedLine } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration } from '../units.js'
-import { findOnlyNode } from './running-node.js'
 import { checkVirshOptions, virsh, virshMigrate } from './virsh.js'
 
 export interface DomainMove {

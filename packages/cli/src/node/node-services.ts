@@ -4,7 +4,7 @@ import type { Address } from '@dwcp/interface'
 import type { RentingNode } from '../cloud/renting.js'
 import { asUsageError } from '../errors.js'
 import type { Gateways } from '../gateway/gateway-flags.js'
-import type { NodeLog } from './node-log.js'
+import type { NodeLog } from '../node-log.js'
 
 export interface ServiceOptions extends Gateways, RentingNode {
   /** Present if other nodes may join here. */

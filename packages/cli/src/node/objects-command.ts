@@ -1,11 +1,11 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { printNotice } from '../output.js'
 import { reachAny } from '../settings/reach-any.js'
 import { wholeNumber } from '../units.js'
-import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
 
 type ObjectsFlags = DirectoryFlags & {
   readonly prefix?: string

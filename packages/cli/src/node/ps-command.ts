@@ -1,13 +1,13 @@
 import { messageOf, writeAddress } from '@dwcp/base'
 import { isDwcpError, type LinkForecast } from '@dwcp/interface'
 import type { Command } from '../command.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { type NodeStatus, statusOf } from '../control/running-node.js'
 import type { Output } from '../output.js'
 import { checkProblems, failCheck, groupText, printProblems } from '../problems.js'
 import { askEach, closeAll, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
 import { formatByteRate, formatBytes, formatDuration } from '../units.js'
-import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
-import { type NodeStatus, statusOf } from './running-node.js'
 import { copiesText, offText, portsText } from './workload-text.js'
 
 export function addPsCommand(program: Command): void {

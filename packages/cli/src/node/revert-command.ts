@@ -3,8 +3,8 @@ import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
-import { addDirectoryFlag, type DirectoryFlags } from './node-flags.js'
-import { findOrderTaker } from './running-node.js'
+import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
+import { findOrderTaker } from '../control/running-node.js'
 
 type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
 

@@ -5,9 +5,18 @@ import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
+import {
+  addDirectoryFlag,
+  addDurableFlags,
+  addShardsFlag,
+  type DirectoryFlags,
+  type DurableFlags,
+  readDurable,
+} from '../control/node-flags.js'
+import { reachFleet } from '../control/reach-fleet.js'
+import { findOnlyNode, statusOf } from '../control/running-node.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
-import { reachFleet } from '../fleet/reach-fleet.js'
 import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { reachForStart } from '../machines/reach-machine.js'
 import { startImage } from '../machines/start-image.js'
@@ -15,8 +24,6 @@ import { defaultName, isClassFile, loadProgram, programArguments } from '../prog
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
-import { addDirectoryFlag, addDurableFlags, addShardsFlag, type DirectoryFlags, type DurableFlags, readDurable } from './node-flags.js'
-import { findOnlyNode, statusOf } from './running-node.js'
 import { startStopped } from './start-stopped.js'
 
 interface StartFlags

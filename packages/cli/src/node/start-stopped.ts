@@ -1,7 +1,7 @@
 import { isDwcpError } from '@dwcp/interface'
 import { answerWith, isUnknownOperation } from '../control/call.js'
+import { reachFleet } from '../control/reach-fleet.js'
 import { usageError } from '../errors.js'
-import { reachFleet } from '../fleet/reach-fleet.js'
 import { explainOldNode, reachMachine } from '../machines/reach-machine.js'
 import type { Output } from '../output.js'
 import { BUNDLED } from '../program-source.js'

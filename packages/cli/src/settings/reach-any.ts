@@ -1,6 +1,6 @@
 import { isDwcpError } from '@dwcp/interface'
-import { reachFleet } from '../fleet/reach-fleet.js'
-import { findOrderTaker } from '../node/running-node.js'
+import { reachFleet } from '../control/reach-fleet.js'
+import { findOrderTaker } from '../control/running-node.js'
 import { closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 
 /** Finds the node for an operation about a workload that may not run: the only one, the one that runs it, or else one of the fleet. */

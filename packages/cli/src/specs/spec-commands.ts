@@ -1,6 +1,6 @@
 import type { AuditRecord } from '@dwcp/control'
 import type { Command } from '../command.js'
-import type { DirectoryFlags } from '../node/node-flags.js'
+import type { DirectoryFlags } from '../control/node-flags.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
 import { addDeleteCommand } from './delete-command.js'

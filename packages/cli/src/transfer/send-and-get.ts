@@ -60,7 +60,7 @@ export async function getPaths(words: readonly string[], flags: CopyFlags): Prom
 /** Reaches a server, or over ssh an agent that gets the order. */
 async function reach(location: Location, flags: CopyFlags, order: Omit<Order, 'version' | 'cert' | 'port'>): Promise<Remote> {
   const session = flowOptions(flags, order.direction === 'in' ? 'send' : 'receive')
-  if (location.kind === 'ssh') return (await import('./ssh/call.js')).createSshCaller({ ...flags, host: location.host, order, session })
+  if (location.kind === 'ssh') return (await import('./ssh-caller.js')).createSshCaller({ ...flags, host: location.host, order, session })
   const { address } = location
   const options = { ...(await readIdentity(flags)), ...session, ...withoutUndefined({ expect: flags.expect }) }
   // It connects while the rest of the program is still being loaded, which saves the wait for a round trip.

@@ -4,7 +4,7 @@ import { credentialWarnings, disposable, errorRecord, withoutUndefined, writeAdd
 import type { ServedTree, Session } from '@dwcp/core/transfer'
 import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { createServeLog, type LogLevel, type ServeLog } from '../node/node-log.js'
+import { createServeLog, type LogLevel, type ServeLog } from '../node-log.js'
 import { type Output, outputFor } from '../output.js'
 import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'

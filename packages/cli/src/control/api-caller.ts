@@ -2,8 +2,8 @@ import { errorRecord, LinkedAbort } from '@dwcp/base'
 import type { ProgramCalls, WorkloadClient, WorkloadRequestOptions } from '@dwcp/core'
 import { type ApiClient, createApiClient } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
-import { type ControlCaller, printWarning } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
+import { type ControlCaller, printWarning } from './call.js'
 
 const CONNECT_MS = 10_000
 

@@ -1,11 +1,11 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { DurableOptions, NodeRights } from '@dwcp/core'
 import type { Command } from '../command.js'
-import { isApi } from '../control/control-socket.js'
 import { usageError } from '../errors.js'
 import { parseAddress, parsePath } from '../flag-values.js'
 import { checkNodeId } from '../state-directory.js'
 import { parseDuration, wholeNumber } from '../units.js'
+import { isApi } from './control-socket.js'
 
 /** The flags of a command that talks to running nodes. */
 export interface DirectoryFlags {

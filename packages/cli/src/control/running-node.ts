@@ -10,11 +10,11 @@ import type {
   WorkloadStatus,
 } from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
-import { answerWith, type ControlCaller, hasFields } from '../control/call.js'
 import { cliError, usageError } from '../errors.js'
-import type { FleetView } from '../fleet/fleet-view.js'
-import { reachFleet } from '../fleet/reach-fleet.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
+import { answerWith, type ControlCaller, hasFields } from './call.js'
+import type { FleetView } from './fleet-view.js'
+import { reachFleet } from './reach-fleet.js'
 
 /** Nodes of former versions say nothing of their health. */
 export interface NodeStatus extends Partial<Health> {

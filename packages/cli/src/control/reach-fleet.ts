@@ -1,7 +1,7 @@
 import { isDwcpError } from '@dwcp/interface'
-import { hasFields } from '../control/call.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
+import { hasFields } from './call.js'
 import type { FleetView } from './fleet-view.js'
 
 export const isFleetView = (value: unknown): value is FleetView => hasFields<FleetView>(value, 'self', 'nodes', 'workloads', 'links')

@@ -3,10 +3,10 @@ import { once } from 'node:events'
 import { open, readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { type ControlCaller, createCaller } from '../control/call.js'
-import { callNode } from '../control/control-socket.js'
 import { cliError } from '../errors.js'
 import { packageFolder } from '../package-folder.js'
+import { type ControlCaller, createCaller } from './call.js'
+import { callNode } from './control-socket.js'
 
 /** Another process of this command. It ends when this process ends in whatever way, unless it was started to stay. */
 export interface Child extends AsyncDisposable {

@@ -1,6 +1,6 @@
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { createOutput } from '../output.js'
 import { createNodeLog, type LogLevel } from './node-log.js'
+import { createOutput } from './output.js'
 
 function open(json: boolean, level: LogLevel = 'info') {
   const said: string[] = []

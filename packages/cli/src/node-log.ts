@@ -1,7 +1,7 @@
 import { inspect } from 'node:util'
 import { isRecord, messageOf } from '@dwcp/base'
 import type { Logger } from '@dwcp/interface'
-import { type Output, outputFor } from '../output.js'
+import { type Output, outputFor } from './output.js'
 
 export const LOG_LEVELS = ['debug', 'info', 'warn', 'error'] as const
 export type LogLevel = (typeof LOG_LEVELS)[number]

@@ -5,12 +5,12 @@ import { setTimeout } from 'node:timers/promises'
 import { promisify } from 'node:util'
 import { onAbort, readJsonLines } from '@dwcp/base'
 import { connect, createEphemeralCredentials, type EphemeralCredentials } from '@dwcp/core/transfer'
-import { cliError } from '../../errors.js'
-import type { PostQuantumFlag } from '../../security-flags.js'
-import type { Remote } from '../copy.js'
-import type { FlowOptions, SshFlags } from '../transfer-flags.js'
-import { wordsOf } from './command-words.js'
-import { AGENT, CALLER, decodeWelcome, encodeOrder, LINE_BYTES_MAX, type Order, type Welcome } from './messages.js'
+import { cliError } from '../errors.js'
+import type { PostQuantumFlag } from '../security-flags.js'
+import type { Remote } from './copy.js'
+import { wordsOf } from './ssh/command-words.js'
+import { AGENT, CALLER, decodeWelcome, encodeOrder, LINE_BYTES_MAX, type Order, type Welcome } from './ssh/messages.js'
+import type { FlowOptions, SshFlags } from './transfer-flags.js'
 
 export interface SshOptions extends SshFlags, PostQuantumFlag {
   readonly host: string

@@ -148,7 +148,7 @@ export async function openSite(id: string, { definition = {}, node: options, isR
   return site
 }
 
-/** Moves the machine, and compares memory and disk while both guests are paused. */
+/** Moves the machine, and compares memory, disk and firmware while both guests are paused. */
 export async function moveChecked(from: Site, to: Site, options: Parameters<DwcpNode['migrate']>[2] = {}): ReturnType<DwcpNode['migrate']> {
   let comparisons = 0
   to.hooks.wrap = (target) => ({
@@ -158,7 +158,8 @@ export async function moveChecked(from: Site, to: Site, options: Parameters<Dwcp
       const pages = Array.from({ length: sent.length / 4096 }, (_, page) => page * 4096)
       const differing = pages.filter((at) => sent.compare(arrived, at, at + 4096, at, at + 4096) !== 0)
       expect(differing.map((at) => at.toString(16)).join(), `the addresses that differ`).toBe('')
-      if (existsSync(from.disk)) expect(await qemuImg('compare', '-U', from.disk, to.disk)).toContain('identical')
+      for (const file of ['disk-0.qcow2', 'firmware.qcow2'].filter((name) => existsSync(join(from.directory, name))))
+        expect(await qemuImg('compare', '-U', join(from.directory, file), join(to.directory, file))).toContain('identical')
       comparisons++
       return digest
     },

@@ -5,9 +5,6 @@
 #endif
 
 #include <cerrno>
-#ifdef __GLIBC__
-#include <malloc.h>
-#endif
 
 #include "../compression/dictionary.h"
 #include "../compression/lz4.h"
@@ -22,6 +19,7 @@
 #include "../stream/socket.h"
 #include "../system/threads.h"
 #include "../system/stop.h"
+#include "../system/trim_heap.h"
 #include "exports.h"
 #ifndef _WIN32
 #include "../carrier/shared_carrier.h"
@@ -140,7 +138,7 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
   exports.Call("allocate", Allocate);
 #ifdef __GLIBC__
   exports.Job("trimHeap", [] {
-    malloc_trim(0);
+    dwcp::TrimHeap();
     return Outcome{};
   });
 #endif

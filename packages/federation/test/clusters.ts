@@ -36,8 +36,12 @@ export interface ClusterOptions {
   readonly buildOf?: (member: string) => Build | undefined
 }
 
-const TODAY = { startNode, startControl, startFederation }
-export type Build = typeof TODAY
+export interface Build {
+  readonly startNode: typeof startNode
+  readonly startControl: typeof startControl
+  readonly startFederation: typeof startFederation
+}
+const TODAY: Build = { startNode, startControl, startFederation }
 
 /** What an administrator adds to a card. */
 export type Terms = Partial<PeerSpec>

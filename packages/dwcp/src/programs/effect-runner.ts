@@ -71,7 +71,8 @@ export class EffectRunner {
         isRestored = true
         // A program that has fallen asleep with nothing under way begins no effect before something else wakes it.
         if (this.#program.sleep?.isBusy === false) await unlessAborted(signal, this.#program.sleep.ended)
-        const answer = await this.#program.request(encodeEffectsPoll(after))
+        // The program holds the request while it sleeps, and a small Buffer would keep its whole pool in memory.
+        const answer = await this.#program.request(new Uint8Array(encodeEffectsPoll(after)))
         // An upgrade gives no bytes, and the new program may count from 1.
         if (answer.length === 0) after = 0
         const effects = answer.length === 0 ? [] : decodeEffects(answer)

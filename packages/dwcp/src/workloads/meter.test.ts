@@ -41,9 +41,10 @@ test('gives each point the calls, the latency and the processor time since the o
 test('keeps only the newest points', () => {
   const meter = new Meter(undefined, 0)
   for (let atMs = 1; atMs <= POINTS_MAX + 20; atMs++) {
-    meter.count(1, 0)
+    meter.count(Math.floor(atMs / 7) % 2, 0)
     meter.addPoint(atMs)
   }
-  expect(meter.points().map(({ atMs }) => atMs)).toEqual(Array.from({ length: POINTS_MAX }, (_, index) => index + 21))
-  expect(meter.figures()).toMatchObject({ calls: POINTS_MAX + 20, recentCalls: POINTS_MAX })
+  const expected = Array.from({ length: POINTS_MAX }, (_, index) => ({ atMs: index + 21, calls: Math.floor((index + 21) / 7) % 2 }))
+  expect(meter.points()).toMatchObject(expected)
+  expect(meter.figures()).toMatchObject({ calls: 98, recentCalls: 91 })
 })

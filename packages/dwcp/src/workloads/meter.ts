@@ -1,3 +1,4 @@
+import { isDeepStrictEqual } from 'node:util'
 import { withoutUndefined } from '@dwcp/base'
 import type { WasmStats } from '@dwcp/migration'
 import type { CallCounts, FigurePoint, WorkloadFigures } from './figure-types.js'
@@ -5,8 +6,12 @@ import type { CallCounts, FigurePoint, WorkloadFigures } from './figure-types.js
 export const POINT_MS = 5000
 export const POINTS_MAX = 180
 const BOUNDS_MS: readonly number[] = [0.1, 0.25, 0.5, 1, 2.5, 5, 10, 25, 50, 100, 250, 500, 1000, 2500, 10_000]
-/** A point is stored as this many numbers, since an idle workload must take little memory. */
-const POINT_WIDTH = 7
+
+/** Successive points with the same values. An idle workload has one run, and so takes little memory. */
+interface Run {
+  readonly values: Omit<FigurePoint, 'atMs'>
+  readonly timesMs: number[]
+}
 
 /** What a driver has measured. `busyMs` may begin anew, as it does after an upgrade. */
 export interface Use {
@@ -21,8 +26,8 @@ export class Meter {
   shard: Use['shard']
   readonly #sinceMs: number
   readonly #total = { calls: 0, failures: 0 }
-  readonly #counts = new Float64Array(BOUNDS_MS.length + 1)
-  readonly #points = new Float64Array(POINTS_MAX * POINT_WIDTH)
+  readonly #counts = Array.from({ length: BOUNDS_MS.length + 1 }, () => 0)
+  readonly #runs: Run[] = []
   #pointCount = 0
   #sumMs = 0
   #module: Uint8Array | undefined
@@ -31,9 +36,8 @@ export class Meter {
   #former: CallCounts | undefined
   #use: Use = { memoryBytes: 0 }
   #cpuMs: number | undefined
-  #cpuMilli = Number.NaN
   /** The totals at the last point. */
-  #last: CallCounts & { readonly atMs: number; readonly counts: Float64Array; readonly cpuMs?: number | undefined }
+  #last: CallCounts & { readonly atMs: number; readonly counts: readonly number[]; readonly cpuMs?: number | undefined }
 
   constructor(module: Uint8Array | undefined, nowMs: number) {
     this.#module = module
@@ -76,38 +80,31 @@ export class Meter {
   addPoint(atMs: number): void {
     const last = this.#last
     if (atMs <= last.atMs) return
-    const { calls, failures } = since(last, this.#total)
     const counts = this.#counts.map((count, at) => count - (last.counts[at] ?? 0))
-    this.#cpuMilli = (1000 * ((this.#cpuMs ?? Number.NaN) - (last.cpuMs ?? Number.NaN))) / (atMs - last.atMs)
-    const point = [atMs, calls, failures, quantile(counts, 0.5), quantile(counts, 0.99), this.#cpuMilli, this.#use.memoryBytes]
-    this.#points.set(point, (this.#pointCount++ % POINTS_MAX) * POINT_WIDTH)
-    this.#last = { ...this.#total, atMs, counts: this.#counts.slice(), cpuMs: this.#cpuMs }
+    const cpuMilli = (1000 * ((this.#cpuMs ?? Number.NaN) - (last.cpuMs ?? Number.NaN))) / (atMs - last.atMs)
+    const rates = { medianMs: rounded(quantile(counts, 0.5)), p99Ms: rounded(quantile(counts, 0.99)), cpuMilli: rounded(cpuMilli) }
+    const values = { memoryBytes: this.#use.memoryBytes, ...since(last, this.#total), ...withoutUndefined(rates) }
+    const newest = this.#runs.at(-1)
+    if (newest !== undefined && isDeepStrictEqual(newest.values, values)) newest.timesMs.push(atMs)
+    else this.#runs.push({ values, timesMs: [atMs] })
+    if (++this.#pointCount > POINTS_MAX) this.#runs[0]?.timesMs.shift()
+    if (this.#runs[0]?.timesMs.length === 0) this.#runs.shift()
+    this.#last = { atMs, counts: this.#counts.slice(), cpuMs: this.#cpuMs, ...this.#total }
   }
 
   /** The processor time between the last two points, and the last size of the memory. */
   usage(): { readonly cpuMilli: number; readonly memoryBytes: number } {
-    return { cpuMilli: Math.round(this.#cpuMilli || 0), memoryBytes: this.#use.memoryBytes }
+    return { cpuMilli: Math.round(this.#runs.at(-1)?.values.cpuMilli ?? 0), memoryBytes: this.#use.memoryBytes }
   }
 
   /** Oldest first. */
   points(): readonly FigurePoint[] {
-    const length = Math.min(this.#pointCount, POINTS_MAX)
-    return Array.from({ length }, (_, index) => {
-      const start = ((this.#pointCount - length + index) % POINTS_MAX) * POINT_WIDTH
-      const [atMs = 0, calls = 0, failures = 0, median, p99, cpu, memoryBytes = 0] = this.#points.subarray(start, start + POINT_WIDTH)
-      return {
-        atMs,
-        calls,
-        failures,
-        memoryBytes,
-        ...withoutUndefined({ medianMs: rounded(median), p99Ms: rounded(p99), cpuMilli: rounded(cpu) }),
-      }
-    })
+    return this.#runs.flatMap(({ timesMs, values }) => timesMs.map((atMs) => ({ atMs, ...values })))
   }
 
   figures(): Omit<WorkloadFigures, 'node' | 'workload'> {
     let recentCalls = since(this.#last, this.#total).calls
-    for (let at = 1; at < this.#points.length; at += POINT_WIDTH) recentCalls += this.#points[at] ?? 0
+    for (const { timesMs, values } of this.#runs) recentCalls += values.calls * timesMs.length
     return {
       ...this.#total,
       sinceMs: this.#sinceMs,
@@ -125,10 +122,10 @@ const since = (start: CallCounts, now: CallCounts): CallCounts => ({
   failures: now.failures - start.failures,
 })
 
-const rounded = (value = Number.NaN): number | undefined => (Number.isNaN(value) ? undefined : Math.round(value * 1000) / 1000)
+const rounded = (value: number): number | undefined => (Number.isNaN(value) ? undefined : Math.round(value * 1000) / 1000)
 
 /** Takes the calls of a bucket to be spread evenly over it, as Prometheus does. NaN without calls. */
-function quantile(counts: Float64Array, ratio: number): number {
+function quantile(counts: readonly number[], ratio: number): number {
   let left = ratio * counts.reduce((sum, count) => sum + count, 0)
   for (const [at, count] of counts.entries()) {
     const lower = BOUNDS_MS[at - 1] ?? 0

@@ -348,7 +348,7 @@ export class WorkloadTable {
       const state = phase === undefined ? 'moved' : 'leaving'
       return { id, state, epoch, owner, ...withoutUndefined({ address: this.#parts.address(owner), phase }) }
     }
-    const kept = this.#durable?.owned(id) && this.#durable.loaded.describe({ ...grant, ...this.#durable.keepers?.status(id) })
+    const kept = this.#durable?.owned(id) && this.#durable.loaded.describe(Object.assign({}, grant, this.#durable.keepers?.status(id)))
     if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
     if (phase === undefined && this.#finished.has(workload))

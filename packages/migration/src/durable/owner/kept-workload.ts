@@ -169,7 +169,6 @@ export class KeptWorkload implements DurableWorkload {
   durableStats(): DurableStats {
     const { failure } = this.#instance
     return {
-      ...this.#disks.counters,
       state: this.#state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
       lastTrap: this.#lastTrap,
@@ -178,8 +177,10 @@ export class KeptWorkload implements DurableWorkload {
       isAsleep: this.sleep !== undefined,
       unsafeBytes: this.#disks.gate.unsafeBytes,
       answers: this.#requests.answers,
-      ...this.#schedule.stats,
       replayedRecords: this.#replayedRecords,
+      // A node asks each second. V8 makes new hidden classes each time that a literal adds keys behind a leading spread.
+      ...this.#disks.counters,
+      ...this.#schedule.stats,
     }
   }
 

@@ -1,8 +1,13 @@
-// npm runs this in `npm version 3.0.1 --no-git-tag-version`: it gives the root's new version to all packages.
-import { writeFileSync } from 'node:fs'
+// npm runs this in `npm version 3.0.1 --no-git-tag-version`: it gives the root's new version to all packages, and to the files that
+// deploy them.
+import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packages, readJson, root } from '../workspace.mjs'
+
+const DEPLOYING = ['deploy/aws/variables.tf', 'deploy/chart/Chart.yaml', 'docs/guides/kubernetes.md']
+const VERSION = /(?<=^version: |^appVersion: |@dwcp\/cli@|\/dwcp:)\d[\w.-]*/gm
 
 const { version } = readJson(join(root, 'package.json'))
 for (const { directory, manifest } of packages())
   writeFileSync(join(directory, 'package.json'), `${JSON.stringify({ ...manifest, version }, undefined, 2)}\n`)
+for (const file of DEPLOYING.map((path) => join(root, path))) writeFileSync(file, readFileSync(file, 'utf8').replaceAll(VERSION, version))

@@ -4,8 +4,8 @@ import { readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { packages, readJson, root } from '../workspace.mjs'
 
-const DEPLOYING = ['deploy/aws/variables.tf', 'deploy/chart/Chart.yaml', 'docs/guides/kubernetes.md']
-const VERSION = /(?<=^version: |^appVersion: |@dwcp\/cli@|\/dwcp:)\d[\w.-]*/gm
+const DEPLOYING = ['deploy/aws/variables.tf', 'deploy/chart/Chart.yaml']
+const VERSION = /(?<=^version: |^appVersion: |@dwcp\/cli@)\d[\w.-]*/gm
 
 const { version } = readJson(join(root, 'package.json'))
 for (const { directory, manifest } of packages())

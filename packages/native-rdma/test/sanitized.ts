@@ -36,7 +36,7 @@ export function sanitizedCore(folder: string): SanitizedCore {
     return { problem: error ? `${compiler} cannot be run` : `${compiler} cannot link the sanitizers: ${stderr.slice(0, 300)}` }
   // Files that use the JavaScript API would need its headers, so they are left out.
   const sources = readdirSync(native, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => file.endsWith('.cc') && !/^(binding|test)\//.test(file),
+    (file) => file.endsWith('.cc') && !/^(binding|test|units)\//.test(file),
   )
   const compile = (args: readonly string[], cwd: string): Buffer => execFileSync(compiler, [...FLAGS, ...args], { cwd, stdio: 'inherit' })
   const common = join(folder, 'common.h')

@@ -149,7 +149,7 @@ const PageScan& Choose() { return kPlain; }
 #endif
 
 // Hashes 32 bytes. src/pages/page-tags.ts must give the same, so only arithmetic is used that JavaScript has too.
-uint32_t TagOf(const uint8_t* place) {
+uint32_t TagAt(const uint8_t* place) {
   uint32_t hash = 0;
   for (size_t at = 0; at < kSeedBytes; at += sizeof(uint32_t)) {
     hash = (hash ^ Load32(place + at)) * kAnchorFactor;
@@ -208,7 +208,7 @@ void TagPages(const uint8_t* pages, size_t count, size_t page_bytes, uint32_t* t
       const size_t found = Scan().anchors(pages + block, std::min(kAnchorBlockBytes, page_bytes - block), places);
       for (size_t i = 0; i < found && tagged < kTagsPerPage; ++i) {
         const size_t at = block + places[i] * kWordBytes;
-        if (at + kSeedBytes <= page_bytes) tags[tagged++] = TagOf(pages + at);
+        if (at + kSeedBytes <= page_bytes) tags[tagged++] = TagAt(pages + at);
       }
     }
     std::fill(tags + tagged, tags + kTagsPerPage, 0);

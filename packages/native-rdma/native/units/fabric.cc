@@ -1,0 +1,10 @@
+// These sources are compiled together, because parsing the standard headers takes most of the time of each.
+#include "../carrier/fabric_carrier.cc"
+#include "../carrier/ring_carrier.cc"
+#include "../carrier/shared_carrier.cc"
+#include "../fabric/fabric_domain.cc"
+#include "../fabric/fabric_endpoint.cc"
+#include "../fabric/fabric_library.cc"
+#include "../fabric/fabric_link.cc"
+#include "../fabric/fabric_port.cc"
+#include "../binding/addon_fabric.cc"

@@ -1,0 +1,12 @@
+// These sources are compiled together, because parsing the standard headers takes most of the time of each.
+#include "../pages/lent_memory.cc"
+#include "../pages/memory.cc"
+#include "../pages/page_batch.cc"
+#include "../pages/page_delta_apply.cc"
+#include "../pages/page_delta_encode.cc"
+#include "../pages/page_frame.cc"
+#include "../pages/page_image.cc"
+#include "../pages/page_pool.cc"
+#include "../pages/page_references.cc"
+#include "../pages/page_scan.cc"
+#include "../binding/addon_pages.cc"

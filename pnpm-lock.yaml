@@ -87,33 +87,15 @@ importers:
         specifier: 2.9.1
         version: 2.9.1
     devDependencies:
-      '@arethetypeswrong/cli':
-        specifier: 0.18.5
-        version: 0.18.5
-      '@biomejs/biome':
-        specifier: 2.6.8
-        version: 2.6.8
       '@types/node':
         specifier: ^20
         version: 20.19.43
       '@vitest/coverage-v8':
         specifier: 4.1.12
         version: 4.1.12(vitest@4.1.12)
-      knip:
-        specifier: 6.44.2
-        version: 6.44.2
-      oxlint:
-        specifier: 1.94.0
-        version: 1.94.0(oxlint-tsgolint@7.0.2007)
-      oxlint-tsgolint:
-        specifier: 7.0.2007
-        version: 7.0.2007
       pnpm:
         specifier: 12.21.0
         version: 12.21.0
-      publint:
-        specifier: 0.3.25
-        version: 0.3.25
       turbo:
         specifier: 2.11.11
         version: 2.11.11
@@ -1094,12 +1076,30 @@ importers:
         specifier: 'catalog:'
         version: 6.0.3
     devDependencies:
+      '@arethetypeswrong/cli':
+        specifier: 0.18.5
+        version: 0.18.5
+      '@biomejs/biome':
+        specifier: 2.6.8
+        version: 2.6.8
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43
       '@valibot/to-json-schema':
         specifier: 1.8.0
         version: 1.8.0(valibot@1.5.0(typescript@6.0.3))
+      knip:
+        specifier: 6.44.2
+        version: 6.44.2
+      oxlint:
+        specifier: 1.94.0
+        version: 1.94.0(oxlint-tsgolint@7.0.2007)
+      oxlint-tsgolint:
+        specifier: 7.0.2007
+        version: 7.0.2007
+      publint:
+        specifier: 0.3.25
+        version: 0.3.25
       typedoc:
         specifier: 0.28.20
         version: 0.28.20(typescript@6.0.3)

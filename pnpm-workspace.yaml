@@ -8,6 +8,14 @@ catalog:
   tsup: 8.5.1
   typescript: 6.0.3
   vitest: 4.1.12
+# pnpm always installs the root's dependencies, and `npm start` needs no linters. So they belong to scripts/, and are only linked to the root.
+publicHoistPattern:
+  - '@arethetypeswrong/cli'
+  - '@biomejs/biome'
+  - knip
+  - oxlint
+  - oxlint-tsgolint
+  - publint
 # The root's links serve only the install by URL: see scripts/lay-out.mjs.
 ignoredOptionalDependencies:
   - '@dwcp/*'

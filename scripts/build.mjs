@@ -10,11 +10,15 @@ import { root, show, toolEnv } from './workspace.mjs'
 const ARCHIVED_COMMIT = '$Format:%H$'
 const COMMIT_DIGITS = 8
 
-/** Builds the packages and returns the exit code of turbo. */
-export function build() {
+/**
+ * Builds the packages and returns the exit code of turbo.
+ *
+ * @param {readonly string[]} [filters] - Options of turbo that choose packages.
+ */
+export function build(filters = []) {
   const compiler = spawnSync('g++', ['--version'], { encoding: 'utf8' }).stdout?.split('\n')[0] ?? 'none'
   const env = { ...toolEnv, DWCP_COMPILER: compiler }
-  const status = show('turbo', ['run', 'build', '--output-logs=errors-only', '--log-order=grouped'], { env })
+  const status = show('turbo', ['run', 'build', '--output-logs=errors-only', '--log-order=grouped', ...filters], { env })
   // After turbo, so that a new commit neither spoils its cache nor gets the record of an older one from there.
   if (status === 0) for (const folder of ['dwcp', 'cli']) recordCommit(join(root, 'packages', folder, 'dist', 'commit'))
   return status

@@ -11,16 +11,19 @@ import { ownPnpm, root, show } from './workspace.mjs'
 const PNPM = 'pnpm@12.21.0'
 /** The first minor version that our tools run on, by major version. They run on all later major versions. */
 const OLDEST_NODE = { 20: 19, 22: 12 }
-const PURPOSES = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'install', 'release', 'windows']
+const PURPOSES = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'languages', 'install', 'release', 'windows']
+/** These only run the product, so they go without the linters, the second Node and the benchmarks. */
+const LIGHT_PURPOSES = ['start', 'vm', 'install']
 
-const { values } = parseArgs({ options: { for: { type: 'string', default: 'start' } } })
+const { values } = parseArgs({ options: { for: { type: 'string', default: 'develop' } } })
 if (!PURPOSES.includes(values.for)) fail(`--for ${values.for}: give one of ${PURPOSES.join(', ')}`)
+const filters = LIGHT_PURPOSES.includes(values.for) ? ['--filter=@dwcp/cli...', '--filter=examples'] : []
 
 checkNode()
 installSystemPackages(values.for)
 installNpmPackages()
 console.log('setup: building')
-if (build() !== 0) fail('the build failed; what is wrong stands above')
+if (build(filters) !== 0) fail('the build failed; what is wrong stands above')
 if (['test', 'bench'].includes(values.for)) await buildTestGuest()
 
 function checkNode() {
@@ -33,11 +36,14 @@ function installNpmPackages() {
   // pnpm cannot go on from a folder that `npm install` has made or changed.
   if (existsSync(join(root, 'node_modules', '.package-lock.json'))) rmSync(join(root, 'node_modules'), { recursive: true })
   const stamp = join(root, 'node_modules', '.dwcp-setup')
-  const wanted = hashOfManifests()
-  if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return
+  const whole = hashOfManifests()
+  const wanted = [whole, ...filters].join(' ')
+  if (existsSync(stamp) && [whole, wanted].includes(readFileSync(stamp, 'utf8'))) return
   const [command, ...leading] = existsSync(ownPnpm) ? [ownPnpm] : ['npx', '-y', PNPM]
   console.log('setup: installing npm packages')
-  if (show(command, [...leading, 'install', '--frozen-lockfile']) !== 0) {
+  const install = (words) => show(command, [...leading, 'install', '--frozen-lockfile', ...words]) === 0
+  // The lockfile is verified in a run of its own. A filtered install that does both can stall for a minute before its first download.
+  if ((filters.length > 0 && !install(['--lockfile-only'])) || !install(filters)) {
     fail('npm packages could not be installed: is the registry (`npm config get registry`) within reach, and pnpm-lock.yaml up to date?')
   }
   writeFileSync(stamp, wanted)

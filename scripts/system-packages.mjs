@@ -4,7 +4,7 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['start', 'vm', 'test', 'bench', 'verbs', 'languages', 'release', 'windows']
+const ALWAYS = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'languages', 'release', 'windows']
 const LABS = ['test', 'bench']
 const MACHINES = ['vm', ...LABS]
 /** Debian 12 has QEMU 7.2, which works. This suite has one that a migration can hold until the pause. */

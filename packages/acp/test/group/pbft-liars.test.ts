@@ -219,18 +219,20 @@ test('a key that is too long is not admitted', async () => {
 test('two copies of a directory leave evidence that anybody can check, across restarts and epochs', async () => {
   const group = await groupOf()
   await put(group.member('d'), 'first')
+  await eventually(() => group.member('a').journal.lines).toContain('first')
   // Without a quorum, the requests of both copies wait side by side.
   for (const name of ['b', 'c', 'd']) await group.leave(name)
   const { disk } = group.member('d')
   const copy = new Map([...disk].map(([name, log]) => [name, { ...log, entries: [...log.entries] }]))
   const { transport } = await group.join('d', copy)
   const send = transport.send.bind(transport)
-  let hasRequested = false
+  let requests = 0
   transport.send = (to, channel, bytes, options) => {
-    hasRequested ||= to === 'a' && Buffer.from(bytes).includes('journal')
+    if (to === 'a' && Buffer.from(bytes).includes('journal')) requests++
     return send(to, channel, bytes, options)
   }
-  await eventually(() => hasRequested).toBe(true)
+  // A message that is still on its way is lost when its sender leaves. When it is repeated, it has arrived.
+  await eventually(() => requests).toBeGreaterThan(1)
   await group.leave('d')
   ;(await group.join('d', disk)).group.mount('other', new Journal())
   await eventually(() => group.member('a').group.status().evidence).toMatchObject([{ member: 'd', kind: 'request', epoch: 1 }])

@@ -39,8 +39,26 @@ test('a hand-over of shards that breaks off starts none empty, keeps the calls b
   const admit = handOvers.admit.bind(handOvers)
   vi.spyOn(handOvers, 'admit').mockImplementationOnce(admit).mockRejectedValueOnce(new Error('the disk is full'))
   await expect(node.fleet.migrate('tally', 'cluster:paris')).rejects.toThrow(/the disk is full.*1 of the 3 shards of tally are in paris/)
-  for (const name of ['tally', 'tally~2'])
-    expect(await paris.first.control.explain(name)).toMatchObject({ why: expect.stringContaining('still in the cluster lab') })
+  const expectSplit = (cluster: Cluster, name: string, other: string): Promise<unknown> =>
+    eventually(async () =>
+      expect(await cluster.first.control.explain(name)).toMatchObject({
+        state: 'waiting',
+        why: expect.stringContaining(`was last in the cluster ${other}`),
+      }),
+    )
+  for (const name of ['tally', 'tally~2']) await expectSplit(paris, name, 'lab')
+  await expectSplit(lab, 'tally', 'paris')
+  // The shards that are still to come keep their share of the quota.
+  await clusters.apply(paris, lab, { quota: { workloads: 3 } })
+  await node.run(program, { id: 'extra', durable: true })
+  await expect(node.fleet.migrate('extra', 'cluster:paris')).rejects.toThrow('it would have 4')
+  await node.end('extra')
+  await clusters.apply(paris, lab, TERMS)
+
+  await paris.first.node.fleet.migrate('tally~1', 'cluster:lab')
+  await eventually(async () => expect((await paris.first.control.explain('tally')).state).toBe('handed over'))
+  await node.fleet.migrate('tally~1', 'cluster:paris')
+  await expectSplit(paris, 'tally', 'lab')
   // The main object, which is in lab, now calls an object of each shard.
   await call(lab, 'tally', '', 'relay', 'tally', OBJECTS)
   await eventually(async () => expect(await call(lab, 'tally', '', 'relayed')).toContain(2))
@@ -64,6 +82,7 @@ test('a shard without a spec comes back alone, none joins a namesake, and a dele
   await addToAll(lab, 'loose')
   await node.fleet.migrate('loose', 'cluster:paris')
   await paris.first.node.fleet.migrate('loose~1', 'cluster:lab')
+  await eventually(async () => expect((await control.explain('loose')).state).toBe('waiting'))
   await node.fleet.migrate('loose~1', 'cluster:paris')
   expect(await addToAll(paris, 'loose')).toEqual(OBJECTS.map(() => 2))
 

@@ -8,7 +8,7 @@ import { declaredBy } from '../plan/declared.js'
 import { checkSpecs } from '../specs/check-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { namesOf, type WorkloadSpec } from '../specs/spec.js'
-import { identityOf } from '../store/awaited-shards.js'
+import { identityOf, splitShards } from '../store/awaited-shards.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { quotaOf, whyOverQuota } from '../tenants/quota.js'
 
@@ -120,8 +120,9 @@ export function whyNotAdmitted({ contents, node }: Parts, cluster: string, manif
   if (unfit !== undefined) return unfit
   // All shards count from the first on, so that a quota does not stop a program half-way.
   const names = namesOf(spec)
+  const split = splitShards(handOvers, node)
   const guests = [...handOvers].flatMap(([other, { awayAt, guestOf, open }]) => {
-    const host = open?.step === 'arriving' ? open.cluster : awayAt === undefined ? guestOf : undefined
+    const host = open?.step === 'arriving' ? open.cluster : awayAt === undefined || split.has(other) ? guestOf : undefined
     return host === cluster && !names.includes(other) && rules.tenantOf(other) === tenant ? (declared.get(other)?.demand ?? []) : []
   })
   const demand = demandOf(spec)

@@ -21,7 +21,7 @@ export function arrivingSpec(parts: Parts, cluster: string, incoming: Incoming):
     former === undefined
       ? contents.spec('workload', spec.name) !== undefined
       : !isBack || (former.spec.shards ?? 1) !== (spec.shards ?? 1) || former.spec.count !== undefined
-  if (isTaken) throw handOverRefusal(`it has a spec named ${spec.name} already`)
+  if (isTaken) throw handOverRefusal(`it has a spec named ${spec.name} already; dwcp delete there frees the name`)
   if (former === undefined && declared.size + namesOf(spec).length > WORKLOADS_MAX)
     throw handOverRefusal(`it would declare more than ${WORKLOADS_MAX} workloads`)
   if (former !== undefined && hasShardsHere) return specForFurtherShard(former.spec, spec)

@@ -3,6 +3,7 @@ import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
+import { splitShards } from '../store/awaited-shards.js'
 import { specKey } from '../store/contents.js'
 import { reportFor } from '../store/hand-over-record.js'
 import { healthOf } from '../store/health-notes.js'
@@ -49,8 +50,9 @@ export function observe(parts: Parts): Observed {
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, whyDown, health, use: usage.get(owner)?.get(workload) })
   }
   const handOvers = new Map<string, WorkloadReport>()
+  const split = splitShards(contents.handOvers, node)
   for (const [name, record] of contents.handOvers) {
-    const report = reportFor(record)
+    const report = reportFor(record, split.has(name))
     if (report !== undefined) handOvers.set(name, report)
   }
   return {

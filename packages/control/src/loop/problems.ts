@@ -2,6 +2,7 @@ import { messageOf, sleepUntilAborted } from '@dwcp/base'
 import type { ReportedProblem } from '@dwcp/core'
 import { Status } from '../operations/read-status.js'
 import type { WorkloadState } from '../plan/plan-types.js'
+import { splitShards } from '../store/awaited-shards.js'
 import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
 import { reportFor } from '../store/hand-over-record.js'
 import type { Election } from './election.js'
@@ -180,9 +181,16 @@ export class Problems {
     const unlinked = peersNow(this.#parts).flatMap(({ isLinked, spec: { name }, why }) =>
       isLinked ? [] : [{ ...common, key: `link ${name}`, message: `the cluster ${name} is not linked: ${why}` }],
     )
-    const offered = [...this.#parts.contents.handOvers].flatMap(([workload, record]) =>
-      record.open?.step === 'offered' ? [{ ...common, workload, message: `${workload} stands still: ${reportFor(record)?.why}` }] : [],
-    )
-    return [...unlinked, ...offered]
+    const { contents, node } = this.#parts
+    const split = splitShards(contents.handOvers, node)
+    const unfinished = [...contents.handOvers].flatMap(([workload, record]) => {
+      // A declared shard is a problem by its state.
+      const isSplit = split.has(workload) && !contents.declared.has(workload)
+      if (!isSplit && record.open?.step !== 'offered') return []
+      return [
+        { ...common, workload, message: `${workload} ${isSplit ? 'is missing' : 'stands still'}: ${reportFor(record, isSplit)?.why}` },
+      ]
+    })
+    return [...unlinked, ...unfinished]
   }
 }

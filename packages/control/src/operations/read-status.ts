@@ -6,6 +6,7 @@ import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
 import { type BackupSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
+import { splitShards } from '../store/awaited-shards.js'
 import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
 import { some } from '../store/leftovers.js'
@@ -119,14 +120,19 @@ export class Status {
     const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
     subjects.delete(undefined)
     const records = recordsFor(tenant, await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal))
-    if (declared !== undefined)
-      return { name, ...this.ofWorkload(name), ...this.#healthOf([name]), nodes: this.plan.nodesFor(name), records }
+    if (declared !== undefined) {
+      const own = this.ofWorkload(name)
+      // The name of the first shard is also that of the program, which is not well while another shard does not run.
+      const { state, why } = spec !== undefined && own.state === 'running' ? this.of(spec) : own
+      const whole = (state === 'waiting' || state === 'failed') && { state, why }
+      return { name, ...own, ...whole, ...this.#healthOf([name]), nodes: this.plan.nodesFor(name), records }
+    }
     if (spec !== undefined) {
       const { state, why } = this.of(spec)
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
       return { name, state, why, ...this.#healthOf(namesOf(spec)), nodes: this.plan.nodesFor(unwell ?? ''), records }
     }
-    const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
+    const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD, splitShards(contents.handOvers, node).has(name))
     if (handOver !== undefined) return { name, ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined

@@ -1,4 +1,5 @@
 // The shards of a program are handed over one by one, so for a while some are here and some are still in the other cluster.
+import { type DwcpNode, programOfShard } from '@dwcp/core'
 import type { StoredSpec } from '../plan/plan-types.js'
 import { namesOf } from '../specs/spec.js'
 import { type HandOverRecord, NO_RECORD } from './hand-over-record.js'
@@ -26,6 +27,15 @@ export function withAwaitedShards(
     }
   }
   return records
+}
+
+/** The shards that another cluster has, while this one has others of their program. */
+export function splitShards(records: ReadonlyMap<string, HandOverRecord>, { ownership }: Pick<DwcpNode, 'ownership'>): ReadonlySet<string> {
+  const away = new Set([...records].flatMap(([name, { awayAt }]) => (awayAt === undefined ? [] : name)))
+  if (away.size === 0) return away
+  const here = ownership.allKnown().filter(({ ended, workload }) => ended === undefined && !away.has(workload))
+  const programs = new Set(here.map(({ workload }) => programOfShard(workload)))
+  return new Set([...away].filter((name) => programs.has(programOfShard(name))))
 }
 
 /** The identity of a program, which all of its shards share. One that has left may still have that of an earlier program of the name. */

@@ -98,10 +98,13 @@ export function isNamesake({ awayAt, guestOf, identity }: HandOverRecord, from: 
   return identity === undefined ? guestOf === undefined : identity !== arriving
 }
 
-/** The state of a workload that the loop must leave alone. */
-export function reportFor({ awayAt, isAwaited, open }: HandOverRecord): WorkloadReport | undefined {
+/** The state of a workload that the loop must leave alone. @param isSplit - Whether it is a shard, away from others that are here. */
+export function reportFor({ awayAt, open }: HandOverRecord, isSplit = false): WorkloadReport | undefined {
   if (open?.step === 'arriving') return { state: 'starting', why: `the cluster ${open.cluster} is handing it over` }
-  if (isAwaited) return { state: 'waiting', why: `this shard is still in the cluster ${awayAt}, which has not finished the hand-over` }
+  if (isSplit) {
+    const remedy = 'Hand the program over again, or move its shards back. If that one was deleted there, delete the program here too'
+    return { state: 'waiting', why: `this shard was last in the cluster ${awayAt}, and calls from those that are here wait. ${remedy}` }
+  }
   if (awayAt !== undefined) return { state: 'handed over', why: `it was handed over to the cluster ${awayAt}` }
   if (open?.step === 'spare') return { state: 'ending', why: `its hand-over from the cluster ${open.cluster} was given up` }
   const why = `it was offered to the cluster ${open?.cluster}, and stays paused until that cluster says whether it has taken it`

@@ -46,7 +46,7 @@ export function whatStays(
   const away = records.flatMap(([one, { awayAt }]) =>
     (names.has(one) || programOfShard(one) === name) && awayAt !== undefined ? [`${one} in ${awayAt}`] : [],
   )
-  if (away.length > 0) return `what was handed over to another cluster runs on: ${some(away)}`
+  if (away.length > 0) return `nothing is deleted in other clusters, where these were last: ${some(away)}`
   return spec?.kind === 'workload' && spec.machine !== undefined ? 'the disks of the machine stay on its node' : undefined
 }
 

@@ -112,6 +112,7 @@ test('a workload is moved, asked and ended from another shell', async () => {
 test('a target that the node does not know and a port that is taken are each said plainly', async () => {
   const a = await start('a', 'kv')
   expect((await run('migrate', 'kv', '--to', 'b')).stderr).toContain('a knows no node "b": give its address')
+  expect((await run('migrate', 'kv', '--to', 'tape:x')).stderr).toContain('the package that adds the target "tape:"')
   const { stderr } = await run('node', '--node-id', 'b', '--dir', `${a.directory}-b`, '--listen', a.address)
   expect(stderr).toBe(`dwcp: EADDRINUSE: address already in use ${a.address}\n`)
 })

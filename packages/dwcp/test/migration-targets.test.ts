@@ -23,6 +23,8 @@ test('a package adds a target, which gets the orders with its scheme, and those 
   expect(await node.fleet.migrate('store', 'auto')).toMatchObject({ to: 'tape is full' })
   await expect(node.migrate('store', 'cold')).rejects.toThrow('write vault:cold for an archive')
   expect(() => node.addMigrationTarget({ ...vault, scheme: 'vault:' })).toThrow(RangeError)
+  added.push(node.addMigrationTarget({ ...vault, scheme: 'mute', migrate: async () => undefined as never }))
+  await expect(node.fleet.migrate('store', 'mute:x')).rejects.toThrow('the report of the target "mute:"')
 
   for (const each of added) each[Symbol.dispose]()
   for (const [to, code] of [

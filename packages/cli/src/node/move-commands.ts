@@ -16,6 +16,9 @@ import { formatBytes, formatDuration, parseDuration } from '../units.js'
 import { type MoveProgress, showMove } from './move-progress.js'
 import { workloadText } from './workload-text.js'
 
+/** A target that a package has added, such as `cluster:paris`. With digits alone behind the colon it is an address. */
+const HAS_SCHEME = /^cluster:|^[a-z][a-z-]*:(?!\d+$)/
+
 interface MigrateFlags extends DirectoryFlags {
   readonly to: string
   readonly downtime?: number
@@ -36,7 +39,11 @@ export function addMoveCommands(program: Command): void {
       '--to <host:port>',
       'the address or the name of the target, auto for the best node of the fleet, or cluster:NAME for a peer',
     )
-    .parsed('--downtime <duration>', 'how long the workload may be stopped (default: 100ms, and 300ms for a machine)', parseDuration)
+    .parsed(
+      '--downtime <duration>',
+      'how long the workload may be stopped (default: 100ms, 300ms for a machine, and no limit for a hand-over)',
+      parseDuration,
+    )
     .option('--exceed-downtime', 'finish the migration even if the workload is stopped for longer')
     .option('--libvirt <domain>', 'move this domain of libvirt, in the place of a workload')
     .conflicts('exceedDowntime')
@@ -88,7 +95,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
   using taker = await findOrderTaker('migrate', workload, flags.dir)
   const { caller, directory } = taker
   // The operation that takes an address is an admin's, so a move to a name uses the one that a deployer may call.
-  const isByName = flags.to.startsWith('cluster:') || (isApi(directory) && !flags.to.includes(':'))
+  const isByName = HAS_SCHEME.test(flags.to) || (isApi(directory) && !flags.to.includes(':'))
   const owner = taker.owner ?? (isByName ? 'its node' : undefined)
   using display = await createProgressDisplay(output)
   const onProgress = showMove(workload, { display, output })
@@ -159,7 +166,7 @@ function whereText({ condition, isOff }: Pick<FleetMigrationReport, 'condition' 
 function printRemote(report: FleetMigrationReport, output: Output): void {
   const { workload, from, to, epoch, placement, totalMs, pausedMs, rawBytes, wireBytes } = report
   output.line(
-    `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(to)}${to.startsWith('cluster:') ? '' : ` (epoch ${epoch})`}`,
+    `${output.palette.green('✓')} ${workload} ${whereText(report)} ${output.palette.bold(to)}${HAS_SCHEME.test(to) ? '' : ` (epoch ${epoch})`}`,
   )
   if (placement) output.line(`  ${placement.reason}`)
   output.line(

@@ -33,7 +33,7 @@ export class MigrationTargets {
   /** Moves a workload to `SCHEME:NAME`. @returns undefined if no target has that scheme. */
   migrate(workload: WorkloadId, to: string, options: FleetMigrateOptions): Promise<FleetMigrationReport> | undefined {
     const target = this.#targets.find(({ scheme }) => to.startsWith(`${scheme}:`))
-    return target?.migrate(workload, to.slice(target.scheme.length + 1), options)
+    return target && reportOf(target, target.migrate(workload, to.slice(target.scheme.length + 1), options))
   }
 
   /** Offers a workload to each target in turn. @throws `noRoom`, with the reasons that the targets have added. */
@@ -41,7 +41,7 @@ export class MigrationTargets {
     let refusal = noRoom
     for (const target of this.#targets) {
       try {
-        if (target.overflow !== undefined) return await target.overflow(workload, options, refusal)
+        if (target.overflow !== undefined) return await reportOf(target, target.overflow(workload, options, refusal))
       } catch (error) {
         if (!isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
         refusal = error
@@ -54,6 +54,12 @@ export class MigrationTargets {
   hints(name: string): readonly string[] {
     return this.#targets.map(({ description, scheme }) => `write ${scheme}:${name} for ${description}`)
   }
+}
+
+async function reportOf({ scheme }: MigrationTarget, move: Promise<FleetMigrationReport>): Promise<FleetMigrationReport> {
+  const report = await move
+  checkObject(`the report of the target "${scheme}:"`, report)
+  return report
 }
 
 /** The error for a target that has a scheme which this node lacks. Undefined for a plain name or a `host:port`. */

@@ -89,7 +89,10 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string }, { outpu
   using trust = await openTrustStore(identityDirectory(flags))
   const { token, expiresAtMs } = await trust.invite({ roles, ...withoutUndefined({ nodeId, domain, lifetimeMs }) })
   output.line(token)
-  if (!output.json) printNotice(`for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp identity request --token -`)
+  if (!output.json)
+    printNotice(
+      `for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp trust join TOKEN HOST:PORT, or dwcp identity request --token -`,
+    )
   output.record({ token, expiresAtMs })
 }
 

@@ -140,9 +140,10 @@ function createCarryModel(fixedPauseMs: number): (facts: RoundMeasurements) => n
 
 function explain(facts: RoundMeasurements, downtimeMs: number, options: PrecopyPolicyOptions, rounds: number): string {
   const kib = (bytes: number): string => Math.round(bytes / 1024).toLocaleString('en')
+  const floor = facts.remainingBytes === 0 ? ' Each pause has fixed costs and round trips, even with nothing to send.' : ''
   return (
     `after ${rounds} rounds ${kib(facts.remainingBytes)} KiB are left, changing at ${kib(facts.dirtyBytesPerSecond)} KiB/s; the last round carried ` +
     `${kib(facts.roundBytes)} KiB in ${Math.round(facts.roundMs)} ms. Stopping now would take about ${Math.round(downtimeMs)} ms, the budget is ` +
-    `${options.downtimeMs} ms. The workload runs on here. Allow a longer downtime (downtimeMs), or any (exceedDowntime)`
+    `${options.downtimeMs} ms.${floor} The workload runs on here. Allow a longer downtime (downtimeMs), or any (exceedDowntime)`
   )
 }

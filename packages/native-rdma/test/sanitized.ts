@@ -34,9 +34,9 @@ export function sanitizedCore(folder: string): SanitizedCore {
   const { error, status, stderr } = spawnSync(compiler, probe, { input: 'int main() {}', encoding: 'utf8' })
   if (status !== 0)
     return { problem: error ? `${compiler} cannot be run` : `${compiler} cannot link the sanitizers: ${stderr.slice(0, 300)}` }
-  // Files that use the JavaScript API would need its headers, so they are left out.
+  // Files that use the JavaScript API would need its headers, so they are left out. GCC brings its own model of the processor.
   const sources = readdirSync(native, { recursive: true, encoding: 'utf8' }).filter(
-    (file) => file.endsWith('.cc') && !/^(binding|test|units)\//.test(file),
+    (file) => file.endsWith('.cc') && !/^(binding|test|units)\/|cpu_model/.test(file),
   )
   const compile = (args: readonly string[], cwd: string): Buffer => execFileSync(compiler, [...FLAGS, ...args], { cwd, stdio: 'inherit' })
   const common = join(folder, 'common.h')

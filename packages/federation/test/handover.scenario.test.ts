@@ -171,9 +171,12 @@ test('a class that sleeps is handed over although the target takes a checkpoint 
 /** Cuts the link in the middle of a hand-over: before the target has decided, or after it has accepted. */
 async function cutOff(name: string, isAccepted: boolean): Promise<void> {
   const { handOvers } = paris.first.control
-  const decide = handOvers.decide.bind(handOvers)
+  const decide = Object.getPrototypeOf(handOvers).decide.bind(handOvers)
   const isCut = new Deferred()
-  vi.spyOn(handOvers, 'decide').mockImplementationOnce(async (...call) => {
+  const spy = vi.spyOn(handOvers, 'decide').mockImplementation(async (...call) => {
+    // A question about an earlier offer may still arrive.
+    if (call[0] !== name || call[2] !== 'accept') return decide(...call)
+    spy.mockRestore()
     if (isAccepted) await decide(...call)
     clusters.cut(lab, paris)
     isCut.resolve()
@@ -181,7 +184,8 @@ async function cutOff(name: string, isAccepted: boolean): Promise<void> {
     return true
   })
   await startKv(name)
-  await expect(lab.first.node.fleet.migrate(name, 'cluster:paris')).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_OUTCOME_UNKNOWN' })
+  const error = await lab.first.node.fleet.migrate(name, 'cluster:paris').catch((thrown) => thrown)
+  expect(error.code, error.message).toBe('ERR_OWNERSHIP_OUTCOME_UNKNOWN')
   await isCut.promise
   expect(await lab.first.control.explain(name)).toMatchObject({ state: 'paused', why: expect.stringContaining('paris') })
 }

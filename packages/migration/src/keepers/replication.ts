@@ -79,7 +79,8 @@ export class Replication {
     const sound = this.#confirmed.filter((node) => !this.#failures.has(node))
     const status = { keepers: [this.#grant.owner, ...sound], wanted: this.#replicas + 1 }
     if (this.#cutOffMs >= STALL_MS && [...this.#listed].some((node) => this.#failures.has(node))) return { ...status, waitsFor: 'group' }
-    return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#replicas ? { ...status, waitsFor: 'copies' } : status
+    // A new number of replicas holds answers only from the next tick on.
+    return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#lastReplicas ? { ...status, waitsFor: 'copies' } : status
   }
 
   get copied(): Promise<void> {

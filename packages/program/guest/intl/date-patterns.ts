@@ -9,6 +9,8 @@ export interface DateLocale {
   readonly dates: readonly number[]
   readonly joints: readonly number[]
   readonly times: readonly number[]
+  /** The index of the pattern for the keys of a date and a time together, where joining their patterns would be wrong. */
+  readonly restyled: Readonly<Record<string, number>>
   readonly patterns: readonly string[]
   readonly names: readonly string[]
   /** The names of UTC, and of the offset 0, by the option `timeZoneName`. */
@@ -42,6 +44,8 @@ export const dateLocaleOf: (tag: string) => DateLocale = readerOf(table.locales,
 export function patternOf(locale: DateLocale, given: Options, defaults: Defaults): string {
   const options = completed(given, defaults)
   const [dateKey, timeKey] = [keyOf(options, DATE_FIELDS), keyOf(options, TIME_FIELDS)]
+  const whole = locale.patterns[locale.restyled[dateKey + timeKey] ?? -1]
+  if (whole !== undefined) return whole
   const find = (indexes: readonly number[], keys: string, key: string): string | undefined => {
     const at = keys.indexOf(`|${key}|`)
     return at < 0 ? undefined : locale.patterns[indexes[keys.slice(0, at).split('|').length - 1] ?? -1]

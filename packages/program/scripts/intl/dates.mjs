@@ -68,6 +68,12 @@ function localeData(locale) {
       .replace(time, '<time>')
     return joint.includes('{') ? '' : joint
   })
+  // With an hour cycle that is not the locale's own, a styled date can change too.
+  const restyled = product({ dateStyle: STYLES, timeStyle: STYLES, cycle: CYCLES.slice(1) }).flatMap(({ dateStyle, timeStyle, cycle }) => {
+    const [at, whole] = [DATES.findIndex((options) => options.dateStyle === dateStyle), patternOf({ dateStyle, timeStyle, ...cycle })]
+    const joined = joints[at].replace('<date>', dates[at]).replace('<time>', patternOf({ timeStyle, ...cycle }))
+    return whole === joined ? [] : [[keyOf({ dateStyle, timeStyle, ...cycle }), indexIn(patterns, whole)]]
+  })
   const zoneName = (timeZone, timeZoneName) =>
     new Intl.DateTimeFormat(locale, { timeZone, timeZoneName }).formatToParts(PROBE).find(({ type }) => type === 'timeZoneName').value
   const indexes = (list) => list.map((pattern) => indexIn(patterns, pattern))
@@ -75,6 +81,7 @@ function localeData(locale) {
     dates: indexes(dates),
     joints: indexes(joints),
     times: indexes(TIMES.map(patternOf)),
+    restyled: Object.fromEntries(restyled),
     patterns,
     names,
     utc: { short: zoneName('UTC', 'short'), long: zoneName('UTC', 'long') },

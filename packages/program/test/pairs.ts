@@ -14,8 +14,8 @@ export interface Pairs {
   upgrade(host: Host): Host
 }
 
-/** A constructor can read nothing of its host but the clock, so each pair has a year of its own, and a new class starts at an odd ms. */
-const YEAR_MS = 365 * 86_400_000
+/** A constructor can read nothing of its host but the clock, so each pair has half a year of its own, and a new class starts at an odd ms. */
+const SPAN_MS = 180 * 86_400_000
 
 export async function buildPairs(pairs: readonly Pair[], before = ''): Promise<Pairs> {
   const classOf = (members: string, base = 'Base'): string =>
@@ -29,13 +29,13 @@ export async function buildPairs(pairs: readonly Pair[], before = ''): Promise<P
     export default class Main {
       static get interruptible() { return Chosen.interruptible }
       constructor(name) {
-        const year = Math.floor(Date.now() / ${YEAR_MS})
-        Chosen ??= all[year][Date.now() % 2]
+        const index = Math.floor(Date.now() / ${SPAN_MS})
+        Chosen ??= all[index][Date.now() % 2]
         return new Chosen(name)
       }
     }`)
   return {
-    start: (index) => new Host(module, { nowMs: index * YEAR_MS }),
+    start: (index) => new Host(module, { nowMs: index * SPAN_MS }),
     upgrade(host) {
       host.nowMs += 1 - (host.nowMs % 2)
       return host.upgrade(module)

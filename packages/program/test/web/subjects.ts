@@ -202,6 +202,8 @@ export const subjects: Record<string, Subject> = {
         draw.one(URL_PARTS),
         draw.below(2) ? odd(draw) : draw.one(['https', 'b:81', '8080', '80', 'a=1&b', 'http://c/?d=1', '']),
       ]
+      // Node 20 clears the port for a text with a digit behind its start. The standard and the engine keep it.
+      if (part === 'port' && typeof value === 'string' && /^\D+\d/.test(value)) continue
       await note([part, value], () => void (url[part] = value))
       await note('state', () => [URL_PARTS.map((one) => url[one]), url.origin, JSON.stringify(url), query, query === url.searchParams])
     }

@@ -10,6 +10,11 @@ test.each(Object.entries(subjects))('random calls of %s come out as in Node', as
   expect(await compare(host, name, subject, 200)).toBe(0)
 })
 
+test('a URL takes a host with a port after one that it has refused', async () => {
+  const source = `export default class { set(...hosts) { return hosts.reduce((url, host) => Object.assign(url, { host }), new URL('http://a/')).href } }`
+  expect(new Host(await buildText(source)).call('set', '%', 'b:81')).toBe('http://b:81/')
+})
+
 test('an upgrade carries URLs and headers, and a query stays tied to its URL', async () => {
   const module = await buildText(STORING)
   const former = new Host(module)

@@ -129,6 +129,8 @@ for (const [name, property] of Object.entries(Object.getOwnPropertyDescriptors(U
   Object.defineProperty(URL.prototype, name, {
     set(value: unknown) {
       write.call(this, toWellFormed(value))
+      // After a host that it has refused, Ada refuses the next port too, until it has parsed the URL again.
+      if (name.startsWith('host')) Reflect.set(this, 'href', Reflect.get(this, 'href'))
     },
   })
 }

@@ -189,10 +189,15 @@ function valueOf(draw: Draw, made: unknown[], depth: number): unknown {
   ])()
 }
 
+/** Where Node 20 departs from the standard, and from the engine and Node 24. It misreads a path only with a scheme that it does not know. */
+const MISREAD: Record<string, RegExp> = { port: /^\D+\d/, host: /^\s*:|:\D/, pathname: /\.|%2e/i }
+
 export const subjects: Record<string, Subject> = {
   async URL(draw, note) {
     const args = [draw.one(STARTS) + draw.text(WIDE), ...draw.many(1, () => draw.one([...STARTS, undefined]))] as [string]
-    await note(['canParse', args], () => URL.canParse(...args))
+    if (String(args).includes('x:') && MISREAD['pathname']?.test(args[0])) return
+    // Once it is optimized, `canParse` of Node 20 refuses Latin-1.
+    if (!/ü|ä/.test(String(args))) await note(['canParse', args], () => URL.canParse(...args))
     await note('parse', () => URL.parse(...args))
     const url = await note('new', () => new URL(...args))
     if (url === undefined) return
@@ -202,8 +207,7 @@ export const subjects: Record<string, Subject> = {
         draw.one(URL_PARTS),
         draw.below(2) ? odd(draw) : draw.one(['https', 'b:81', '8080', '80', 'a=1&b', 'http://c/?d=1', '']),
       ]
-      // Node 20 clears the port for a text with a digit behind its start. The standard and the engine keep it.
-      if (part === 'port' && typeof value === 'string' && /^\D+\d/.test(value)) continue
+      if (typeof value === 'string' && MISREAD[part]?.test(value) && (part !== 'pathname' || url.protocol === 'x:')) continue
       await note([part, value], () => void (url[part] = value))
       await note('state', () => [URL_PARTS.map((one) => url[one]), url.origin, JSON.stringify(url), query, query === url.searchParams])
     }

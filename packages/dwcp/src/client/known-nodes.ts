@@ -220,8 +220,13 @@ export class KnownNodes {
     const twin = this.#all.find((other) => other !== node && other.name === link.name)
     if (signal.aborted || (twin === undefined && !this.has(node))) return link.close()
     if (twin === undefined) return node.useLink(link)
-    this.#all = this.#all.filter((other) => other !== node)
-    twin.isStandby &&= node.isStandby
-    twin.useLink(link)
+    // The user's address is preferred. One that a node has named may lead over that node's own path, and be cut off with it.
+    // A late link by such an address is not just closed, since a node of a former version has given up the earlier session for it.
+    if (twin.isFromUser && !this.has(node)) return link.close().then(() => this.#dial(twin))
+    const [kept, dropped] = node.isFromUser && !twin.isFromUser ? [node, twin] : [twin, node]
+    this.#all = this.#all.filter((other) => other !== dropped)
+    void dropped.close()
+    kept.isStandby &&= dropped.isStandby
+    kept.useLink(link)
   }
 }

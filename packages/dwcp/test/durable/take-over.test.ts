@@ -1,5 +1,6 @@
 // Three members in processes of their own. Each client raises its number by compare-and-swap, so a lost or repeated answer shows at once.
 
+import { setTimeout as wait } from 'node:timers/promises'
 import { kv } from '@dwcp/migration'
 import { unlessEnded } from '@dwcp/sim/process'
 import { expect, onTestFinished, test } from 'vitest'
@@ -97,7 +98,12 @@ const FAULTS: Record<string, (stage: Stage) => Promise<unknown>> = {
     await answers()
     owner.kill('SIGCONT')
   },
-  async 'the owner is cut off from all but the clients'({ answers, toggle }) {
+  async 'the owner is cut off from all but the clients'({ answers, fleet, toggle }) {
+    // A stall lets the clients try the addresses at which the owner knows the others, and those lead over its wires.
+    fleet.node('a').kill('SIGSTOP')
+    await wait(600)
+    fleet.node('a').kill('SIGCONT')
+    await answers()
     toggle()
     await answers()
     toggle()

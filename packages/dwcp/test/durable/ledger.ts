@@ -1,4 +1,4 @@
-// The class of class-oracle.test.ts. It writes all that it does to a feed, with the time and a secret that a replay must draw again.
+// The class of class-oracle.scenario.test.ts. It writes all it does to a feed, with the time and a secret that a replay must draw again.
 import { effects, Feed, program } from '@dwcp/program'
 
 export type Way = 'at once' | 'timer' | 'fetch' | 'function' | 'call'

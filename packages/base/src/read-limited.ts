@@ -44,14 +44,17 @@ export function readStartSync(source: string | number, maxBytes: number): string
   }
 }
 
-/** Reads a stream to its end, or stops it as soon as it has given too much. `name` is what the error calls it. */
+/**
+ * Reads a stream to its end, or stops it as soon as it has given too much. `name` is what the error calls it. Each piece is copied, so the
+ * stream may use one buffer for all.
+ */
 export async function readStreamLimited(stream: AsyncIterable<Uint8Array>, name: string, limit: ReadLimit): Promise<Buffer> {
   const parts: Uint8Array[] = []
   let bytes = 0
   for await (const part of stream) {
     bytes += part.length
     if (bytes > limit.maxBytes) throw tooLarge(name, limit)
-    parts.push(part)
+    parts.push(new Uint8Array(part))
   }
   return Buffer.concat(parts, bytes)
 }

@@ -271,6 +271,7 @@ export interface HostingTarget extends WorkloadTarget {
 /** The bytes from which a workload is made. They can be read any number of times until `run` has settled. */
 export interface WorkloadImage {
   readonly lengthBytes: number
+  /** A piece is valid only until the next one is asked for, so a reader copies what it keeps. */
   stream(): AsyncIterable<Uint8Array>
 }
 

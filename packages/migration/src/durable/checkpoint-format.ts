@@ -115,14 +115,18 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
   }
 }
 
-/** @throws `ERR_MIGRATION_STATE_INVALID` */
+/**
+ * Only the bytes of pages are a view of `frame`. All else is copied, because it is kept while later frames are read.
+ *
+ * @throws `ERR_MIGRATION_STATE_INVALID`
+ */
 export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMORY_BYTES): CheckpointPart {
   const reader = new ByteReader(frame, (reason) => invalidState(`a part of a checkpoint cannot be read (${reason})`))
   if (reader.u32() !== crc32(frame.subarray(CRC_BYTES))) throw reader.error('its checksum differs')
   const kind = reader.u8()
   switch (kind) {
     case KINDS.module:
-      return { kind: 'module', module: reader.rest() }
+      return { kind: 'module', module: new Uint8Array(reader.rest()) }
     case KINDS.base:
       return { kind: 'base', digest: reader.text16() }
     case KINDS.image: {
@@ -164,7 +168,12 @@ export async function* encodeParts(parts: AsyncIterable<CheckpointPart> | Iterab
   }
 }
 
-/** @param limits - Bounds what comes from another node. This node's own files stay readable if its limits are lowered. */
+/**
+ * Reads the parts of a checkpoint. `bytes` may use one buffer for all its pieces, so the bytes of pages are valid only until the next part
+ * is asked for.
+ *
+ * @param limits - Bounds what comes from another node. This node's own files stay readable if its limits are lowered.
+ */
 export async function* decodeParts(bytes: AsyncIterable<Uint8Array>, limits?: WasmLimits): AsyncGenerator<CheckpointPart> {
   const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : limits.maxModuleBytes + maxHostStateBytes(limits)
   for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes)

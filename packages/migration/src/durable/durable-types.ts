@@ -134,7 +134,7 @@ export interface DurableWorkload extends WasmWorkload {
   /**
    * Goes on from a checkpoint that `keepFormer` was given. What has happened since is lost, and held requests are answered with zero bytes.
    *
-   * @param checkpoint - Gives its bytes, each time that it is called.
+   * @param checkpoint - Gives its bytes, each time that it is called. A piece need only be valid until the next one is asked for.
    * @param options - With `isFromBackup` it may be any whole checkpoint, also one of another workload.
    * @throws `ERR_MIGRATION_STATE_INVALID`, `ERR_WORKLOAD_DISK_FULL`. The present program then goes on.
    */

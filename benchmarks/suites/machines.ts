@@ -4,6 +4,7 @@ import { isInstalled } from '../harness/machine.js'
 import type { Case, Metric, Suite, SuiteContext } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
 import type { WanSettings } from '../wanlab/settings.js'
+import { fullDiskCase, programFilesCase } from './machines/bare-cases.js'
 import { debianDisk, debianFiles } from './machines/debian-files.js'
 import { dwcpMover } from './machines/dwcp-mover.js'
 import { largeDiskCase } from './machines/large-disk-case.js'
@@ -16,6 +17,7 @@ const MIB = 2 ** 20
 const SLOW_LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
 const LAN = { rttMs: 0.5, rateBitsPerSecond: 1e9, queueMs: 5, lossRatio: 0 } as const satisfies WanSettings
 const SLOW = '100 Mbit/s and 40 ms'
+const TCP_ONLY = { carriers: [] } as const
 
 const metric = (name: string, unit: string): Metric => ({ name, unit, better: 'lower', exact: false })
 /** The guest runs by the clock, so not even the bytes are the same in two runs. */
@@ -34,7 +36,7 @@ const once = (plan: Case): Case => ({ ...plan, runs: 1 })
 
 export const suite: Suite = {
   name: 'machines',
-  purpose: "An emulated Linux guest with Redis moves between two nodes, plaintext, beside QEMU's own migration of the same saved machine.",
+  purpose: "Emulated machines move between two nodes, plaintext unless a case says TLS, beside QEMU's own migration of the same machine.",
   tools: [QEMU],
   async cases(context) {
     if (!canGoOn(context, 'machines', await guestObstacle())) return []
@@ -44,7 +46,7 @@ export const suite: Suite = {
       name: '512 MiB, loopback',
       metrics: METRICS,
       machine: guest,
-      movers: [dwcpMover('default'), dwcpMover('TCP only', { carriers: [] }), qemuMover('plain TCP')],
+      movers: [dwcpMover('default'), dwcpMover('TCP only', TCP_ONLY), qemuMover('plain TCP')],
     })
     const lan = movesCase({
       name: '512 MiB there and back, 1 Gbit/s and 0.5 ms',
@@ -58,6 +60,8 @@ export const suite: Suite = {
     return [
       ...(hasLab ? [...(await slowCases(context, guest)), lan] : []),
       loopback,
+      ...(await programFilesCases(context)),
+      fullDiskCase('disk with 4 GiB', (short ? 32 : 4096) * MIB, [dwcpMover('dwcp', TCP_ONLY), qemuMover('mirror')]),
       thinDiskCase('thin disk of 8 TiB'),
       once(largeDiskCase('disk with 10 GiB', short ? 64 * MIB : 10_240 * MIB)),
     ]
@@ -86,6 +90,23 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
     context.note(`without Debian's files: ${error.message}`)
   }
   return cases
+}
+
+async function programFilesCases(context: SuiteContext): Promise<readonly Case[]> {
+  const [plain, secure] = ['1.5 GiB by TCP over loopback', '1.5 GiB by TLS over loopback']
+  if (!context.wanted(plain) && !context.wanted(secure)) return []
+  try {
+    const files = await debianFiles('programs', (context.short ? 16 : 1536) * MIB)
+    const withTls = [qemuMover('TLS'), qemuMover('TLS, multifd, 2 channels'), qemuMover('TLS, multifd, 4 channels')]
+    return [
+      programFilesCase(plain, files, [dwcpMover('dwcp', TCP_ONLY), qemuMover('plain TCP')]),
+      programFilesCase(secure, files, [dwcpMover('dwcp', { ...TCP_ONLY, hasTls: true }), ...withTls]),
+    ]
+  } catch (error) {
+    if (!(error instanceof CorpusAbsent)) throw error
+    context.note(`without Debian's files: ${error.message}`)
+    return []
+  }
 }
 
 export const guestObstacle = async (): Promise<string | undefined> =>

@@ -1,15 +1,25 @@
+import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { MigrationReport, NodeOptions } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { WanSide } from '../../wanlab/place.js'
+import { certificatesFor } from '../transport/certificates.js'
 import { aroundFor, hostOf, type Mover, type Stage } from './mover.js'
+import { mainThreadMs, processMs, reapedChildrenMs } from './processor-time.js'
 import { disksIn } from './saved-machine.js'
 
 const NAME = 'guest'
 
+const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
+
+interface DwcpMoverOptions extends Pick<NodeOptions, 'carriers' | 'flags'> {
+  /** Whether the nodes use mutual TLS. @defaultValue false */
+  readonly hasTls?: boolean
+}
+
 /** Two nodes with their default settings, each in a process of its own. */
-export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers' | 'flags'> = {}): Mover {
+export function dwcpMover(name: string, { hasTls = false, ...options }: DwcpMoverOptions = {}): Mover {
   return {
     name,
     ours: true,
@@ -19,18 +29,32 @@ export function dwcpMover(name: string, options: Pick<NodeOptions, 'carriers' | 
       const { folder } = await lab.define({ ...machine.guest, args: machine.loadArgs })
       await machine.placeDisks(folderOn('a'), dataDisk)
       const nodes = { a: startNodeProcess(stage, 'a'), b: startNodeProcess(stage, 'b') }
+      const certificates = hasTls ? await certificatesFor(['a', 'b']) : undefined
       const open = (id: WanSide): Promise<string> => {
         const place = { id, dataDirectory: join(lab.directory, id), machines: folder, listen: { host: hostOf(stage, id), port: 0 } }
-        return nodes[id].ask({ method: 'open', argument: { ...place, plaintext: 'trusted-network', ...options } })
+        const security = hasTls ? { tls: certificates?.get(id) } : { plaintext: 'trusted-network' }
+        return nodes[id].ask({ method: 'open', argument: { ...place, ...security, ...options } })
       }
       const addresses = { a: await open('a'), b: await open('b') }
       await nodes.a.ask({ method: 'run', argument: NAME })
       await lab.define(machine.guest)
+      const nodePids = [nodes.a.pid, nodes.b.pid]
+      const qemuPidOn = (side: WanSide): number => Number(readFileSync(join(folderOn(side), 'pid'), 'utf8'))
+      // A source's QEMU may outlive its move, so each one is counted until its node has reaped it.
+      const qemuPids = [qemuPidOn('a')]
       return {
-        nodePids: [nodes.a.pid, nodes.b.pid],
+        nodePids,
+        qemuPid: () => qemuPids.at(-1) ?? 0,
+        async processorTime() {
+          const usages = await Promise.all(Object.values(nodes).map((node) => node.ask<NodeJS.CpuUsage>({ method: 'cpuUsage' })))
+          const ownMs = sum(usages.map(({ user, system }) => (user + system) / 1000))
+          const qemusMs = sum([...qemuPids.filter((pid) => existsSync(`/proc/${pid}`)).map(processMs), ...nodePids.map(reapedChildrenMs)])
+          return { ownMs, mainLoopsMs: sum(nodePids.map(mainThreadMs)), withQemusMs: ownMs + qemusMs }
+        },
         disksOn: (side) => disksIn(folderOn(side), machine.diskBytes),
         async move(from, to) {
           const report = await nodes[from].ask<MigrationReport>({ method: 'move', argument: { workload: NAME, to: addresses[to] } })
+          qemuPids.push(qemuPidOn(to))
           console.error(`  ${describe(report)}`)
           return { pause: report.pausedMs }
         },

@@ -2,25 +2,30 @@ import type { GuestLab } from '@dwcp/cli/guest'
 import type { Measurement } from '../../harness/suite.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import type { WanSide } from '../../wanlab/place.js'
+import type { ProcessorTime } from './processor-time.js'
 import type { SavedMachine } from './saved-machine.js'
 
 /** Everything that one run needs. */
 export interface Stage {
-  readonly lab: GuestLab
-  readonly machine: SavedMachine
+  readonly lab: Pick<GuestLab, 'directory' | 'define'>
+  readonly machine: Pick<SavedMachine, 'guest' | 'loadArgs' | 'diskBytes' | 'placeDisks'>
   /** The raw image of the second disk. */
   readonly dataDisk?: string | undefined
   /** The emulated link between the two sides. Without it both use the loopback. */
   readonly wan?: WanLab | undefined
 }
 
-/** The saved machine, running on side a. */
+/** The machine, running on side a. */
 export interface MovableMachine extends AsyncDisposable {
   /** Starts the target's QEMU, moves the machine there, and ends the source's. @returns what the mover has measured itself */
   move(from: WanSide, to: WanSide): Promise<Measurement>
   disksOn(side: WanSide): readonly string[]
   /** The processes of the nodes. QEMU alone has none. */
   readonly nodePids: readonly number[]
+  /** The process of the QEMU that runs the machine now. */
+  qemuPid(): number
+  /** What the mover's processes have used since they started. */
+  processorTime(): Promise<ProcessorTime>
 }
 
 /** One way to move a machine. */

@@ -8,7 +8,7 @@ import type { WanSettings } from '../../wanlab/settings.js'
 import { peakMemoryBytes } from '../migration/peak-memory.js'
 import { rejectLate } from '../wan/late.js'
 import type { MovableMachine, Mover, Stage } from './mover.js'
-import { CHECK_HELD_FILES, type MachineRecipe, savedMachine } from './saved-machine.js'
+import { CHECK_HELD_FILES, type MachineRecipe, type SavedMachine, savedMachine } from './saved-machine.js'
 
 export interface MovesPlan {
   readonly name: string
@@ -22,6 +22,7 @@ export interface MovesPlan {
 }
 
 interface RunPlan extends Omit<Stage, 'lab'> {
+  readonly machine: SavedMachine
   readonly short: boolean
   readonly comesBack?: boolean | undefined
   /** Scripts for the guest: one that begins further work before the move, and one that checks its result afterwards. */

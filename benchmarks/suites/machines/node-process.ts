@@ -10,5 +10,6 @@ answerParent({
   },
   run: async (machine: string) => void (await node.run({ machine }, { id: machine })),
   move: ({ workload, to }: { readonly workload: string; readonly to: string }) => node.migrate(workload, to),
+  cpuUsage: () => process.cpuUsage(),
   exit: () => process.exit(0),
 })

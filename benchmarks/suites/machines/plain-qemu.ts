@@ -9,6 +9,7 @@ type Fields = Readonly<Record<string, unknown>>
 
 /** A QEMU that no node knows. It is controlled by QMP over its standard streams. */
 export interface PlainQemu extends AsyncDisposable {
+  readonly pid: number
   call(command: string, parameters?: Fields): Promise<Fields>
   /** Resolves to the data of the next such event that `isWanted` accepts. */
   until(event: string, isWanted: (data: Fields) => boolean): Promise<Fields>
@@ -67,6 +68,7 @@ export async function startPlainQemu(definition: GuestDefinition, options: Plain
   }
   await call('qmp_capabilities')
   return {
+    pid: child.pid ?? 0,
     call,
     until,
     async [Symbol.asyncDispose]() {

@@ -11,6 +11,7 @@ import { largeDiskCase } from './machines/large-disk-case.js'
 import { movesCase } from './machines/moves-case.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
+import { rewritingCase } from './machines/rewriting-case.js'
 import { thinDiskCase } from './machines/thin-disk-case.js'
 
 const MIB = 2 ** 20
@@ -28,6 +29,7 @@ const METRICS: readonly Metric[] = [
     metric(`${move}: longest wait`, 'ms'),
   ]),
   ...['bytes', 'time'].map((figure) => metric(`way back, of the first move: ${figure}`, '%')),
+  metric("way back, against QEMU's first move: time", 'ms'),
   metric('memory of a node', 'MiB'),
 ]
 
@@ -46,6 +48,7 @@ export const suite: Suite = {
       name: '512 MiB, loopback',
       metrics: METRICS,
       machine: guest,
+      comesBack: 'ours',
       movers: [dwcpMover('default'), dwcpMover('TCP only', TCP_ONLY), qemuMover('plain TCP')],
     })
     const lan = movesCase({
@@ -56,9 +59,14 @@ export const suite: Suite = {
       comesBack: 'ours',
       movers: [dwcpMover('dwcp'), qemuMover('plain TCP'), qemuMover('multifd with zstd, 2 channels'), qemuMover('multifd with zstd')],
     })
+    const rewriting = rewritingCase('a guest that outruns 1 Gbit/s', LAN, [
+      dwcpMover('dwcp'),
+      qemuMover('auto-converge'),
+      qemuMover('auto-converge in large steps'),
+    ])
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
     return [
-      ...(hasLab ? [...(await slowCases(context, guest)), lan] : []),
+      ...(hasLab ? [...(await slowCases(context, guest)), lan, rewriting] : []),
       loopback,
       ...(await programFilesCases(context)),
       fullDiskCase('disk with 4 GiB', (short ? 32 : 4096) * MIB, [dwcpMover('dwcp', TCP_ONLY), qemuMover('mirror')]),

@@ -81,7 +81,15 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   }
   const there = await move('first move', 'a', 'b', SETTLE_MS)
   const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
-  const measurement = { ...there, ...back, ...(plan.comesBack && backAgainstThere({ ...there, ...back })), ...(await nodeMemory(moving)) }
+  // QEMU keeps nothing of a machine that has left, so its way back would be another first move.
+  const comparedMs = mover.ours ? back['way back: time'] : there['first move: time']
+  const measurement = {
+    ...there,
+    ...back,
+    ...(plan.comesBack && backAgainstThere({ ...there, ...back })),
+    ...(comparedMs !== undefined && { "way back, against QEMU's first move: time": comparedMs }),
+    ...(await nodeMemory(moving)),
+  }
   console.error(
     `  ${Object.entries(measurement)
       .map(([figure, value]) => `${figure} ${value.toFixed(1)}`)
@@ -116,7 +124,8 @@ async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: (
 
 function backAgainstThere(moves: Measurement): Measurement {
   const ratioOf = (figure: string): number => (moves[`way back: ${figure}`] ?? Number.NaN) / (moves[`first move: ${figure}`] ?? Number.NaN)
-  return Object.fromEntries(['bytes', 'time'].map((figure) => [`way back, of the first move: ${figure}`, 100 * ratioOf(figure)]))
+  const figures = ['bytes', 'time'].filter((figure) => `way back: ${figure}` in moves)
+  return Object.fromEntries(figures.map((figure) => [`way back, of the first move: ${figure}`, 100 * ratioOf(figure)]))
 }
 
 async function nodeMemory({ nodePids }: MovableMachine): Promise<Measurement> {

@@ -22,7 +22,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/security': [INTERFACE, `${NATIVE}/lock`],
   '@dwcp/amst': [INTERFACE, `${NATIVE}/socket`, `${NATIVE}/hash`, `${NATIVE}/stream`, `${NATIVE}/lock`],
   '@dwcp/hde': [INTERFACE, `${NATIVE}/chunk`, `${NATIVE}/codec`, `${NATIVE}/delta`, `${NATIVE}/hash`, `${NATIVE}/lock`],
-  '@dwcp/migration': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/hash`, `${NATIVE}/lock`],
+  '@dwcp/migration': [INTERFACE, `${NATIVE}/memory`, `${NATIVE}/hash`, `${NATIVE}/lock`, `${NATIVE}/pipe`],
   '@dwcp/pba': [INTERFACE, TABLE],
   '@dwcp/ass': [INTERFACE],
   '@dwcp/acp': [INTERFACE, `${NATIVE}/file`, `${NATIVE}/lock`],

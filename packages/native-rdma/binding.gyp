@@ -25,6 +25,7 @@
         "native/system/threads.cc",
         "native/units/fabric.cc",
         "native/units/pages.cc",
+        "native/units/pipe.cc",
         "native/units/stream.cc"
       ],
       "include_dirs": ["<!(node -p \"require('node-addon-api').include_dir\")"],

@@ -8,6 +8,7 @@ export default library([
   'src/file.ts',
   'src/hash.ts',
   'src/lock.ts',
+  'src/pipe.ts',
   'src/rdma.ts',
   'src/socket.ts',
   'src/stream.ts',

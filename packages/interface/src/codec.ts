@@ -1,4 +1,5 @@
 import type { Digest } from './identity.js'
+import type { BaselineImage } from './page-pipe.js'
 import type { LinkId } from './rate.js'
 import type { LentMemory, Region, StateChunk } from './workload.js'
 
@@ -70,4 +71,14 @@ export interface StateCodec {
     readonly keepsImage?: boolean
   }): Encoder
   decoder(options: { readonly workload: string; readonly regions: readonly Region[]; readonly limits?: DecodeLimits }): Decoder
+  /** Returns a copy of the newest baseline of this workload that fits the regions, for a pipe. The caller closes it. */
+  lendBaseline?(options: { readonly workload: string; readonly regions: readonly Region[] }): Promise<BaselineImage | undefined>
+  /**
+   * Lets `fill` write to an empty image, and keeps that as a baseline which only this node has. It does nothing if `lengthBytes` of content
+   * are more than can be kept, or than is worth keeping for this link.
+   */
+  makeBaseline?(
+    options: { readonly workload: string; readonly regions: readonly Region[]; readonly link: LinkId; readonly lengthBytes: number },
+    fill: (image: BaselineImage) => Promise<void>,
+  ): Promise<void>
 }

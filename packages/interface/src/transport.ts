@@ -1,4 +1,5 @@
 import type { Digest, NodeId, Principal } from './identity.js'
+import type { Lanes } from './page-pipe.js'
 
 /** The class of this node's link to one peer, as it was measured. */
 export type NetworkMode = 'datacenter' | 'internet' | 'hybrid'
@@ -88,6 +89,14 @@ export interface MessageTransport {
   ): Promise<ObjectReceipt>
   /** Receives the objects of a channel. A channel has one receiver; a second one throws. Without one, objects are refused. */
   receiveObject(channel: string, on: (from: Principal, object: IncomingObject) => Promise<void>): Disposable
+  /**
+   * Opens connections beside the session with a peer, who must be waiting for them under this name.
+   *
+   * @returns undefined where traffic of this class must stay in the session: it is relayed, has a limit on its rate, or uses RDMA.
+   */
+  openLanes?(to: NodeId, name: string, options: { readonly count: number; readonly class: TrafficClass }): Promise<Lanes | undefined>
+  /** Waits for the lanes of one name. `on` is called at most once, before the peer's `openLanes` resolves, and must close them. */
+  receiveLanes?(from: NodeId, name: string, on: (lanes: Lanes) => void): Disposable
   /** Reports the peers: first an `up` for each one that is connected, then each change. */
   peers(options?: { readonly signal?: AbortSignal }): AsyncIterable<PeerChange>
 }

@@ -4,6 +4,7 @@ import type { DwcpError } from './errors.js'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
+import type { PagePipe, PageSink, PageSource } from './page-pipe.js'
 
 /** A range of memory in pages of one size. It may grow while it is exported, and never shrinks. */
 export interface Region {
@@ -46,7 +47,9 @@ export interface ExportControl {
   readonly stop: AbortSignal
   /** Aborted when the migration is cancelled. The export then throws `signal.reason`. */
   readonly signal: AbortSignal
-  /** Whether chunks of pages may have a {@link PageCopy} instead of bytes. @defaultValue false */
+  /** Present only if the workload has said by `canPipe` that it uses it. Pages that it does not carry are yielded with their bytes. */
+  readonly pipe?: PagePipe
+  /** @deprecated since 3.2 — the engine no longer sets it; use {@link ExportControl.pipe}. */
   readonly takesCopies?: boolean
   /**
    * Whether the state should be kept after `release`. This pays off on a link on which a workload that comes back sends only its
@@ -118,6 +121,13 @@ export interface Workload {
       }
     | undefined
   describe(): Promise<WorkloadManifest>
+  /** Whether an export would send its pages through `ExportControl.pipe`. This is asked after `describe`. */
+  canPipe?(): Promise<boolean>
+  /**
+   * Returns the pages of region 0 that are worth a baseline, since a pipe makes none on the way. This is asked after the first round of an
+   * export through a pipe and before `release`. The pages may change while they are read.
+   */
+  readMemory?(): Promise<{ readonly source: PageSource; readonly pages: Uint32Array } | undefined>
   /**
    * Exports the state: first all pages, then rounds of changed ones, with a `round` after each pass. When `stop` is aborted, the
    * workload stops running. Then follow `stopped`, the last pages, the opaque state and `final`. A slow reader slows the export down.
@@ -134,7 +144,7 @@ export type StateChunk =
   /**
    * `bytes` holds the pages one after the other, in the order of `pages` (page numbers, ascending). It is valid only until the next
    * chunk is asked for, both from `export` and in `import`. It is empty if `copy` holds the pages, which an export gives only if it was
-   * asked to, and if the pages were `placed`.
+   * asked to, and if the pages were `placed`. Those that a pipe has read from a stream come in the order of that stream.
    */
   | {
       readonly kind: 'pages'
@@ -142,7 +152,7 @@ export type StateChunk =
       readonly pages: Uint32Array
       readonly bytes: Uint8Array
       readonly copy?: PageCopy
-      /** Set if the pages were written to the target's memory already: the XXH3-128 hash of each, 16 bytes. */
+      /** Set if the pages were written to the target's memory already, or a pipe has carried them: the XXH3-128 hash of each, 16 bytes. */
       readonly placed?: Uint8Array
     }
   | { readonly kind: 'opaque'; readonly bytes: Uint8Array }
@@ -164,9 +174,14 @@ export interface WorkloadTarget {
    * with `placed`. Undefined if the pages have to come with their bytes.
    */
   memory?(region: number, lengthBytes: number): Promise<LentMemory | undefined>
+  /**
+   * Returns where a pipe writes its next pages during an import, with so many threads and up to `lengthBytes` of the region. Their chunk
+   * then comes with `placed`. If the result is undefined, the source begins again without a pipe.
+   */
+  sink?(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink | undefined>
   /** Up to 8 words of up to 16 small letters for what it takes beyond the version of its format. The export of a migration learns them. */
   readonly extensions?: readonly string[]
-  /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */
+  /** @deprecated since 3.2 — it has no effect; use {@link WorkloadTarget.sink}. */
   readonly borrowsPages?: boolean
   /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */
   sync?(): Promise<void>

@@ -8,5 +8,6 @@ export {
   setNotSentLowWater,
   socketBackend,
   type TcpInfo,
+  takeDescriptor,
   tcpInfo,
 } from './stream/socket-options.js'

@@ -1,6 +1,7 @@
 // Gives the kernels to JavaScript. src/addon/addon.ts declares each function. On Windows these are only the kernels that need nothing
 // of the system: BLAKE3, chunks and deltas.
 #ifndef _WIN32
+#include <fcntl.h>
 #include <sys/file.h>
 #endif
 
@@ -29,7 +30,7 @@ namespace dwcp {
 namespace {
 
 // src/addon/addon.ts refuses an addon that was built for another signature of these functions.
-constexpr uint32_t kBindingVersion = 21;
+constexpr uint32_t kBindingVersion = 22;
 
 // Opens the library if that hasn't happened yet, and returns { usable, reason }.
 Napi::Value Capability(Napi::Env env, const std::string& name) {
@@ -121,6 +122,7 @@ void ExportDescriptors(Exports& exports) {
   exports.Call("setMaxPacingRate", SetMaxPacingRate);
   exports.Call("setNotSentLowWater", [](int fd, uint64_t bytes) { return SetNotSentLowWater(fd, std::min<uint64_t>(bytes, UINT32_MAX)); });
   exports.Call("acceptWaiting", AcceptWaiting);
+  exports.Call("duplicate", [](int fd) { return fcntl(fd, F_DUPFD_CLOEXEC, 0); });
   exports.Call("tcpInfo", [](Napi::Env env, int fd) {
     std::array<double, kTcpInfoFields> fields;
     return ReadTcpInfo(fd, fields) ? ArrayOf<Napi::Float64Array>(env, fields) : env.Undefined();
@@ -145,7 +147,7 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
   ExportCodecs(exports);
   ExportHashes(exports);
 #ifndef _WIN32
-  for (const auto part : {ExportDescriptors, ExportFabric, ExportPages, ExportStreams, ExportWriter}) part(exports);
+  for (const auto part : {ExportDescriptors, ExportFabric, ExportPages, ExportPipe, ExportStreams, ExportWriter}) part(exports);
 #endif
   return object;
 }

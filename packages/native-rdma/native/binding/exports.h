@@ -115,6 +115,7 @@ using HeldCarrier = std::unique_ptr<RingCarrier>;
 
 void ExportFabric(Exports& exports);
 void ExportPages(Exports& exports);
+void ExportPipe(Exports& exports);
 void ExportStreams(Exports& exports);
 void ExportWriter(Exports& exports);
 

@@ -58,18 +58,11 @@ bool ToTakenAway(napi_env env, napi_value* error) {
          napi_create_type_error(env, nullptr, message, error) == napi_ok;
 }
 
-void Settle(napi_env env, Job& job) {
-  napi_value value = nullptr;
+void SettleJob(napi_env env, Job& job) {
+  napi_value error = nullptr;
   const bool is_held = std::ranges::all_of(job.borrowed, [env](const Borrowed& one) { return IsHeld(env, one.array, one.bytes); });
-  if (!is_held && ToTakenAway(env, &value)) {
-    napi_reject_deferred(env, job.deferred, value);
-  } else if (!job.outcome.failed() && ToUint8Array(env, job.outcome.bytes, &value)) {
-    napi_resolve_deferred(env, job.deferred, value);
-  } else if (job.outcome.failed() && ToError(env, job.outcome, &value)) {
-    napi_reject_deferred(env, job.deferred, value);
-  } else if (napi_get_and_clear_last_exception(env, &value) == napi_ok) {
-    napi_reject_deferred(env, job.deferred, value);
-  }
+  if (!is_held && ToTakenAway(env, &error)) napi_reject_deferred(env, job.deferred, error);
+  else Settle(env, job.deferred, job.outcome);
 }
 
 void Execute(napi_env, void* data) {
@@ -82,7 +75,7 @@ void Execute(napi_env, void* data) {
 
 void Complete(napi_env env, napi_status status, void* data) {
   const std::unique_ptr<Job> job(static_cast<Job*>(data));
-  if (status == napi_ok) Settle(env, *job);
+  if (status == napi_ok) SettleJob(env, *job);
 }
 
 bool HoldStopWord(napi_env env, const Napi::Value& value, Job& job) {
@@ -97,6 +90,17 @@ bool ToUint8Array(napi_env env, Buffer& bytes, napi_value* array) {
   const size_t length = bytes.length();
   const napi_value buffer = ToArrayBuffer(env, std::move(bytes));
   return buffer != nullptr && napi_create_typedarray(env, napi_uint8_array, length, buffer, 0, array) == napi_ok;
+}
+
+void Settle(napi_env env, napi_deferred deferred, Outcome& outcome) {
+  napi_value value = nullptr;
+  if (!outcome.failed() && ToUint8Array(env, outcome.bytes, &value)) {
+    napi_resolve_deferred(env, deferred, value);
+  } else if (outcome.failed() && ToError(env, outcome, &value)) {
+    napi_reject_deferred(env, deferred, value);
+  } else if (napi_get_and_clear_last_exception(env, &value) == napi_ok) {
+    napi_reject_deferred(env, deferred, value);
+  }
 }
 
 void JobLedger::Open(Napi::Env env) {

@@ -50,9 +50,12 @@ napi_value ToArrayBuffer(napi_env env, Owner bytes) {
 // Does the same for a whole array. Returns false if an exception is pending.
 bool ToUint8Array(napi_env env, Buffer& bytes, napi_value* array);
 
+// Resolves a promise to the bytes of an outcome, or rejects it with an error whose `fault` is the Fault's number.
+void Settle(napi_env env, napi_deferred deferred, Outcome& outcome);
+
 // Runs `work` on the thread pool. The first `borrowed` arguments are arrays of bytes, which are referenced until it is done. If the last
-// argument is an Int32Array, the job stops once its first number is not 0: before it begins, or where its code asks IsStopped(). The
-// promise resolves to a Uint8Array or rejects with an error whose `fault` is the Fault's number.
+// argument is an Int32Array, the job stops once its first number is not 0: before it begins, or where its code asks IsStopped(). Settle
+// settles the promise.
 Napi::Value RunJob(const Napi::CallbackInfo& info, size_t borrowed, std::function<Outcome()> work);
 
 }  // namespace dwcp

@@ -22,7 +22,18 @@ Bytes BytesOf(const Numbers& numbers) {
 }
 
 // The values are the codes that the addon hands to JavaScript.
-enum class Fault : uint32_t { kNone = 0, kUnavailable = 1, kTooLarge = 2, kCorrupt = 3, kOutOfMemory = 4, kStopped = 5 };
+enum class Fault : uint32_t {
+  kNone = 0,
+  kUnavailable = 1,
+  kTooLarge = 2,
+  kCorrupt = 3,
+  kOutOfMemory = 4,
+  kStopped = 5,
+  // The connection to a peer has ended or failed.
+  kLost = 6,
+  // A source or a sink of pages has failed for a reason of its own, such as a full disk.
+  kRefused = 7,
+};
 
 struct Free {
   void operator()(void* pointer) const { std::free(pointer); }

@@ -1,6 +1,7 @@
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf, packageFolder } from '@dwcp/base'
+import type { PipeAddon } from '../pipe/pipe-addon.js'
 
 /** Which implementation a capability uses, and why. @public */
 export interface Backend {
@@ -34,7 +35,7 @@ export interface NativeHandle<Kind extends string> {
 }
 
 /** The exports of native/binding/. They do not check their arguments: callers must. For `stop` see native-job.ts. */
-export interface Addon extends FabricAddon {
+export interface Addon extends FabricAddon, PipeAddon {
   readonly version: number
   library(name: Capability): {
     readonly usable: boolean
@@ -130,6 +131,8 @@ export interface Addon extends FabricAddon {
   lockFile(fd: number): number
   /** @returns the descriptor of the connection, or -1 if none waits. */
   acceptWaiting(fd: number): number
+  /** @returns -1 if the process has no descriptors left. */
+  duplicate(descriptor: number): number
   tcpInfo(fd: number): Float64Array | undefined
   dirtyPagesStart(memory: ArrayBuffer): NativeHandle<'memory'> | string
   dirtyPagesCollect(tracker: NativeHandle<'memory'>, memory: ArrayBuffer): Uint32Array | string
@@ -251,7 +254,7 @@ interface FabricAddon {
 }
 
 /** The version in native/binding/addon.cc. An addon with another value was built from other sources. */
-const BINDING_VERSION = 21
+const BINDING_VERSION = 22
 const PACKAGE_NAME = '@dwcp/native-rdma'
 
 type Loaded = { readonly addon: Addon } | { readonly problem: string }

@@ -201,7 +201,7 @@ class NativePageReader implements PageReader {
 }
 
 /** Throws for an image of the JavaScript implementation, which the addon cannot read. */
-function ownImage(image: PageImage): NativePageImage {
+export function ownImage(image: Pick<PageImage, 'close'>): NativePageImage {
   if (image instanceof NativePageImage) return image
   throw new TypeError('the image must be one that the same PageImages made')
 }

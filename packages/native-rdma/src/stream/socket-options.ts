@@ -2,6 +2,7 @@ import { type Server, Socket } from 'node:net'
 import { checkObject, checkString, wrongType } from '@dwcp/base'
 import { addonWith, type Backend } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
+import { unavailable } from '../addon/errors.js'
 
 /**
  * The kernel's statistics of a TCP connection, from the side of the sender (Linux `TCP_INFO`, 4.19 or newer). Totals count from the start
@@ -65,6 +66,19 @@ export function descriptorOf(socket: Socket | Server): number | undefined {
   const handle: unknown = '_handle' in socket ? socket._handle : undefined
   if (typeof handle !== 'object' || handle === null || !('fd' in handle)) return undefined
   return typeof handle.fd === 'number' && handle.fd >= 0 ? handle.fd : undefined
+}
+
+/**
+ * Takes a connection away from Node, which reads nothing of it any more. The socket object is closed, and the caller must close the result.
+ * @throws `ERR_NATIVE_UNAVAILABLE` without the addon, or if the socket is not connected.
+ * @public
+ */
+export function takeDescriptor(socket: Socket): number {
+  const { addon, backend } = addonWith('socket')
+  const descriptor = addon?.duplicate(descriptorOf(socket) ?? -1) ?? -1
+  socket.destroy()
+  if (descriptor < 0) throw unavailable('taking a connection over', addon ? 'it has closed, or no descriptor is left' : backend.reason)
+  return descriptor
 }
 
 /**

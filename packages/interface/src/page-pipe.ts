@@ -1,0 +1,44 @@
+import type { StateChunk } from './workload.js'
+
+/** The connections of one transfer to one peer, beside their session. Disposing closes them. */
+export interface Lanes extends Disposable {
+  readonly each: readonly {
+    /** A connected TCP socket that nobody else reads or writes. */
+    readonly descriptor: number
+    /** Present if the session is encrypted. Whatever is sent on this lane must then be sealed with these. */
+    readonly secrets?: { readonly send: Uint8Array; readonly receive: Uint8Array }
+  }[]
+  /** Whether both ends are on one host. */
+  readonly isLocal: boolean
+}
+
+/** Where native threads read pages of 4 KiB. The functions of `@dwcp/native-rdma/pipe` make one. */
+export interface PageSource {
+  readonly end: 'source'
+}
+
+/** Where native threads write pages of 4 KiB. The functions of `@dwcp/native-rdma/pipe` make one. */
+export interface PageSink {
+  readonly end: 'sink'
+}
+
+/** The pages that one run of a pipe has carried: their numbers in the order in which they were read, and the hash of each. */
+export type PipedPages = Extract<StateChunk, { kind: 'pages' }> & { readonly placed: Uint8Array }
+
+/** Carries pages to the target of a migration on native threads, past the encoder and the session. */
+export interface PagePipe {
+  /** How many threads call a source at the same time. */
+  readonly threads: number
+  /**
+   * Sends the pages of one run, which takes about 100 ms at most. The export must yield the result before it does anything else.
+   *
+   * @param options - `pages` must ascend, and the result has as many of the first ones as there was time for. A source that is a stream
+   * names its pages itself, and `until` ends its run early.
+   */
+  send(region: number, source: PageSource, options: { readonly pages: Uint32Array } | { readonly until: AbortSignal }): Promise<PipedPages>
+}
+
+/** An image of a memory that a codec keeps: a `PageImage` of `@dwcp/native-rdma/codec`. */
+export interface BaselineImage {
+  close(): void
+}

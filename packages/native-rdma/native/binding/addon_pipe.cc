@@ -1,0 +1,159 @@
+#include "../pipe/memory_ends.h"
+#include "../pipe/nbd_ends.h"
+#include "../pipe/pipe.h"
+#include "../pipe/qemu_ends.h"
+#include "../system/threads.h"
+#include "exports.h"
+
+namespace dwcp {
+namespace {
+
+// A run holds a reference to its pipe, and takes its ends out of their handles, so that their descriptors are closed when it is over.
+using HeldPipe = std::shared_ptr<Pipe>;
+using HeldSource = std::shared_ptr<PageSource>;
+using HeldSink = std::shared_ptr<PageSink>;
+using HeldReader = std::shared_ptr<QemuReader>;
+using HeldImage = std::shared_ptr<PageImage>;
+using PageNumbers = std::vector<uint32_t>;
+
+// A run has threads of its own, because it may wait for its peer for long, and libuv's few threads also serve the file system.
+struct RunningPipe {
+  HeldPipe pipe;
+  napi_deferred deferred = nullptr;
+  pthread_t thread{};
+  bool has_thread = false;
+  std::atomic<bool> is_done{false};
+  Outcome outcome = Outcome::Failed(Fault::kOutOfMemory, "the system has no thread left");
+};
+
+// Is called when the run's thread has released its function, and also when the environment ends before that.
+void FinishRun(napi_env env, void* data, void*) {
+  const std::unique_ptr<RunningPipe> run(static_cast<RunningPipe*>(data));
+  if (!run->is_done) run->pipe->Stop();
+  if (run->has_thread) pthread_join(run->thread, nullptr);
+  Settle(env, run->deferred, run->outcome);
+}
+
+// This uses plain Node-API, because every call may fail while the environment is torn down.
+Napi::Value StartRun(Napi::Env env, const HeldPipe& pipe, std::function<Outcome()> work) {
+  auto run = std::make_unique<RunningPipe>();
+  run->pipe = pipe;
+  napi_value promise = nullptr;
+  napi_value name = nullptr;
+  napi_threadsafe_function alive = nullptr;
+  const auto never_called = [](napi_env, napi_value, void*, void*) {};
+  if (napi_create_promise(env, &run->deferred, &promise) != napi_ok ||
+      napi_create_string_utf8(env, "dwcp.pipe", NAPI_AUTO_LENGTH, &name) != napi_ok ||
+      napi_create_threadsafe_function(env, nullptr, nullptr, name, 0, 1, run.get(), FinishRun, nullptr, never_called, &alive) != napi_ok) {
+    return env.Undefined();
+  }
+  pipe->Resume();
+  RunningPipe* running = run.release();
+  auto serve = [running, alive, work = std::move(work)]() mutable {
+    running->outcome = std::exchange(work, nullptr)();
+    running->is_done = true;
+    napi_release_threadsafe_function(alive, napi_tsfn_release);
+  };
+  running->has_thread = StartThread(std::move(serve), &running->thread) == 0;
+  if (!running->has_thread) napi_release_threadsafe_function(alive, napi_tsfn_release);
+  return Napi::Value(env, promise);
+}
+
+// `secrets` is empty, or has the secret for sending and then that for receiving. Returns false if OpenSSL fails.
+bool AddLane(const HeldPipe& pipe, int fd, Bytes secrets, uint64_t rekey_bytes, bool may_pack) {
+  const auto seal = [&](size_t at, AesGcm::Direction direction) -> std::unique_ptr<Seal> {
+    if (secrets.length == 0) return nullptr;
+    Secret secret;
+    std::copy_n(secrets.data + at, secret.size(), secret.begin());
+    auto made = Seal::Create(secret, direction, rekey_bytes);
+    Cleanse(secret.data(), secret.size());
+    return made;
+  };
+  auto sealing = seal(0, AesGcm::Direction::kSeal);
+  auto opening = seal(kSecretBytes, AesGcm::Direction::kOpen);
+  if (secrets.length > 0 && (sealing == nullptr || opening == nullptr)) return false;
+  pipe->AddLane(fd, std::move(sealing), std::move(opening), may_pack);
+  return true;
+}
+
+// `names` has the name of each block behind a byte with its length, and `pages` the number of pages of each.
+RamLayout LayoutOf(uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
+  RamLayout layout = {section_id, {}};
+  const uint8_t* name = names.data;
+  uint64_t first_page = 0;
+  for (const uint32_t count : pages) {
+    layout.blocks.push_back({std::string(name + 1, name + 1 + *name), std::exchange(first_page, first_page + count), count});
+    name += 1 + *name;
+  }
+  return layout;
+}
+
+Napi::Value HoldEnd(Napi::Env env, std::unique_ptr<PageSource> source) { return Hold(env, new HeldSource(std::move(source))); }
+Napi::Value HoldEnd(Napi::Env env, std::unique_ptr<PageSink> sink) { return Hold(env, new HeldSink(std::move(sink))); }
+
+void ExportRuns(Exports& exports) {
+  exports.Call("pipeCreate", [](Napi::Env env) {
+    auto pipe = std::make_shared<Pipe>();
+    return pipe->is_usable() ? Hold(env, new HeldPipe(pipe)) : env.Undefined();
+  });
+  exports.Call("pipeAddLane", AddLane);
+  exports.Call("pipeInterrupt", [](const HeldPipe& pipe) { pipe->Interrupt(); });
+  exports.Call("pipeClose", [](HeldPipe* pipe) { std::exchange(*pipe, nullptr)->Stop(); });
+  exports.Call("pipeSend", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, uint64_t known_end_page, int duration_ms) {
+    return StartRun(env, pipe, [=, source = std::move(*source)] { return pipe->Send(*source, known_end_page, duration_ms); });
+  });
+  exports.Call("pipeReceive", [](Napi::Env env, const HeldPipe& pipe, HeldSink* sink, bool uses_baseline, const HeldImage& image) {
+    return StartRun(env, pipe, [=, sink = std::move(*sink)] { return pipe->Receive(*sink, uses_baseline, image.get()); });
+  });
+  exports.Call("pipeCopy", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, Napi::Value given, size_t threads, int duration_ms) {
+    HeldSink sink = given.IsExternal() ? std::move(*From<HeldSink*>(given)) : nullptr;
+    return StartRun(env, pipe, [=, source = std::move(*source), sink = std::move(sink)] {
+      // The further threads inherit this.
+      GiveWay();
+      return pipe->Copy(*source, sink.get(), threads, duration_ms);
+    });
+  });
+}
+
+void ExportEnds(Exports& exports) {
+  exports.Call("memorySource", [](Napi::Env env, uint32_t lent, PageNumbers pages) { return HoldEnd(env, MemorySource(lent, pages)); });
+  exports.Call("memorySink", [](Napi::Env env, uint32_t lent, uint64_t end_page) { return HoldEnd(env, MemorySink(lent, end_page)); });
+  exports.Call("processSource", [](Napi::Env env, int pid, uint64_t address, PageNumbers pages) {
+    return HoldEnd(env, ProcessSource(pid, address, pages));
+  });
+  exports.Call("fileSource", [](Napi::Env env, int fd, uint64_t offset, PageNumbers pages) {
+    return HoldEnd(env, FileSource(fd, offset, pages));
+  });
+  exports.Call("fileSink", [](Napi::Env env, int fd, uint64_t offset, uint64_t end_page) {
+    return HoldEnd(env, FileSink(fd, offset, end_page));
+  });
+  exports.Call("imageSink", [](Napi::Env env, const HeldImage& image) { return HoldEnd(env, ImageSink(image)); });
+  exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });
+  exports.Call("nbdSink", [](Napi::Env env, std::span<int32_t> fds, uint64_t end_page) { return HoldEnd(env, NbdSink(fds, end_page)); });
+  exports.Call("qemuSource", [](Napi::Env env, int fd, const HeldReader& reader) { return HoldEnd(env, QemuSource(fd, reader)); });
+  exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
+    return HoldEnd(env, QemuSink(fd, LayoutOf(section_id, names, pages)));
+  });
+}
+
+// No run may use the reader while these are called.
+void ExportQemuReader(Exports& exports) {
+  exports.Call("qemuReaderCreate", [](Napi::Env env, uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
+    return Hold(env, new HeldReader(new QemuReader(LayoutOf(section_id, names, pages))));
+  });
+  exports.Call("qemuReaderEnter", [](const HeldReader& reader, Bytes bytes, bool is_last) { reader->Enter(bytes, is_last); });
+  exports.Call("qemuReaderLeave", [](Napi::Env env, const HeldReader& reader) {
+    return reader->has_left() ? ArrayOf<Napi::Uint8Array>(env, reader->TakeUnread()) : env.Undefined();
+  });
+  exports.Call("qemuReaderPages", [](Napi::Env env, const HeldReader& reader) {
+    return ArrayOf<Napi::Uint32Array>(env, reader->PagesWithContent());
+  });
+}
+
+}  // namespace
+
+void ExportPipe(Exports& exports) {
+  for (const auto part : {ExportRuns, ExportEnds, ExportQemuReader}) part(exports);
+}
+
+}  // namespace dwcp

@@ -1,0 +1,86 @@
+#include "connection.h"
+
+#include <fcntl.h>
+#include <limits.h>
+#include <poll.h>
+
+#include <cerrno>
+#include <cstring>
+
+#include "../carrier/socket_carrier.h"
+#include "../system/stop.h"
+
+namespace dwcp {
+
+Bell::Bell() {
+#ifdef __linux__
+  if (pipe2(fds_, O_CLOEXEC) != 0) fds_[0] = fds_[1] = -1;
+#else
+  if (pipe(fds_) != 0) fds_[0] = fds_[1] = -1;
+  for (const int fd : fds_) fcntl(fd, F_SETFD, FD_CLOEXEC);
+#endif
+}
+
+Bell::~Bell() {
+  for (const int fd : fds_) close(fd);
+}
+
+// The pipe never holds more than this one byte, so neither call waits.
+void Bell::Ring() {
+  if (!is_rung_.exchange(true)) [[maybe_unused]] const ssize_t written = write(fds_[1], "", 1);
+}
+
+void Bell::Clear() {
+  char byte;
+  if (is_rung_.exchange(false)) [[maybe_unused]] const ssize_t count = read(fds_[0], &byte, 1);
+}
+
+Descriptor::Descriptor(int original) : fd_(fcntl(original, F_DUPFD_CLOEXEC, 0)) {}
+Descriptor::~Descriptor() { close(fd_); }
+
+std::span<iovec> Advance(std::span<iovec> parts, size_t bytes) {
+  for (; !parts.empty() && bytes >= parts[0].iov_len; parts = parts.subspan(1)) bytes -= parts[0].iov_len;
+  if (!parts.empty()) parts[0] = PartOf(static_cast<uint8_t*>(parts[0].iov_base) + bytes, parts[0].iov_len - bytes);
+  return parts;
+}
+
+Outcome Connection::ReadSome(uint8_t* to, size_t length, size_t& count) {
+  const ssize_t result = recv(fd(), to, length, MSG_DONTWAIT);
+  count = result > 0 ? result : 0;
+  if (result > 0 || (result < 0 && (errno == EAGAIN || errno == EINTR))) return {};
+  return Broken(result == 0 ? 0 : errno);
+}
+
+Outcome Connection::Read(uint8_t* to, size_t length, const Bell& stop) {
+  for (size_t count = 0; length > 0; to += count, length -= count) {
+    if (stop.is_rung()) return Stopped();
+    if (Outcome read = ReadSome(to, length, count); read.failed()) return read;
+    if (count == 0) Await(POLLIN, -1, stop);
+  }
+  return {};
+}
+
+Outcome Connection::Write(std::span<iovec> parts, const Bell& stop) {
+  while (!parts.empty()) {
+    if (stop.is_rung()) return Stopped();
+    msghdr message = {};
+    message.msg_iov = parts.data();
+    message.msg_iovlen = std::min<size_t>(parts.size(), IOV_MAX);
+    const ssize_t result = sendmsg(fd(), &message, kSendFlags | MSG_DONTWAIT);
+    if (result >= 0) parts = Advance(parts, result);
+    else if (errno == EAGAIN) Await(POLLOUT, -1, stop);
+    else if (errno != EINTR) return Broken(errno);
+  }
+  return {};
+}
+
+bool Connection::Await(short events, int timeout_ms, const Bell& stop, const Bell* other) {
+  pollfd polled[] = {{fd(), events, 0}, {stop.fd(), POLLIN, 0}, {other != nullptr ? other->fd() : -1, POLLIN, 0}};
+  return poll(polled, std::size(polled), timeout_ms) > 0 && polled[0].revents != 0;
+}
+
+Outcome Connection::Broken(int error) const {
+  return Outcome::Failed(fault_, std::string(name_) + (error == 0 ? " ended early" : std::string(" failed: ") + std::strerror(error)));
+}
+
+}  // namespace dwcp

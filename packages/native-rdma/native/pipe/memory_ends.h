@@ -1,0 +1,23 @@
+#pragma once
+
+#include "../pages/page_image.h"
+#include "batch.h"
+
+// The ends of a pipe whose pages lie in a memory or a file, each at its number times its length.
+namespace dwcp {
+
+// `lent` is the number of a LentMemory. Its owner may be writing to it, so the copies count and not the originals.
+std::unique_ptr<PageSource> MemorySource(uint32_t lent, std::vector<uint32_t> numbers);
+std::unique_ptr<PageSink> MemorySink(uint32_t lent, uint64_t end_page);
+
+// Reads the memory of another process from `address` on, which takes the right to trace it. Only Linux has this.
+std::unique_ptr<PageSource> ProcessSource(int pid, uint64_t address, std::vector<uint32_t> numbers);
+
+// Page 0 lies at `offset`.
+std::unique_ptr<PageSource> FileSource(int fd, uint64_t offset, std::vector<uint32_t> numbers);
+std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page);
+
+// Writes to the first region of an image, which nobody else may use meanwhile.
+std::unique_ptr<PageSink> ImageSink(std::shared_ptr<PageImage> image);
+
+}  // namespace dwcp

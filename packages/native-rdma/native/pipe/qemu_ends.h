@@ -1,0 +1,58 @@
+#pragma once
+
+#include "batch.h"
+
+// The ends of a pipe at QEMU's migration stream, which docs/wire/machines.md describes. They know only its sections of memory.
+namespace dwcp {
+
+// A block of memory. The numbers of the pages run on from block to block.
+struct RamBlock {
+  std::string name;
+  uint64_t first_page;
+  uint64_t pages;
+};
+
+// What the head of a stream has said.
+struct RamLayout {
+  uint32_t section_id;
+  std::vector<RamBlock> blocks;
+};
+
+// Where the reading of a stream stands between two runs.
+class QemuReader {
+ public:
+  explicit QemuReader(RamLayout layout);
+
+  // Takes over behind the header of a section. `bytes` is what has been read beyond it.
+  void Enter(Bytes bytes, bool is_last_section);
+  // Whether the reader has come to the footer of the last section, or to one that no further section of memory follows.
+  bool has_left() const { return place_ == Place::kLeft; }
+  // Returns what has been read from that footer on.
+  std::vector<uint8_t> TakeUnread() { return std::exchange(unread_, {}); }
+  // Returns the numbers of the pages that had content when they were last read.
+  std::vector<uint32_t> PagesWithContent() const;
+
+  // Reads the next pages. Those of zeros are left out unless they have had content, since the target begins with zeros.
+  Outcome Read(Connection& qemu, Batch& batch, const RunEnd& end);
+
+ private:
+  enum class Place { kAmongPages, kAtFooter, kLeft };
+
+  // These take what is whole between `at` and `end`, and move `at` behind it.
+  Outcome Parse(const uint8_t*& at, const uint8_t* end, Batch& batch);
+  Outcome ParseRecord(const uint8_t*& at, const uint8_t* end, Batch& batch);
+  void ParseFooter(const uint8_t*& at, const uint8_t* end);
+
+  const RamLayout layout_;
+  std::vector<bool> has_content_;
+  std::vector<uint8_t> unread_;
+  const RamBlock* block_ = nullptr;
+  Place place_ = Place::kLeft;
+  bool is_last_section_ = false;
+};
+
+std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader);
+// Writes each batch as one section.
+std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout);
+
+}  // namespace dwcp

@@ -1,0 +1,125 @@
+import type { Socket } from 'node:net'
+import type { BaselineImage, LentMemory, PageSink, PageSource } from '@dwcp/interface'
+import type { Addon } from '../addon/addon.js'
+import { checkInteger } from '../addon/check-arguments.js'
+import { ownImage } from '../pages/page-image-native.js'
+import { descriptorOf } from '../stream/socket-options.js'
+import type { SinkHandle, SourceHandle } from './pipe-addon.js'
+
+export const PAGE_BYTES = 4096
+const MAX_DESCRIPTOR = 2 ** 31 - 1
+
+/** Makes the error of a source or a sink that has failed for a reason of its own, such as a full disk. */
+export type Refusal = (reason: string) => Error
+
+const plainError: Refusal = (reason) => new Error(reason)
+
+export class NativeSource implements PageSource {
+  readonly end = 'source'
+  /** Makes the native end for one run. */
+  readonly open: (addon: Addon, pages: Uint32Array) => SourceHandle
+  readonly refusal: Refusal
+
+  constructor(open: NativeSource['open'], refusal: Refusal = plainError) {
+    this.open = open
+    this.refusal = refusal
+  }
+}
+
+export class NativeSink implements PageSink {
+  readonly end = 'sink'
+  /** Makes the native end for one run. */
+  readonly open: (addon: Addon) => SinkHandle
+  readonly refusal: Refusal
+  /** Is told of the pages of each run. */
+  readonly onWritten: ((pages: Uint32Array) => void) | undefined
+
+  constructor(open: NativeSink['open'], refusal: Refusal = plainError, onWritten?: NativeSink['onWritten']) {
+    this.open = open
+    this.refusal = refusal
+    this.onWritten = onWritten
+  }
+}
+
+/** Reads a memory whose owner may be writing to it. Each page is hashed as it was copied. @public */
+export function memorySource({ lent }: LentMemory): PageSource {
+  checkInteger('lent', lent, 1, 2 ** 32 - 1)
+  return new NativeSource((addon, pages) => addon.memorySource(lent, pages))
+}
+
+/** Writes each page to a memory, at its number times 4 KiB. @public */
+export function memorySink({ lent, lengthBytes }: LentMemory): PageSink {
+  checkInteger('lent', lent, 1, 2 ** 32 - 1)
+  const endPage = endPageOf(lengthBytes)
+  return new NativeSink((addon) => addon.memorySink(lent, endPage))
+}
+
+/** Reads the memory of another process, in which page 0 lies at `address`. That takes Linux, and the right to trace the process. @public */
+export function processSource(pid: number, address: number): PageSource {
+  checkInteger('pid', pid, 1, MAX_DESCRIPTOR)
+  checkInteger('address', address, 0, Number.MAX_SAFE_INTEGER)
+  return new NativeSource((addon, pages) => addon.processSource(pid, address, pages))
+}
+
+/** Reads an open file, in which page 0 lies at `offsetBytes`. @public */
+export function fileSource(descriptor: number, offsetBytes: number, refusal?: Refusal): PageSource {
+  checkFile(descriptor, offsetBytes)
+  return new NativeSource((addon, pages) => addon.fileSource(descriptor, offsetBytes, pages), refusal)
+}
+
+/** Writes to so many bytes of an open file, in which page 0 lies at `offsetBytes`. It syncs nothing. @public */
+export function fileSink(
+  descriptor: number,
+  { offsetBytes, lengthBytes }: { readonly offsetBytes: number; readonly lengthBytes: number },
+  refusal?: Refusal,
+): PageSink {
+  checkFile(descriptor, offsetBytes)
+  const endPage = endPageOf(lengthBytes)
+  return new NativeSink((addon) => addon.fileSink(descriptor, offsetBytes, endPage), refusal)
+}
+
+/** Writes to the first region of a native image with pages of 4 KiB, which nobody else may use meanwhile. @public */
+export function imageSink(image: BaselineImage): PageSink {
+  const own = imageOf(image)
+  return new NativeSink(
+    (addon) => addon.imageSink(own.held),
+    plainError,
+    (pages) => own.grow(0, pages),
+  )
+}
+
+/**
+ * Reads a disk from a server of NBD.
+ *
+ * @param sockets - A connection for each thread. They are paused, have finished their handshakes without structured replies, and have no
+ * request open.
+ * @public
+ */
+export function nbdSource(sockets: readonly Socket[], refusal?: Refusal): PageSource {
+  return new NativeSource((addon, pages) => addon.nbdSource(Int32Array.from(sockets, connected), pages), refusal)
+}
+
+/** Writes to a disk over such connections. Whole clusters of 64 KiB with only zeros get no room. It flushes nothing. @public */
+export function nbdSink(sockets: readonly Socket[], lengthBytes: number, refusal?: Refusal): PageSink {
+  const endPage = endPageOf(lengthBytes)
+  return new NativeSink((addon) => addon.nbdSink(Int32Array.from(sockets, connected), endPage), refusal)
+}
+
+/** A socket that has closed gives -1, with which its run fails. */
+export const connected = (socket: Socket): number => descriptorOf(socket) ?? -1
+
+export function imageOf(image: BaselineImage): ReturnType<typeof ownImage> {
+  const own = ownImage(image)
+  if (own.regions[0]?.pageBytes !== PAGE_BYTES) throw new RangeError(`the first region of the image must have pages of ${PAGE_BYTES} bytes`)
+  return own
+}
+
+function endPageOf(lengthBytes: number): number {
+  checkInteger('lengthBytes', lengthBytes, 0, Number.MAX_SAFE_INTEGER)
+  return Math.floor(lengthBytes / PAGE_BYTES)
+}
+
+function checkFile(descriptor: number, offsetBytes: number): void {
+  checkInteger('descriptor', descriptor, 0, MAX_DESCRIPTOR)
+  checkInteger('offsetBytes', offsetBytes, 0, Number.MAX_SAFE_INTEGER)
+}

@@ -1,0 +1,37 @@
+import type { NativeHandle } from '../addon/addon.js'
+
+type Pipe = NativeHandle<'pipe'>
+type Reader = NativeHandle<'qemu reader'>
+type Image = NativeHandle<'image'>
+/** A run takes its ends out of their handles, so each handle serves one run. */
+export type SourceHandle = NativeHandle<'source'>
+export type SinkHandle = NativeHandle<'sink'>
+
+/** The exports of native/binding/addon_pipe.cc. native/pipe/pipe.h describes the runs and their results. */
+export interface PipeAddon {
+  /** @returns undefined if the system has no descriptors left. */
+  pipeCreate(): Pipe | undefined
+  /** `secrets` is empty, or has the secret for sending and then that for receiving. @returns false if the cipher fails. */
+  pipeAddLane(pipe: Pipe, descriptor: number, secrets: Uint8Array, rekeyBytes: number, mayPack: boolean): boolean
+  pipeInterrupt(pipe: Pipe): void
+  /** Makes a run fail that is under way. Nothing may use the handle afterwards. */
+  pipeClose(pipe: Pipe): void
+  pipeSend(pipe: Pipe, source: SourceHandle, knownEndPage: number, durationMs: number): Promise<Uint8Array>
+  pipeReceive(pipe: Pipe, sink: SinkHandle, usesBaseline: boolean, image: Image | undefined): Promise<Uint8Array>
+  pipeCopy(pipe: Pipe, source: SourceHandle, sink: SinkHandle | undefined, threads: number, durationMs: number): Promise<Uint8Array>
+  memorySource(lent: number, pages: Uint32Array): SourceHandle
+  memorySink(lent: number, endPage: number): SinkHandle
+  processSource(pid: number, address: number, pages: Uint32Array): SourceHandle
+  fileSource(descriptor: number, offsetBytes: number, pages: Uint32Array): SourceHandle
+  fileSink(descriptor: number, offsetBytes: number, endPage: number): SinkHandle
+  imageSink(image: Image): SinkHandle
+  nbdSource(descriptors: Int32Array, pages: Uint32Array): SourceHandle
+  nbdSink(descriptors: Int32Array, endPage: number): SinkHandle
+  qemuSource(descriptor: number, reader: Reader): SourceHandle
+  /** `names` has the name of each block behind a byte with its length, and `pages` the number of pages of each. */
+  qemuSink(descriptor: number, sectionId: number, names: Uint8Array, pages: Uint32Array): SinkHandle
+  qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array): Reader
+  qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void
+  qemuReaderLeave(reader: Reader): Uint8Array | undefined
+  qemuReaderPages(reader: Reader): Uint32Array
+}

@@ -1,0 +1,72 @@
+import type { Socket } from 'node:net'
+import { checkBytes } from '@dwcp/base'
+import type { PageSink, PageSource } from '@dwcp/interface'
+import { checkInteger } from '../addon/check-arguments.js'
+import { connected, NativeSink, NativeSource, type Refusal } from './page-ends.js'
+import { requirePipes } from './pipe.js'
+
+/** What the head of QEMU's migration stream has said. The numbers of the pages run on from block to block. @public */
+export interface QemuLayout {
+  /** The id by which later sections of memory refer to the first one. */
+  readonly sectionId: number
+  readonly blocks: readonly { readonly name: string; readonly pages: number }[]
+}
+
+/**
+ * Reads the sections of memory in QEMU's migration stream. Pages of zeros are left out until they have had content. Its methods must not
+ * be called during a run.
+ *
+ * @public
+ */
+export interface QemuSource extends PageSource {
+  /** Takes the stream over behind the header of a section. @param bytes - What has been read from the socket beyond that header. */
+  enter(bytes: Uint8Array, isLastSection: boolean): void
+  /**
+   * Gives the stream back if the runs have come to the footer of the last section, or to one that something else than memory follows.
+   *
+   * @returns what has been read from that footer on, or undefined if a further run is due.
+   */
+  leave(): Uint8Array | undefined
+  /** The pages that had content when they were last read, ascending. */
+  pagesWithContent(): Uint32Array
+}
+
+const MAX_NAME_BYTES = 255
+const MAX_PAGES = 2 ** 32 - 1
+
+/**
+ * @param socket - It must be paused from `enter` until `leave` has given the stream back.
+ * @param refusal - Gets the description of what the stream has and this version does not know.
+ * @throws `ERR_NATIVE_UNAVAILABLE`
+ * @public
+ */
+export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal): QemuSource {
+  const addon = requirePipes()
+  const reader = addon.qemuReaderCreate(...argumentsOf(layout))
+  return Object.assign(new NativeSource(() => addon.qemuSource(connected(socket), reader), refusal), {
+    enter(bytes: Uint8Array, isLastSection: boolean): void {
+      checkBytes('bytes', bytes)
+      addon.qemuReaderEnter(reader, bytes, Boolean(isLastSection))
+    },
+    leave: () => addon.qemuReaderLeave(reader),
+    pagesWithContent: () => addon.qemuReaderPages(reader),
+  })
+}
+
+/** Writes whole sections of memory to a QEMU that loads a machine. Nothing else may be waiting to be written to `socket`. @public */
+export function qemuSink(socket: Socket, layout: QemuLayout): PageSink {
+  const blocks = argumentsOf(layout)
+  return new NativeSink((addon) => addon.qemuSink(connected(socket), ...blocks))
+}
+
+function argumentsOf({ blocks, sectionId }: QemuLayout): [sectionId: number, names: Uint8Array, pages: Uint32Array] {
+  checkInteger('sectionId', sectionId, 0, 2 ** 32 - 1)
+  let leftPages = MAX_PAGES
+  const names = blocks.map(({ name, pages }) => {
+    checkInteger('the length of a name', name.length, 0, MAX_NAME_BYTES)
+    checkInteger('pages', pages, 0, leftPages)
+    leftPages -= pages
+    return Buffer.from(String.fromCharCode(name.length) + name, 'latin1')
+  })
+  return [sectionId, Buffer.concat(names), Uint32Array.from(blocks, ({ pages }) => pages)]
+}

@@ -159,6 +159,7 @@ export class ConnectionAcceptor {
       const { hello, rest } = await readHello(socket)
       if (hello.kind === 'open') this.#environment.open(socket, rest, hello, this.#relays.get(key))
       else if (hello.kind === 'join') this.#environment.sessions.join(socket, rest, hello)
+      else if (hello.kind === 'lane' && !this.#tlsServer) this.#environment.sessions.joinLane(socket, hello)
       else throw amstError('ERR_AMST_HANDSHAKE', `a caller sent an unexpected hello "${hello.kind}"`)
     } catch (error) {
       this.#refuse(socket, error)
@@ -173,6 +174,10 @@ export class ConnectionAcceptor {
     try {
       const { hello, rest } = await readHello(socket)
       if (hello.kind === 'relay' || hello.kind === 'callBack') return await this.#relay(key, socket, rest, hello)
+      if (hello.kind === 'lane') {
+        this.#environment.sessions.joinLane(socket, hello)
+        return void this.#unauthenticated.delete(key)
+      }
       if (hello.kind !== 'seal') throw amstError('ERR_AMST_SECURITY_MISMATCH', 'this listener speaks TLS 1.3 only')
       const stream = this.#environment.sessions.joinSealed(socket, rest, hello)
       // No refusal is sent: the caller would take it for encrypted frames.

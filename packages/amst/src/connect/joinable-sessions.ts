@@ -63,6 +63,13 @@ export class JoinableSessions {
     joinable.session.streams.add(index, { socket, rest })
   }
 
+  /** Adds a lane whose caller has a ticket from its session. @throws `ERR_AMST_REFUSED` */
+  joinLane(socket: Socket, hello: HelloOf<'lane'>): void {
+    const lanes = this.#byTag.get(Buffer.from(hello.tag).toString('hex'))?.session.lanes
+    if (lanes === undefined) throw amstError('ERR_AMST_REFUSED', 'no such session')
+    lanes.join(socket, hello)
+  }
+
   /**
    * Adds a stream that is encrypted with the keys of a session, which its first frame will prove.
    *

@@ -25,6 +25,7 @@ import { JoinableSessions } from './joinable-sessions.js'
 import { routeDatagrams } from './open-datagrams.js'
 import type { OpenedSession } from './open-session.js'
 import type { ListenOptions, Server } from './server-types.js'
+import { SessionLanes } from './session-lanes.js'
 
 /** Settings of a listener that only the transport uses. */
 export interface ListenHooks {
@@ -176,6 +177,7 @@ export class Listener implements Server {
     const [allowed, datagrams] = relay === undefined ? [this.#options.carriers, this.#datagrams] : []
     const carriers = new CarrierNegotiation(session, { carriers: allowed, socket, key, isCaller: false, clock, logger })
     carriers.listen()
+    if (relay === undefined) session.lanes = new SessionLanes(session, socket, { tag, key, clock })
     this.#sessions.add(secret, tag, { session, fingerprint: fingerprint(socket), streams, key, serials: new ReplayWindow() })
     const { port } = this.address
     const addresses = this.#furtherAddresses.map((other) => (isIP(other) === 0 ? other : writeAddress({ host: other, port })))

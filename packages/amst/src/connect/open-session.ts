@@ -18,6 +18,7 @@ import { answerLimit, checkExpected, connectedOne, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
 import { dialDatagrams } from './open-datagrams.js'
 import type { RelayPath } from './routes.js'
+import { SessionLanes } from './session-lanes.js'
 import { closeUnused, StreamPool } from './stream-pool.js'
 import { WantedStreams } from './wanted-streams.js'
 
@@ -154,6 +155,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
       clock,
       logger,
     })
+    if (!relay) session.lanes = new SessionLanes(session, socket, { tag, key, clock })
     session.streams.add(0, { socket, rest })
     void carriers.call(answer.carriers ?? [])
     session.setMode(options.mode ?? 'auto')

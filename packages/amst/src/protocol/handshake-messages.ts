@@ -18,7 +18,7 @@ const MAGIC = Buffer.from('AMS3')
 const HELLO_VERSION = 1
 /** How many further addresses a listener may announce. */
 export const ADDRESSES_MAX = 8
-const KINDS = ['open', 'join', 'accept', 'joined', 'refuse', 'seal', 'enroll', 'enrolled', 'relay', 'callBack'] as const
+const KINDS = ['open', 'join', 'accept', 'joined', 'refuse', 'seal', 'enroll', 'enrolled', 'relay', 'callBack', 'lane'] as const
 
 /** What one end accepts. The other end keeps to it. */
 export interface TransportParameters {
@@ -84,6 +84,8 @@ export type Hello =
   | { readonly kind: 'relay'; readonly ticket: Uint8Array }
   /** Begins the connection for which a relay has asked. It has no answer: all after it is the caller's. */
   | { readonly kind: 'callBack'; readonly token: Uint8Array }
+  /** Begins a lane of the session with that tag. The answer is `joined`, and all after it belongs to whoever has the lane. */
+  | { readonly kind: 'lane'; readonly tag: Uint8Array; readonly ticket: Uint8Array; readonly index: number }
 
 export type HelloOf<Kind extends Hello['kind']> = Extract<Hello, { readonly kind: Kind }>
 
@@ -176,6 +178,8 @@ export function decodeHello(bytes: Buffer): Hello {
       return { kind, ticket: fields.bytes('ticket', TICKET_BYTES) }
     case 'callBack':
       return { kind, token: fields.bytes('token', TICKET_BYTES) }
+    case 'lane':
+      return { kind, tag: fields.bytes('tag', 8), ticket: fields.bytes('ticket', TICKET_BYTES), index: fields.integer('index', 0) }
     default:
       throw amstError('ERR_AMST_HANDSHAKE', `unknown kind of hello ${bytes[5]}`)
   }

@@ -69,6 +69,11 @@ export class SendScheduler {
     return this.#heldMs + (this.#heldSinceMs === undefined ? 0 : this.#clock.monotonicMs() - this.#heldSinceMs)
   }
 
+  /** Whether the application or the peer has set a limit that holds for this class. */
+  limits(name: TrafficClass): boolean {
+    return Number.isFinite(Math.min(this.#classes[name].capBytesPerSecond, ...this.#limits.map((limit) => limit.bytesPerSecond)))
+  }
+
   advise(caps: ClassRates, floors: ClassRates): void {
     const nowMs = this.#clock.monotonicMs()
     this.#scheduler.advise(caps, nowMs)

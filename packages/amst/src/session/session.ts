@@ -1,6 +1,7 @@
 import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier, registerOnce } from '@dwcp/base'
 import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface'
 import { checkMessage, checkOptions } from '../check-options.js'
+import type { SessionLanes } from '../connect/session-lanes.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'
 import { IncomingObjects } from '../objects/incoming-objects.js'
@@ -39,6 +40,8 @@ export class TcpSession implements Session {
   readonly #startedMs: number
   readonly #objectBegan = new Notifier()
   carrierProblems: NonNullable<SessionStats['carrierProblems']> = {}
+  /** Undefined if the session is relayed. */
+  lanes: SessionLanes | undefined
   #datagrams: DatagramPath | undefined
   #state: 'open' | 'closing' | 'over' = 'open'
   #closing: Promise<void> | undefined

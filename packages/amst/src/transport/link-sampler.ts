@@ -37,7 +37,8 @@ export class LinkSampler {
     const timeMs = this.#clock.monotonicMs()
     const spanMs = timeMs - this.#lastMs
     if (spanMs < LEAST_SPAN_MS) return
-    const now = this.#session.streams.totals()
+    const lanes = this.#session.lanes?.totals() ?? []
+    const now = new Map([...this.#session.streams.totals(), ...lanes])
     const before = this.#last
     this.#last = now
     this.#lastMs = timeMs
@@ -72,7 +73,7 @@ export class LinkSampler {
     }
     // The kernel also counts the wait for acknowledgements as busy. On a long path, that hides the pauses of a slow source, and one small
     // request after the other looks like a full link.
-    limits.busyMs = hadBacklog ? Math.min(limits.busyMs, spanMs - starvedMs) : 0
+    if (lanes.length === 0) limits.busyMs = hadBacklog ? Math.min(limits.busyMs, spanMs - starvedMs) : 0
     const limitedBy = heldMs > spanMs / 2 ? 'pacing' : limitOf(spanMs, limits)
     // A stream that carried nothing still has the round trip of the path as it was.
     const active = [...now].filter(([stream, { bytesAcked }]) => bytesAcked !== before.get(stream)?.bytesAcked)

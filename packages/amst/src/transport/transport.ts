@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import {
   checkFunction,
+  checkInteger,
   checkObject,
   checkPositive,
   checkString,
@@ -18,6 +19,7 @@ import {
   type ByteSource,
   type Clock,
   type IncomingObject,
+  type Lanes,
   type Logger,
   type NodeId,
   type ObjectProgress,
@@ -34,6 +36,7 @@ import type { SessionOptions } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { type DialHooks, type OpenedSession, openSession } from '../connect/open-session.js'
 import type { RouteConnection } from '../connect/routes.js'
+import { LANES_MAX } from '../connect/session-lanes.js'
 import { type TurnLimits, Turns } from '../connect/turns.js'
 import { DATAGRAM_CHANNEL_MAX, DATAGRAM_PAYLOAD_MAX } from '../datagram/datagram-path.js'
 import { amstError } from '../errors.js'
@@ -49,6 +52,7 @@ import type { SessionMode } from '../streams/path-mode.js'
 import type { SessionStats } from '../streams/stats.js'
 import { watchHost } from './host-watch.js'
 import { IDLE_CHANNEL, IDLE_LOOKS } from './idle-release.js'
+import { LaneTakers } from './lane-takers.js'
 import { LinkAdvice } from './link-advice.js'
 import { PeerConnection } from './peer-connection.js'
 import { PeerDialer } from './peer-dialer.js'
@@ -96,6 +100,7 @@ class SessionTransport implements AmstTransport {
   readonly #turns: Turns | undefined
   readonly #onMessage = new Map<string, OnMessage>()
   readonly #onObject = new Map<string, OnObject>()
+  readonly #laneTakers = new LaneTakers()
   readonly #feeds = new Set<LatestQueue<PeerChange>>()
   #listener: Listener | undefined
   #changes: AsyncIterator<NodeId> | undefined
@@ -232,6 +237,23 @@ class SessionTransport implements AmstTransport {
     checkString('channel', channel)
     checkFunction('on', on)
     return registerOnce(this.#onObject, channel, on)
+  }
+
+  async openLanes(to: NodeId, name: string, options: { readonly count: number; readonly class: TrafficClass }): Promise<Lanes | undefined> {
+    checkName('to', to)
+    checkString('name', name)
+    checkOptions(options)
+    checkInteger('count', options.count, { min: 1, max: LANES_MAX })
+    const session = this.#links.get(to)?.session
+    if (session === undefined || session.streams.carrier === 'rdma' || session.sender.scheduler.limits(options.class)) return undefined
+    return session.lanes?.open(name, options.count)
+  }
+
+  receiveLanes(from: NodeId, name: string, on: (lanes: Lanes) => void): Disposable {
+    checkName('from', from)
+    checkString('name', name)
+    checkFunction('on', on)
+    return this.#laneTakers.add(from, name, on)
   }
 
   /** Reports peers that connect and disconnect. Ends without an error when the signal is aborted or the transport closed. */
@@ -371,6 +393,7 @@ class SessionTransport implements AmstTransport {
   #up(session: TcpSession): void {
     const { peer } = session
     this.#advice?.up(session)
+    session.lanes?.listen((name) => this.#laneTakers.claim(peer.nodeId, name))
     for (const feed of this.#feeds) pushChange(feed, { kind: 'up', peer })
     this.#takeObjects(session).catch((error: unknown) =>
       session.destroy(amstError('ERR_AMST_PROTOCOL', messageOf(error), { cause: error })),

@@ -1,4 +1,4 @@
-import { sleep, withoutUndefined } from '@dwcp/base'
+import { sleep } from '@dwcp/base'
 import { DwcpError, type Grant, type Workload, type WorkloadTarget } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import type { DurableParts } from './durable-parts.js'
@@ -43,7 +43,7 @@ export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arr
     get former() {
       return target.former
     },
-    ...withoutUndefined({ borrowsPages: target.borrowsPages, extensions: target.extensions }),
+    ...(target.extensions && { extensions: target.extensions }),
     async prepare(manifest) {
       try {
         requireSource()
@@ -55,6 +55,7 @@ export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arr
     },
     import: (chunks) => target.import(chunks),
     ...(target.memory && { memory: target.memory.bind(target) }),
+    ...(target.sink && { sink: target.sink.bind(target) }),
     sync: async () => target.sync?.(),
     async start(grant) {
       const workload = await target.start(grant)

@@ -28,7 +28,7 @@ test.each<[string, Link, string, number | undefined]>([
   ['a class that is configured stays', { mode: 'datacenter', isForced: true, forecast: GIGABIT }, 'datacenter', GIGABIT],
 ])('%s', (_, { forecast = 0, imageBytes = GIB, isForced, isInMemory = false, mode, probed }, profile, bytesPerSecond) => {
   const encoding = linkEncoding({
-    links: { mode: () => mode, isInMemory: () => isInMemory, estimatedBytesPerSecond: () => probed },
+    links: { isNear: () => true, mode: () => mode, isInMemory: () => isInMemory, estimatedBytesPerSecond: () => probed },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: forecast } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
     forced: isForced ? mode : undefined,

@@ -4,7 +4,7 @@ import { setBounded } from './bounded-map.js'
 import { FASTER_THAN_PACKING_BYTES_PER_SECOND, LAN_BYTES_PER_SECOND, type Links } from './link-monitor.js'
 
 interface LinkEncodingParts {
-  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'isInMemory' | 'mode'>
+  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'isInMemory' | 'isNear' | 'mode'>
   readonly advisor: Pick<RateAdvisor, 'forecast'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** The class that the configuration gives to all links. It then also decides whether a baseline is kept. */
@@ -13,11 +13,16 @@ interface LinkEncodingParts {
   readonly keepableBytes: number
 }
 
+export interface LinkEncoding extends Required<Pick<CodecOptions, 'profile' | 'shareBytesPerSecond'>> {
+  /** Whether a link is too fast for an encoder of page deltas to keep up with it. */
+  readonly outrunsDeltas: (link: LinkId) => boolean
+}
+
 /** Encoders ask several times for each batch, and links are sampled once a second. */
 const FORECAST_REUSE_MS = 100
 
 /** Tells a codec the rate of each link, and by that rate whether a transfer keeps a baseline. The class counts only without a rate. */
-export function linkEncoding(parts: LinkEncodingParts): Required<Pick<CodecOptions, 'profile' | 'shareBytesPerSecond'>> {
+export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
   const { advisor, clock, forced, keepableBytes, links } = parts
   const forecasts = new Map<LinkId, { readonly atMs: number; readonly bytesPerSecond: number }>()
   const forecastOf = (link: LinkId): number => {
@@ -44,6 +49,10 @@ export function linkEncoding(parts: LinkEncodingParts): Required<Pick<CodecOptio
       if (rate >= LAN_BYTES_PER_SECOND && imageBytes > keepableBytes) return 'datacenter'
       return mode === 'datacenter' ? 'hybrid' : mode
     },
+    outrunsDeltas: (link) =>
+      forced !== undefined || rateOf(link) === 0
+        ? links.mode(link) === 'datacenter'
+        : rateOf(link) >= LAN_BYTES_PER_SECOND && links.isNear(link),
     // The profile `datacenter` packs nothing without a rate.
     shareBytesPerSecond: (link) => [rateOf(link)].find((rate) => rate > 0 && Number.isFinite(rate)),
   }

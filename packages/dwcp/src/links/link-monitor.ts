@@ -44,6 +44,8 @@ export interface Links extends Disposable {
   knownMode(peer: NodeId): NetworkMode | undefined
   /** Whether objects get to the peer through shared memory, which is faster than any encoder. */
   isInMemory(peer: NodeId): boolean
+  /** Whether the round trip is that of a local network, on which a few plain connections reach the link's rate. */
+  isNear(peer: NodeId): boolean
   /**
    * The link's rate by its last probe, or by the last traffic that filled it. It errs towards too much: an encoder then fills the link,
    * which corrects it. One that expects too little packs harder, and never finds out.
@@ -238,6 +240,7 @@ export function createLinks(parts: {
     knownMode: (peer) =>
       up.has(peer) || watched?.carrier(peer) !== undefined || (classifiers.get(peer)?.averages.samples ?? 0) > 0 ? mode(peer) : undefined,
     isInMemory,
+    isNear: (peer) => !isFar(peer),
     use(peer, purpose = 'work') {
       const former = used.get(peer)
       if (former !== 'work' && (former === undefined || purpose !== 'joining')) setBounded(used, peer, purpose)

@@ -131,7 +131,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   own(context.warnings.add(() => (durable.current ? [...durable.current.loaded.problems(), ...durable.current.kept.problems] : [])))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
-  const codec = await openCodec(context)
+  const { codec, usesPipe } = await openCodec(context)
   own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
@@ -152,6 +152,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     onPhase: (workload, phase) => phases.send({ workload, phase }),
     admit: (workload, _from, arrival) => admit(context, workload, arrival),
     advisor,
+    usesPipe,
     linkNamed: (peer) => links.classified(peer, CLASSIFY_TIMEOUT_MS),
     clock,
     logger,
@@ -212,23 +213,31 @@ function asHosted(workload: Workload): HostedWorkload {
   throw new TypeError(`the driver of ${workload.id} has started a workload without finished, close or stats`)
 }
 
-async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<PageCodec> {
+async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<{
+  readonly codec: PageCodec
+  readonly usesPipe: (peer: NodeId) => boolean
+}> {
   const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
   const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
-  const byRate = linkEncoding({ advisor, clock, forced: mode === 'auto' ? undefined : mode, keepableBytes, links })
+  const sharedBaselines = options.sharedBaselines ?? options.siblingBaselines ?? 0
+  const { outrunsDeltas, ...byRate } = linkEncoding({ advisor, clock, forced: mode === 'auto' ? undefined : mode, keepableBytes, links })
   const byClass = { profile: (link: LinkId | undefined) => links.mode(link ?? '') }
   const encoding = encodingChoice === 'profile' ? byClass : byRate
   const store = await openBaselines(options, logger)
   if (store !== undefined) own(store)
-  return own(
+  const codec = own(
     createCodec({
       ...withoutUndefined({ store, baselineBytes: options.baselineBytes }),
       ...encoding,
       profile: (link, imageBytes) => (isV1('compression') ? 'v1' : encoding.profile(link, imageBytes)),
-      sharedBaselines: options.sharedBaselines ?? options.siblingBaselines ?? 0,
+      sharedBaselines,
       logger,
     }),
   )
+  // Only an encoder finds pages in the baselines of other workloads, so whoever asks for that gets it wherever images are kept.
+  const pipes =
+    sharedBaselines > 0 || encodingChoice === 'profile' ? (peer: NodeId) => encoding.profile(peer, 0) === 'datacenter' : outrunsDeltas
+  return { codec, usesPipe: (peer) => !isV1('compression') && !isV1('transport') && pipes(peer) }
 }
 
 /** Opens the store of baselines. They only save bytes, so a node runs without them if the store cannot be opened. */

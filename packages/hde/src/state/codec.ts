@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import {
   checkArray,
   checkFields,
@@ -157,6 +158,18 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
     const image = baselines.find(workload, digest)
     return image?.fork(image.regions)
   }
+  const firstThatFits = async (
+    workload: string,
+    digests: readonly Digest[],
+    layout: readonly PageRegion[],
+  ): Promise<Candidate | undefined> => {
+    for (const digest of digests) {
+      const image = await fetch(workload, digest)
+      if (image !== undefined && fitsRegions(image, layout)) return { digest, image }
+      image?.close()
+    }
+    return undefined
+  }
   const ownOf = (workload: string): readonly Digest[] => [...new Set([...baselines.own(workload), ...(archive?.own(workload) ?? [])])]
   const close = async (): Promise<void> => {
     await archive?.close()
@@ -187,11 +200,8 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
       const common = have.filter((digest) => ownOf(workload).includes(digest))
       const hasImage = keepsImage || chosen.image || common.length > 0
       const candidates = async (): Promise<Candidates> => {
-        for (const digest of common) {
-          const image = await fetch(workload, digest)
-          if (image !== undefined && fitsRegions(image, layout)) return { all: [{ digest, image }], own: { digest, image } }
-          image?.close()
-        }
+        const own = await firstThatFits(workload, common, layout)
+        if (own !== undefined) return { all: [own], own }
         const held = have.slice(0, MAX_SIBLINGS).flatMap((digest) => {
           const image = baselines.find(workload, digest)
           return image === undefined ? [] : [{ digest, image }]
@@ -210,6 +220,29 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
         candidates,
         keep: keeper(workload),
       })
+    },
+    async lendBaseline(wanted) {
+      checkFields('options', wanted, TRANSFER)
+      return (await firstThatFits(wanted.workload, ownOf(wanted.workload), numberPages(wanted.regions)))?.image
+    },
+    async makeBaseline(wanted, fill) {
+      checkFields('options', wanted, { ...TRANSFER, link: checkString, lengthBytes: numberIn({ min: 0 }) })
+      checkFunction('fill', fill)
+      const { lengthBytes, link, regions, workload } = wanted
+      // A link for which no image is kept brings pages sooner than the store does.
+      const isStored = archive !== undefined && profileNamed(profile(link, lengthBytes)).image
+      if (!isStored && lengthBytes > baselineBytes) return
+      const image = (await kernels()).images.create(numberPages(regions))
+      try {
+        await fill(image)
+      } catch (error) {
+        image.close()
+        throw error
+      }
+      // No other node has this image, so its name is random and not that of a state.
+      const digest: Digest = `xxh3-128:${randomBytes(16).toString('hex')}`
+      if (isStored) archive.save(workload, digest, image)
+      if (!baselines.keep(workload, digest, image)) image.close()
     },
     async forget(workloads) {
       listOf(checkString)('workloads', workloads)

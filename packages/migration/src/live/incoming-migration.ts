@@ -12,9 +12,10 @@ import {
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'
-import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, untilAnswered } from './migration-context.js'
 import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
+import { decodePipeRun, PIPE_EXTENSION } from './pipe-frame.js'
+import { PipeReceiver } from './pipe-receiver.js'
 import { readFrames } from './state-framing.js'
 
 /** A workload that has begun to run on this node. */
@@ -47,6 +48,7 @@ export class IncomingMigration {
   readonly #context: MigrationContext
   readonly #manifest: WorkloadManifest
   readonly #target: WorkloadTarget
+  readonly #pipe: PipeReceiver | undefined
   readonly #abort = new AbortController()
   readonly #verified = new Deferred<boolean>()
   readonly #progress = new Notifier()
@@ -64,6 +66,7 @@ export class IncomingMigration {
     this.workload = parts.manifest.workload
     this.#manifest = parts.manifest
     this.#target = parts.target
+    this.#pipe = PipeReceiver.open(context, parts)
     this.#lastHeardMs = context.clock.monotonicMs()
     this.#idleTimer = this.#expireWhenIdle(context.limits.idleTimeoutMs)
     this.outcome = this.#start(epoch, onIncoming)
@@ -72,7 +75,8 @@ export class IncomingMigration {
 
   /** The states of the workload that this node has already. Sources that do not know the entry for a former state ignore it. */
   get baselines(): readonly string[] {
-    return statesHeld(this.#context.codec.baselines(this.workload), this.#target.former, this.#target.extensions)
+    const { extensions = [], former } = this.#target
+    return statesHeld(this.#context.codec.baselines(this.workload), former, this.#pipe ? [...extensions, PIPE_EXTENSION] : extensions)
   }
 
   get takenFrames(): number {
@@ -98,7 +102,7 @@ export class IncomingMigration {
           `the state of ${this.workload} arrived as ${found}, its source has ${expected[0] ?? 'named none'}; nothing of it is run`,
         )
       }
-      decoder.close(found)
+      decoder.close(this.#pipe?.isUsed ? undefined : found)
       this.heard()
       this.#verified.resolve(true)
     } catch (error) {
@@ -123,18 +127,16 @@ export class IncomingMigration {
     const target = this.#target
     const place = decoder.place?.bind(decoder)
     const memoryOf = target.memory?.bind(target)
-    const decode = (target.borrowsPages && decoder.view?.bind(decoder)) || decoder.decode.bind(decoder)
-    const take = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : decode
-    for await (const frame of untilAborted(frames, this.#abort.signal)) {
-      const chunks = await take(frame)
-      // The pages of such a frame have been copied out, so the next frame can use its memory.
-      if (chunks.some((chunk) => chunk.kind === 'pages' && chunk.placed !== undefined)) releaseBody(frame)
+    const decode = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : decoder.decode.bind(decoder)
+    const { signal } = this.#abort
+    const pipe = this.#pipe
+    for await (const frame of untilAborted(frames, signal)) {
+      const run = pipe && decodePipeRun(frame)
+      const chunks = run ? [await pipe.receive(run, signal)] : await decode(frame)
       for (const chunk of chunks) {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk
       }
-      const borrowed = target.borrowsPages ? chunks.flatMap((chunk) => (chunk.kind === 'pages' ? [chunk.bytes, frame] : [])) : []
-      for (const bytes of borrowed) if (bytes.length > 0) releaseBody(bytes)
       this.#takenFrames++
       this.heard()
       this.#progress.notify()
@@ -160,6 +162,7 @@ export class IncomingMigration {
       this.#isOver = true
       this.#progress.notify()
       this.#idleTimer[Symbol.dispose]()
+      this.#pipe?.[Symbol.dispose]()
     }
     return this.#run(active, onIncoming)
   }
@@ -256,7 +259,7 @@ export async function openStateStream(
 ): Promise<void> {
   const found: StateReceiver[] = []
   const pieces = withCallback(object.stream, () => found[0]?.heard())
-  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES, releaseBody)
+  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES)
   const first = await frames.next()
   if (first.done) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'the state stream ended before its header')
   const migration = find(new TextDecoder().decode(first.value))

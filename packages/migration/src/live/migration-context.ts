@@ -25,6 +25,8 @@ export interface MigrationContext {
   readonly advisor: MigrationAdvisor | undefined
   /** See `MigratorOptions.linkNamed`. */
   readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
+  /** See `MigratorOptions.usesPipe`. */
+  readonly usesPipe: (peer: NodeId) => boolean
   readonly requestClient: RequestClient
   readonly clock: Clock
   readonly logger: Logger

@@ -71,6 +71,8 @@ export interface MigrationReport {
   readonly budgetMs: number
   /** How its pages were encoded, and by which codecs. */
   readonly encoding: EncoderStats
+  /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */
+  readonly lanes?: number
 }
 
 /** How to follow and how to cancel a prefetch. */

@@ -56,6 +56,11 @@ export interface MigratorOptions {
    * codec depends on the link.
    */
   readonly linkNamed?: (peer: NodeId) => Promise<void>
+  /**
+   * Whether pages go to a peer through native threads and connections of their own, where both ends and the driver can do that. It pays on
+   * links that are faster than an encoder of page deltas. @defaultValue to no peer
+   */
+  readonly usesPipe?: (peer: NodeId) => boolean
   readonly clock?: Clock
   readonly logger?: Logger
   readonly limits?: Partial<MigrationLimits>
@@ -137,6 +142,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     drivers: new Map(drivers.map((driver) => [driver.kind, driver])),
     advisor,
     linkNamed,
+    usesPipe: options.usesPipe ?? (() => false),
     requestClient,
     clock,
     logger,

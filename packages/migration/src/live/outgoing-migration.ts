@@ -1,11 +1,21 @@
 import { LinkedAbort, reportThrown } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type NodeId, olderMessages, type Workload, type WorkloadManifest } from '@dwcp/interface'
+import {
+  DwcpError,
+  type Grant,
+  isDwcpError,
+  type NodeId,
+  olderMessages,
+  type StateCodec,
+  type Workload,
+  type WorkloadManifest,
+} from '@dwcp/interface'
 import { isRefusal } from '../request-client.js'
 import { Handover } from './handover.js'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
 import type { MigrationTurns } from './migration-turns.js'
+import { PipeSender } from './pipe-sender.js'
 import { cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
 import { watchForStall } from './stall-watch.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
@@ -13,6 +23,8 @@ import { TargetLink } from './target-link.js'
 
 /** A target that has received this much, or a whole round, has started what the workload will run in. */
 const STARTED_BYTES = 1024 * 1024
+/** The failures of a pipe that the session does not share: a lane has broken or damaged a frame, or the target cannot use it. */
+const PIPE_FAILURES: readonly string[] = ['ERR_NATIVE_PEER_LOST', 'ERR_NATIVE_CORRUPT', 'ERR_NATIVE_UNAVAILABLE']
 
 export interface OutgoingMigrationParts {
   readonly workload: Workload
@@ -54,11 +66,12 @@ export class OutgoingMigration {
     if (this.#parts.formerExport) await this.#parts.formerExport
     await this.#parts.turns.waitToBegin(ending.signal)
     ending.signal.throwIfAborted()
-    const { state, wireBytes, moved, movedMs, target } = await this.#sendState(await this.#requireOwnership(), ending.signal)
+    const { state, wireBytes, moved, movedMs, target, pipe } = await this.#sendState(await this.#requireOwnership(), ending.signal)
     await this.#waitForStart(moved, target)
     const nowMs = this.#context.clock.monotonicMs()
     // Clients are sent to the new node before the copy here is freed, since that takes time.
     this.#notify('done')
+    if (!target.isDurable) await pipe?.keepBaseline(this.#parts.workload, this.to)
     await this.#handover.release(moved)
     return {
       workload: this.#parts.workload.id,
@@ -75,6 +88,7 @@ export class OutgoingMigration {
       rounds: state.rounds,
       budgetMs: this.#downtimeMs,
       encoding: state.encoding,
+      ...(pipe && { lanes: pipe.lanes }),
     }
   }
 
@@ -100,19 +114,27 @@ export class OutgoingMigration {
   }
 
   /**
-   * Sends all of the state and then transfers ownership. If the target does not have the baseline that it named, everything is sent
-   * again without it.
+   * Sends all of the state and then transfers ownership. If the pipe fails, or the target does not have the baseline that it named,
+   * everything is sent again without either.
    */
   async #sendState(grant: Grant, signal: AbortSignal): Promise<CompletedTransfer> {
+    const { linkNamed, logger } = this.#context
+    const { workload } = this.#parts
+    // The link is measured while the target prepares. If it has no session yet, the second call measures it.
+    linkNamed?.(this.to).catch(() => undefined)
     const first = await this.#prepare(grant, signal)
-    await this.#context.linkNamed?.(this.to)
+    await linkNamed?.(this.to)
+    const pipe = await PipeSender.open(this.#context, workload, this.to, first)
     try {
-      return await this.#attempt(grant, first, signal)
+      using _pipe = pipe
+      return await this.#attempt(grant, first, pipe, signal)
     } catch (error) {
-      if (first.baselines.length === 0 || !isRefusal(error, 'ERR_HDE_BASELINE_MISSING')) throw error
-      this.#context.logger.warn({ workload: this.#parts.workload.id, to: this.to }, 'the target has lost its baseline; sending everything')
+      const isOfPipe = pipe !== undefined && PIPE_FAILURES.some((code) => isDwcpError(error, code) || isRefusal(error, code))
+      if (!isOfPipe && (first.baselines.length === 0 || !isRefusal(error, 'ERR_HDE_BASELINE_MISSING'))) throw error
+      const why = isOfPipe ? 'the pipe has failed' : 'the target has lost its baseline'
+      logger.warn({ workload: workload.id, to: this.to, error }, `${why}; sending everything`)
       const second = await this.#prepare(grant, signal)
-      return await this.#attempt(grant, { ...second, baselines: [] }, signal)
+      return await this.#attempt(grant, { ...second, baselines: [] }, undefined, signal)
     }
   }
 
@@ -132,19 +154,26 @@ export class OutgoingMigration {
     }
   }
 
-  async #attempt(grant: Grant, target: PreparedTarget, signal: AbortSignal): Promise<CompletedTransfer> {
+  async #attempt(grant: Grant, target: PreparedTarget, pipe: PipeSender | undefined, signal: AbortSignal): Promise<CompletedTransfer> {
     const { clock, closing, ownership, transport } = this.#context
     const { workload } = this.#parts
     const downtimeMs = this.#downtimeMs
     const { maxRounds = 30, exceedDowntime = false } = this.#parts.options
-    const { encoder, since, mayReturn } = this.#encoderFor(target)
+    const { encoder, since, mayReturn } = this.#encoderFor(target, pipe !== undefined)
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
     using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
+    let baseline: Promise<void> | undefined
+    const sync = async (frames: number): Promise<void> => {
+      // A durable workload is released before its target has started it, so its baseline cannot wait until then.
+      if (target.isDurable) baseline ??= pipe?.keepBaseline(workload, this.to)
+      await Promise.all([this.#sync(target.migration, frames, ending.signal), baseline])
+    }
     const sender = new StateSender({
       context: this.#context,
       workload,
       encoder,
+      pipe,
       options: { downtimeMs, maxRounds, exceedDowntime },
       link,
       notify: (phase) => this.#notify(phase),
@@ -153,7 +182,7 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
-      sync: target.isDurable || workload.timing ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
+      sync: target.isDurable || workload.timing || pipe ? sync : undefined,
       isDurable: target.isDurable,
     })
     this.#sender = sender
@@ -165,8 +194,8 @@ export class OutgoingMigration {
         class: 'migration',
         signal: abort.signal,
         onProgress: (progress) => {
-          if (progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
           sender.onProgress(progress)
+          if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
         },
       },
     )
@@ -179,7 +208,7 @@ export class OutgoingMigration {
       if (!ownership.targetConsents) await receipt
       isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)
-      sent = { target, moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
+      sent = { target, pipe, moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
     } catch (error) {
       abort.abort(error)
       await sender.finished.catch(() => undefined)
@@ -191,24 +220,31 @@ export class OutgoingMigration {
       throw await rejectionOf(error, receipt)
     }
     // If this throws, the workload must not be resumed: it belongs to the target now.
-    encoder.close(sent.state.digest)
+    encoder.close(pipe ? undefined : sent.state.digest)
     return sent
   }
 
   /**
-   * Pages that the target still has are left out only for an encoder that keeps no image of the target's memory. One with a baseline or
-   * for a slow link keeps an image, and needs all pages.
+   * Pages that the target still has are left out only where no image of the target's memory is kept. An encoder with a baseline or for a
+   * slow link keeps one, and needs all pages.
    */
-  #encoderFor({ baselines, regions, since, knownState }: PreparedTarget): Pick<StateSenderOptions, 'encoder' | 'since' | 'mayReturn'> {
+  #encoderFor(target: PreparedTarget, isPiped: boolean): Pick<StateSenderOptions, 'encoder' | 'since' | 'mayReturn'> {
+    const { baselines, regions, since, knownState } = target
     const { codec } = this.#context
     const options = { workload: this.#parts.workload.id, regions, link: this.to }
-    if (since !== undefined) {
-      const encoder = codec.encoder(options)
-      if (encoder.takesCopies === true) return { encoder, since, mayReturn: true }
-      encoder.close()
+    if (isPiped) {
+      const encoder = codec.encoder({ ...options, regions: regions.map((region) => ({ ...region, image: false })) })
+      return { encoder, since: since ?? knownState, mayReturn: this.#isFastLink(options) }
     }
+    if (since !== undefined && this.#isFastLink(options)) return { encoder: codec.encoder(options), since, mayReturn: true }
     const encoder = codec.encoder({ ...options, have: baselines })
     return { encoder, since: knownState, mayReturn: encoder.onFastLink === true }
+  }
+
+  #isFastLink(options: Parameters<StateCodec['encoder']>[0]): boolean {
+    const encoder = this.#context.codec.encoder(options)
+    encoder.close()
+    return encoder.onFastLink === true
   }
 
   /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
@@ -243,6 +279,7 @@ interface PreparedTarget extends HeldStates {
 
 interface CompletedTransfer {
   readonly target: PreparedTarget
+  readonly pipe: PipeSender | undefined
   readonly moved: Grant
   readonly movedMs: number
   readonly state: SentState

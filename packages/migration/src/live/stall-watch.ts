@@ -35,12 +35,13 @@ export function watchForStall(context: MigrationContext, { abort, migration, sen
     // Ends when the migration is over or has stalled.
     for (let ackedBefore = -1; ; await sleep(clock, lookMs, signal)) {
       const { ackedBytes, wireBytes } = sender.progress
-      idleLooks = ackedBytes === ackedBefore && wireBytes > ackedBytes ? idleLooks + 1 : 0
+      idleLooks = ackedBytes === ackedBefore && sender.isWaiting ? idleLooks + 1 : 0
       ackedBefore = ackedBytes
       // Older versions do not know the question.
       if (idleLooks > 0) askTarget().catch(() => undefined)
       if (idleLooks <= LOOKS * (sender.stopped ? 1 : (workload.timing?.patience ?? 1))) continue
-      const message = `${to} has accepted no data for ${(idleLooks - 1) * lookMs} ms, with ${wireBytes - ackedBytes} bytes on their way to it`
+      const underWay = wireBytes > ackedBytes ? `${wireBytes - ackedBytes} bytes` : 'pages'
+      const message = `${to} has accepted no data for ${(idleLooks - 1) * lookMs} ms, with ${underWay} on their way to it`
       throw new DwcpError('ERR_MIGRATION_STALLED', message, { retryable: true, details: { workload: workload.id, to } })
     }
   }

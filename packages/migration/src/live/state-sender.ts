@@ -12,6 +12,8 @@ import {
 import type { MigrationContext } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport, MigrationRound } from './migration-report.js'
+import { PIPE_PAGE_BYTES } from './pipe-frame.js'
+import type { PipeSender } from './pipe-sender.js'
 import { createPrecopyPolicy } from './precopy-policy.js'
 import { frameHeader } from './state-framing.js'
 import type { TargetLink } from './target-link.js'
@@ -32,6 +34,7 @@ export interface StateSenderOptions {
   readonly context: MigrationContext
   readonly workload: Workload
   readonly encoder: Encoder
+  readonly pipe?: PipeSender | undefined
   readonly options: Required<Pick<MigrateOptions, 'downtimeMs' | 'maxRounds' | 'exceedDowntime'>>
   readonly link: Pick<TargetLink, 'forecast' | 'requestDeadline' | 'waitToStop'>
   readonly notify: (phase: MigrationPhase) => void
@@ -41,7 +44,7 @@ export interface StateSenderOptions {
   readonly since?: Digest | undefined
   readonly mayReturn: boolean
   readonly extensions?: readonly string[]
-  /** Waits until the target has so many frames in place. Only a durable workload and one with a `timing` have this. */
+  /** Waits until the target has so many frames in place. A workload has this if it is durable, has a `timing` or uses a pipe. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
   readonly isDurable?: boolean
 }
@@ -49,8 +52,6 @@ export interface StateSenderOptions {
 /** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
 const MAX_REPEATED_ROUNDS = 8
 const SMALL_ROUND_BYTES = 256 << 10
-/** So many bytes of acknowledged frames may wait for the transport to release them. */
-const UNRELEASED_BYTES = 16 << 20
 
 /**
  * Sends the state of one workload. It takes chunks from the driver, encodes them, and queues the frames for the transport; after each
@@ -74,15 +75,12 @@ export class StateSender {
   /** What was queued before this round. */
   #earlierWireBytes = 0
   #rawBytes = 0
-  #wireBytes = 0
+  /** The bytes of the state stream that were queued, and those that the target has read. Neither counts the pipe. */
+  #queuedBytes = 0
   #ackedBytes = 0
+  #zeroPages = 0
   #frames = 0
   #repeatedRounds = 0
-  /**
-   * The frames of pages, in the order in which they were sent. They are released when the transport no longer reads them, since V8 would
-   * otherwise collect all garbage for each 64 MiB.
-   */
-  readonly #lentFrames: { readonly endBytes: number; readonly release: () => void }[] = []
   #onAcked: (() => void) | undefined
 
   constructor(parts: StateSenderOptions) {
@@ -101,16 +99,31 @@ export class StateSender {
       rawBytes: this.#rawBytes,
       roundRawBytes: this.#roundRawBytes,
       wireBytes: this.#wireBytes,
-      ackedBytes: this.#ackedBytes,
+      ackedBytes: this.#ackedBytes + this.#pipedBytes,
       ...withoutUndefined({ pendingBytes: this.#parts.workload.pendingBytes }),
     }
   }
 
+  /** Whether the target has yet to take something that was sent. */
+  get isWaiting(): boolean {
+    return this.#ackedBytes < this.#queuedBytes || this.#parts.pipe?.isSending === true
+  }
+
+  get #pipedBytes(): number {
+    return this.#parts.pipe?.totals.wireBytes ?? 0
+  }
+
+  get #wireBytes(): number {
+    return this.#queuedBytes + this.#pipedBytes
+  }
+
+  get #encoding(): EncoderStats {
+    const { encoder, pipe } = this.#parts
+    return pipe?.totals.with(encoder.stats()) ?? encoder.stats()
+  }
+
   readonly onProgress = (progress: ObjectProgress): void => {
     this.#ackedBytes = progress.ackedBytes
-    this.#release(progress.releasedBytes ?? 0)
-    // The transport has these and does not release them, so they are left to the garbage collector.
-    while ((this.#lentFrames[0]?.endBytes ?? Number.POSITIVE_INFINITY) <= progress.ackedBytes - UNRELEASED_BYTES) this.#lentFrames.shift()
     this.#onAcked?.()
   }
 
@@ -124,15 +137,15 @@ export class StateSender {
     await this.#push(streamHeader(migration))
     const decide = createPrecopyPolicy({ ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }), ...options })
     const steering = (): ExportSteering => this.#steering
+    const pipe = this.#parts.pipe?.forExport((frame) => this.#pushState(frame), this.#parts.signal)
     const control = {
       get steering(): ExportSteering {
         return steering()
       },
       stop: this.#stop.signal,
       signal: this.#parts.signal,
-      takesCopies: this.#parts.encoder.takesCopies === true,
       mayReturn,
-      ...withoutUndefined({ since, extensions: this.#parts.extensions }),
+      ...withoutUndefined({ since, extensions: this.#parts.extensions, pipe }),
     }
     let stoppedMs = 0
     let standstill: Workload['standstill']
@@ -156,7 +169,7 @@ export class StateSender {
           endedMs: this.#parts.context.clock.monotonicMs(),
           rounds,
           rawBytes: this.#rawBytes,
-          encoding: this.#parts.encoder.stats(),
+          encoding: this.#encoding,
         }
       }
     }
@@ -164,32 +177,26 @@ export class StateSender {
   }
 
   async #encode(chunk: StateChunk): Promise<void> {
-    const zeroBefore = this.#parts.encoder.stats().pages.zero
-    const frames = await this.#parts.encoder.encode(chunk)
-    const copy = chunk.kind === 'pages' ? chunk.copy : undefined
-    if (copy !== undefined && !frames.some((frame) => frame.buffer === copy.buffer.buffer)) copy.release()
-    for (const frame of frames) {
-      const pushed = this.#push(frame)
-      this.#frames++
-      const release = frame.buffer === copy?.buffer.buffer ? () => copy.release() : () => this.#parts.encoder.release?.(frame)
-      if (chunk.kind === 'pages') this.#lentFrames.push({ endBytes: this.#wireBytes, release })
-      await pushed
-    }
+    const isPiped = chunk.kind === 'pages' && chunk.placed !== undefined
+    if (!isPiped) for (const frame of await this.#parts.encoder.encode(chunk)) await this.#pushState(frame)
     if (chunk.kind !== 'pages') return
-    const rawBytes = copy === undefined ? chunk.bytes.length : chunk.pages.length * copy.pageBytes
+    const rawBytes = isPiped ? chunk.pages.length * PIPE_PAGE_BYTES : chunk.bytes.length
+    const zeroPages = this.#encoding.pages.zero
     this.#roundRawBytes += rawBytes
     this.#rawBytes += rawBytes
-    this.#roundZeroBytes += ((this.#parts.encoder.stats().pages.zero - zeroBefore) * rawBytes) / Math.max(1, chunk.pages.length)
+    this.#roundZeroBytes += ((zeroPages - this.#zeroPages) * rawBytes) / Math.max(1, chunk.pages.length)
+    this.#zeroPages = zeroPages
     this.#parts.notify('copying')
   }
 
-  #release(releasedBytes: number): void {
-    while ((this.#lentFrames[0]?.endBytes ?? Number.POSITIVE_INFINITY) <= releasedBytes) this.#lentFrames.shift()?.release()
+  #pushState(frame: Uint8Array): Promise<void> {
+    this.#frames++
+    return this.#push(frame)
   }
 
   async #push(frame: Uint8Array): Promise<void> {
     const header = frameHeader(frame)
-    this.#wireBytes += header.length + frame.length
+    this.#queuedBytes += header.length + frame.length
     this.#queue.push(header)
     this.#queue.push(frame)
     await this.#queue.waitForRoom()
@@ -271,7 +278,7 @@ export class StateSender {
    * this wait.
    */
   async #waitUntilAcked(): Promise<void> {
-    while (this.#ackedBytes < this.#wireBytes) {
+    while (this.#ackedBytes < this.#queuedBytes) {
       this.#parts.signal.throwIfAborted()
       await new Promise<void>((resolve) => (this.#onAcked = resolve))
     }

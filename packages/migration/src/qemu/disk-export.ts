@@ -1,9 +1,12 @@
-import type { Digest } from '@dwcp/interface'
+import type { Socket } from 'node:net'
+import type { Digest, PagePipe } from '@dwcp/interface'
+import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { pipeAll } from '../live/pipe-all.js'
 import type { MachineDefinition } from './definition.js'
 import { addBitmap, BITMAP, type DiskStatus, readDisks } from './disk-bitmaps.js'
 import { DISK_SOCKET, exportDisk } from './own-server.js'
 import type { QemuProcess } from './qemu-process.js'
-import { type DiskRange, NbdClient } from './stream/nbd-client.js'
+import { type DiskRange, diskRefusal, NbdClient } from './stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'
 
 /** Which parts of a disk a pass sends: those whose flags in a context of NBD pass a test. */
@@ -17,6 +20,8 @@ const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth
 const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
 
 const CHUNK_BYTES = 1 << 20
+/** A pipe is given so many pages at a time, which is as many as one of its runs can take. */
+const PIPED_PAGES = 1 << 16
 
 /**
  * Reads the disks of a running guest in passes, each with what was written since the one before began. It reads through QEMU's NBD server
@@ -26,10 +31,12 @@ export class DiskExport {
   readonly #qemu: QemuProcess
   readonly #definition: MachineDefinition
   readonly #signal: AbortSignal
+  readonly #pipe: PagePipe | undefined
   /** The engine encodes one while the other is read. */
   #buffers: readonly [Buffer, Buffer] = [Buffer.allocUnsafeSlow(CHUNK_BYTES), Buffer.allocUnsafeSlow(CHUNK_BYTES)]
 
-  constructor(qemu: QemuProcess, definition: MachineDefinition, signal: AbortSignal) {
+  constructor(qemu: QemuProcess, definition: MachineDefinition, signal: AbortSignal, pipe?: PagePipe) {
+    this.#pipe = pipe
     this.#qemu = qemu
     this.#definition = definition
     this.#signal = signal
@@ -68,33 +75,56 @@ export class DiskExport {
   }
 
   async *#read(region: number, { node, sizeBytes }: DiskStatus, selection: Selection): AsyncGenerator<PagesChunk, void, undefined> {
-    using client = await NbdClient.open(await this.#qemu.connect(DISK_SOCKET, this.#signal), node, selection.context)
-    let ranges: DiskRange[] = []
-    let pages: number[] = []
-    const readChunk = async (): Promise<PagesChunk> => {
-      const [buffer, other] = this.#buffers
-      this.#buffers = [other, buffer]
-      await client.read(ranges, buffer)
-      const chunk = { kind: 'pages', region, pages: Uint32Array.from(pages), bytes: buffer.subarray(0, pages.length * PAGE_BYTES) } as const
-      ranges = []
-      pages = []
-      return chunk
-    }
-    let nextPage = 0
-    for (let describedBytes = 0; describedBytes < sizeBytes; ) {
-      const asked = { offsetBytes: describedBytes, lengthBytes: sizeBytes - describedBytes }
-      for (const { flags, lengthBytes, offsetBytes } of await client.extents(asked, selection === WRITTEN)) {
-        describedBytes = Math.min(sizeBytes, offsetBytes + lengthBytes)
-        if (!selection.isSent(flags)) continue
-        const endPage = Math.ceil(describedBytes / PAGE_BYTES)
-        for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage; ) {
-          const count = Math.min(endPage - nextPage, CHUNK_BYTES / PAGE_BYTES - pages.length)
-          ranges.push({ offsetBytes: nextPage * PAGE_BYTES, lengthBytes: count * PAGE_BYTES })
-          for (let left = count; left > 0; left--) pages.push(nextPage++)
-          if (pages.length * PAGE_BYTES === CHUNK_BYTES) yield await readChunk()
+    const connect = (): Promise<Socket> => this.#qemu.connect(DISK_SOCKET, this.#signal)
+    using client = await NbdClient.open(await connect(), node, selection.context)
+    const pipe = this.#pipe
+    let sockets: readonly Socket[] | undefined
+    try {
+      for await (const pages of selectPages(client, sizeBytes, selection, pipe ? PIPED_PAGES : CHUNK_BYTES / PAGE_BYTES)) {
+        if (pipe === undefined) yield await this.#readChunk(client, region, pages)
+        else {
+          sockets ??= await NbdClient.openForPipe(connect, node, pipe.threads)
+          yield* pipeAll(pipe, region, nbdSource(sockets, diskRefusal), pages)
         }
       }
+    } finally {
+      for (const socket of sockets ?? []) socket.destroy()
     }
-    if (pages.length > 0) yield await readChunk()
   }
+
+  async #readChunk(client: NbdClient, region: number, pages: Uint32Array): Promise<PagesChunk> {
+    const ranges: DiskRange[] = []
+    for (let first = 0, end = 1; first < pages.length; first = end++) {
+      const page = pages[first] ?? 0
+      while (pages[end] === page + end - first) end++
+      ranges.push({ offsetBytes: page * PAGE_BYTES, lengthBytes: (end - first) * PAGE_BYTES })
+    }
+    const [buffer, other] = this.#buffers
+    this.#buffers = [other, buffer]
+    await client.read(ranges, buffer)
+    return { kind: 'pages', region, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
+  }
+}
+
+/** Yields the numbers of the pages that a pass sends, ascending and up to `most` at a time. */
+async function* selectPages(client: NbdClient, sizeBytes: number, selection: Selection, most: number): AsyncGenerator<Uint32Array> {
+  let pages = new Uint32Array(most)
+  let count = 0
+  let nextPage = 0
+  for (let describedBytes = 0; describedBytes < sizeBytes; ) {
+    const asked = { offsetBytes: describedBytes, lengthBytes: sizeBytes - describedBytes }
+    for (const { flags, lengthBytes, offsetBytes } of await client.extents(asked, selection === WRITTEN)) {
+      describedBytes = Math.min(sizeBytes, offsetBytes + lengthBytes)
+      if (!selection.isSent(flags)) continue
+      const endPage = Math.ceil(describedBytes / PAGE_BYTES)
+      for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage; ) {
+        pages[count++] = nextPage++
+        if (count < most) continue
+        yield pages
+        pages = new Uint32Array(most)
+        count = 0
+      }
+    }
+  }
+  if (count > 0) yield pages.subarray(0, count)
 }

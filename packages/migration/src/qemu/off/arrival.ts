@@ -1,4 +1,4 @@
-import type { Digest, Grant, HostedWorkload, HostingTarget, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, Grant, HostedWorkload, HostingTarget, PageSink, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { machineError } from '../errors.js'
 import { arrivingLineage, readLineage, writeLineage } from '../lineage.js'
 import type { MachineSite } from '../machine-site.js'
@@ -8,7 +8,6 @@ import { OffTarget } from './off-target.js'
 
 /** Receives a machine, whether it is on or off, and gives its disks their next generation. */
 export class Arrival implements HostingTarget {
-  readonly borrowsPages = true
   readonly #site: MachineSite
   readonly #running: MachineTarget
   #target: MachineTarget | OffTarget
@@ -62,6 +61,10 @@ export class Arrival implements HostingTarget {
 
   store(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void> {
     return this.#running.store(chunks, name)
+  }
+
+  async sink(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink | undefined> {
+    return this.#target === this.#running ? this.#running.sink(region, run) : undefined
   }
 
   sync(): Promise<void> {

@@ -1,6 +1,5 @@
 import { randomUUID } from 'node:crypto'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { DiskExport } from '../disk-export.js'
@@ -14,7 +13,8 @@ export interface ExportParts {
   readonly definition: MachineDefinition
   readonly memory: Region
   readonly pause: GuestPause
-  readonly hash: Hash
+  /** Gets the reader of the memory when QEMU has begun its stream. */
+  readonly onReader: (reader: StreamReader) => void
   /** Ends all connections of the export. */
   readonly signal: AbortSignal
 }
@@ -38,7 +38,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   let beganMs = performance.now()
   // The random part makes the digest of each transfer its own, since that also names a baseline.
   yield { kind: 'opaque', bytes: Buffer.from(`${randomUUID()} ${control.since ?? ''}`) }
-  const disks = new DiskExport(qemu, parts.definition, signal)
+  const disks = new DiskExport(qemu, parts.definition, signal, control.pipe)
   yield* disks.firstPass(control.since)
   for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2; ) {
     yield* disks.nextPass()
@@ -50,16 +50,25 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   await pause.look()
   let [passes, passesSeen] = [0, 1]
   let phase: 'running' | 'stopping' | 'ending' = 'running'
-  const countPass = (): void => void passes++
+  /** Ends a run of the pipe, so that the loop below decides how to go on. */
+  let attention = new AbortController()
+  const countPass = (): void => {
+    passes++
+    if (phase === 'running') attention.abort(null)
+  }
   qmp.events.on('MIGRATION_PASS', countPass)
   signal.addEventListener('abort', () => qmp.events.off('MIGRATION_PASS', countPass))
   let isAtSwitch = false
-  const atSwitch = qmp.migrationReaches('pre-switchover', signal).then(() => void (isAtSwitch = true))
+  const atSwitch = qmp.migrationReaches('pre-switchover', signal).then(() => {
+    isAtSwitch = true
+    attention.abort(null)
+  })
   // A failure also ends the stream.
   atSwitch.catch(() => undefined)
   const socket = await qemu.accept(MEMORY_SOCKET, signal, () => qmp.call('migrate', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }))
   const completed = qmp.migrationReaches('completed', signal)
-  const reader = await StreamReader.open(socket, parts.memory, control.takesCopies ? parts.hash : undefined)
+  const reader = await StreamReader.open(socket, parts.memory)
+  parts.onReader(reader)
   yield { kind: 'opaque', bytes: reader.head.bytes }
 
   async function* endRound(): AsyncGenerator<StateChunk, number, undefined> {
@@ -105,7 +114,11 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
       }
       continue
     }
-    yield* reader.section()
+    if (control.pipe === undefined) yield* reader.section()
+    else {
+      attention = new AbortController()
+      yield await reader.run(control.pipe, attention.signal)
+    }
   }
   yield* reader.flush()
   const devices = await reader.devices()

@@ -1,7 +1,6 @@
 import { statfs } from 'node:fs/promises'
-import { freemem } from 'node:os'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { memoryLimits, messageOf } from '@dwcp/base'
+import { messageOf } from '@dwcp/base'
 import {
   type Digest,
   DwcpError,
@@ -9,6 +8,7 @@ import {
   type HostedWorkload,
   type HostingTarget,
   isDwcpError,
+  type PageSink,
   type Region,
   type StateChunk,
   type WorkloadManifest,
@@ -31,6 +31,7 @@ import { type Launch, QemuProcess } from '../qemu-process.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
+import { freeMemoryBytes } from './guest-memory.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
 import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
 
@@ -49,7 +50,6 @@ const LAST_WORDS_MS = 1_000
 export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
   former: Digest | undefined
-  readonly borrowsPages = true
   readonly extensions: readonly string[] = [CONSOLE_EXTENSION]
   readonly #site: MachineSite
   readonly #connections = new AbortController()
@@ -61,6 +61,10 @@ export class MachineTarget implements HostingTarget {
   #prepared: Prepared | undefined
   #writer: StreamWriter | undefined
   #isToRun = true
+  /** Whether the first chunk has come, and has named the state that the disks here have. */
+  #isBaseChecked = false
+  /** Whether the state of the devices has come, which is the last. */
+  #isWhole = false
   #importing: Promise<unknown> | undefined
 
   constructor(site: MachineSite) {
@@ -87,6 +91,14 @@ export class MachineTarget implements HostingTarget {
       await disks.finish()
       if (this.#files?.hasDisks) this.former = name
     })
+  }
+
+  async sink(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink> {
+    this.#requireOpen()
+    if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
+    if (region > 0) return this.#require().disks.sink(region, run)
+    if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
+    return this.#writer.sink()
   }
 
   async sync(): Promise<void> {
@@ -177,19 +189,19 @@ export class MachineTarget implements HostingTarget {
     const digest = createTransferDigest(await loadHash())
     const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
     const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
-    let isWhole = false
     for await (const chunk of this.#afterOpening(chunks, digest.add)) {
       if ((chunk.kind !== 'pages' && chunk.kind !== 'opaque') || takeConsole(chunk)) continue
-      if (isWhole) throw invalid('there is more after the state of the devices')
+      this.#requireOpen()
       if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
       else if (this.#writer === undefined) {
         if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
         const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
         const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
         this.#writer = await StreamWriter.open(socket, chunk.bytes, { region: memory, isNew })
-      } else if (chunk.kind === 'pages') await this.#writer.pages(chunk.pages, chunk.bytes)
-      else {
-        isWhole = true
+      } else if (chunk.kind === 'pages') {
+        if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
+      } else {
+        this.#isWhole = true
         this.#isToRun = chunk.bytes[0] === 1
         // The devices find the disks as the guest has left them.
         await Promise.all([
@@ -198,20 +210,19 @@ export class MachineTarget implements HostingTarget {
         ])
       }
     }
-    if (!isWhole) throw invalid('it ends before the state of the devices')
+    if (!this.#isWhole) throw invalid('it ends before the state of the devices')
     await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value())])
     return digest.value()
   }
 
   /** Checks the first chunk, which names the state that the source builds on, and yields the others. */
   async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
-    let isFirst = true
     for await (const chunk of chunks) {
       onChunk?.(chunk)
-      if (!isFirst) yield chunk
+      if (this.#isBaseChecked) yield chunk
       else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
         throw invalid('it builds on other disks than this node has')
-      isFirst = false
+      this.#isBaseChecked = true
     }
   }
 
@@ -231,6 +242,10 @@ export class MachineTarget implements HostingTarget {
         error,
       )
     }
+  }
+
+  #requireOpen(): void {
+    if (this.#isWhole) throw invalid('there is more after the state of the devices')
   }
 
   #require(): Prepared {
@@ -291,8 +306,7 @@ async function requireRoom(directory: string, { memory, name }: MachineDefinitio
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
   const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
   if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`)
-  // QEMU inherits the cgroup of its node.
-  const freeBytes = Math.min(freemem(), ...memoryLimits('/').map((limit) => limit.freeBytes))
+  const freeBytes = freeMemoryBytes()
   if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
 }
 

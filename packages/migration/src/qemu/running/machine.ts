@@ -39,7 +39,9 @@ import { stopOwnServer } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
+import type { StreamReader } from '../stream/stream-reader.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
+import { readGuestMemory } from './guest-memory.js'
 import { exportMachine } from './machine-export.js'
 import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
 
@@ -77,6 +79,8 @@ export class Machine implements HostedWorkload {
   /** The drives as they were described to the target. */
   #drives: readonly Drive[] = []
   #pause: GuestPause | undefined
+  /** The reader of the last export, which knows the pages that have content. */
+  #reader: StreamReader | undefined
   /** The digest of the export that the guest is paused after. */
   #leftAs: Digest | undefined
   #letGo: Promise<void> | undefined
@@ -207,14 +211,21 @@ export class Machine implements HostedWorkload {
     return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
   }
 
+  async canPipe(): Promise<boolean> {
+    return true
+  }
+
+  async readMemory(): ReturnType<typeof readGuestMemory> {
+    return this.#reader && readGuestMemory(this.#qemu, this.#reader)
+  }
+
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#orders.requireIdle()
     const qemu = this.#qemu
     const definition = this.#definition
     const { prefetchAs, since } = control
     using over = new LinkedAbort(control.signal, qemu.qmp.closed)
-    const hash = await loadHash()
-    const digest = createTransferDigest(hash)
+    const digest = createTransferDigest(await loadHash())
     const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
     this.#pause = pause
     let unusedState = prefetchAs
@@ -232,9 +243,11 @@ export class Machine implements HostedWorkload {
         await addBitmap(qemu.qmp, definition, prefetchAs)
       }
       this.pendingBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since) + Math.min(definition.memory, qemu.residentBytes)
-      const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, hash, signal: over.signal }, control)
+      const onReader = (reader: StreamReader): void => void (this.#reader = reader)
+      const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, onReader, signal: over.signal }, control)
       const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, this.#files.directory) : chunks
-      for await (const chunk of readAhead(all, () => over.abort())) {
+      // A pipe sends its pages as it reads them, so it must not get ahead of the chunks before them.
+      for await (const chunk of control.pipe ? all : readAhead(all, () => over.abort())) {
         digest.add(chunk)
         if (chunk.kind === 'stopped') this.cable?.hold(pause.standstill?.stoppedForMs ?? 0)
         if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
@@ -250,6 +263,7 @@ export class Machine implements HostedWorkload {
       control.signal.throwIfAborted()
       throw await this.#causeOf(error)
     } finally {
+      over.abort()
       this.pendingBytes = undefined
       await pause.close()
       const undone = this.#leftAs === undefined ? this.#undoExport(unusedState === undefined ? [] : [unusedState]) : Promise.resolve()
@@ -305,6 +319,7 @@ export class Machine implements HostedWorkload {
   /** Leaves QEMU as it was before an export, also one of an earlier process. The machine belongs to this node. */
   async #undoExport(states: readonly Digest[]): Promise<void> {
     const { qmp } = this.#qemu
+    this.#reader = undefined
     try {
       await this.cable?.open()
       await letGuestRun(qmp, this.#files)

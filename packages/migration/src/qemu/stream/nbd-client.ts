@@ -48,17 +48,37 @@ export class NbdClient implements Disposable {
   }
 
   /** @param context - What `extents` reports, such as `base:allocation`. */
-  static async open(socket: Socket, name: string, context = 'base:allocation'): Promise<NbdClient> {
+  static open(socket: Socket, name: string, context = 'base:allocation'): Promise<NbdClient> {
+    const contexts = new ByteWriter().u32(name.length).raw(Buffer.from(name)).u32(1).u32(context.length).raw(Buffer.from(context)).finish()
+    return NbdClient.#negotiate(socket, name, [
+      [OPTION.extendedHeaders, Buffer.alloc(0)],
+      [OPTION.structuredReply, Buffer.alloc(0)],
+      [OPTION.setMetaContext, contexts],
+    ])
+  }
+
+  /** Opens a connection for each thread of a pipe, which reads or writes by itself. */
+  static openForPipe(connect: () => Promise<Socket>, name: string, threads: number): Promise<readonly Socket[]> {
+    const open = async (): Promise<Socket> => {
+      const client = await NbdClient.#negotiate(await connect(), name, [])
+      client.#input.handOver()
+      return client.#socket
+    }
+    return Promise.all(Array.from({ length: threads }, open))
+  }
+
+  static async #negotiate(
+    socket: Socket,
+    name: string,
+    options: readonly (readonly [type: number, data: Uint8Array])[],
+  ): Promise<NbdClient> {
     const client = new NbdClient(socket)
     const input = client.#input
     await input.read(18)
-    const contexts = new ByteWriter().u32(name.length).raw(Buffer.from(name)).u32(1).u32(context.length).raw(Buffer.from(context)).finish()
     const hello = new ByteWriter().u32(FIXED_NEWSTYLE_WITHOUT_ZEROES)
-    const option = (type: number, data: Uint8Array): unknown => hello.raw(Buffer.from('IHAVEOPT')).u32(type).u32(data.length).raw(data)
-    option(OPTION.extendedHeaders, Buffer.alloc(0))
-    option(OPTION.structuredReply, Buffer.alloc(0))
-    option(OPTION.setMetaContext, contexts)
-    option(OPTION.go, new ByteWriter().u32(name.length).raw(Buffer.from(name)).u16(0).finish())
+    const go = new ByteWriter().u32(name.length).raw(Buffer.from(name)).u16(0).finish()
+    for (const [type, data] of [...options, [OPTION.go, go] as const])
+      hello.raw(Buffer.from('IHAVEOPT')).u32(type).u32(data.length).raw(data)
     socket.write(hello.finish())
     for (let isDone = false; !isDone; ) {
       const reply = await input.read(20)
@@ -166,8 +186,9 @@ export class NbdClient implements Disposable {
 
 /** The protocol has the error numbers of Linux. */
 function diskError(number: number): Error {
-  return new DwcpError(
-    'ERR_MACHINE_DISKS',
-    `QEMU could not read or write the disk: ${getSystemErrorMap().get(-number)?.[1] ?? `error ${number}`}`,
-  )
+  return diskRefusal(getSystemErrorMap().get(-number)?.[1] ?? `error ${number}`)
+}
+
+export function diskRefusal(reason: string): Error {
+  return new DwcpError('ERR_MACHINE_DISKS', `QEMU could not read or write the disk: ${reason.toLowerCase()}`)
 }

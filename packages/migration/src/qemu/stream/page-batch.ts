@@ -1,17 +1,12 @@
-import type { Hash } from '@dwcp/native-rdma/hash'
 import { BufferPool } from '../../wasm/buffer-pool.js'
 import { PAGE_BYTES, type PagesChunk } from './stream-format.js'
 
-/** The size of the first batch, which gives the link work soon, and of all batches that are sent raw, which then stay in the cache. */
+/** The size of the first batch, which gives the link work soon. */
 const SMALL_PAGES = 256
-/** Batches that are packed have this size. Larger ones save hardly any bytes, and leave the link idle between their frames. */
+/** Later batches have this size. Larger ones save hardly any bytes, and leave the link idle between their frames. */
 const LARGE_PAGES = 512
-/** The room before and after the pages, in which an encoder makes a frame of them without a copy. */
-const HEAD_BYTES = 4096
-const TAIL_BYTES = 16
-const SPARE_BUFFERS = 16
+const SPARE_BUFFERS = 2
 const [NEVER_SENT, SENT] = [0, -1]
-const NOTHING = new Uint8Array(0)
 const ZEROS = new Uint8Array(PAGE_BYTES)
 
 /**
@@ -22,20 +17,15 @@ const ZEROS = new Uint8Array(PAGE_BYTES)
 export class PageBatch {
   /** For each page, its place in this batch counted from 1, or whether an earlier batch had it. */
   readonly #places: Int32Array
-  readonly #hash: Hash | undefined
-  readonly #pool: BufferPool
+  readonly #pool = new BufferPool(offsetOf(LARGE_PAGES), SPARE_BUFFERS)
   readonly #lent: ArrayBufferLike[] = []
   #pages: number[] = []
   #isAscending = true
   #maxPages = SMALL_PAGES
-  #buffer: Buffer
+  #buffer: Buffer = Buffer.from(this.#pool.take())
 
-  /** @param hash - With it, the chunks have a `copy` in the place of their bytes. */
-  constructor(regionPages: number, hash: Hash | undefined) {
+  constructor(regionPages: number) {
     this.#places = new Int32Array(regionPages)
-    this.#hash = hash
-    this.#pool = new BufferPool(offsetOf(hash ? SMALL_PAGES : LARGE_PAGES) + TAIL_BYTES, SPARE_BUFFERS)
-    this.#buffer = Buffer.from(this.#pool.take())
   }
 
   get isFull(): boolean {
@@ -58,24 +48,11 @@ export class PageBatch {
     this.#markAsSent(pages)
     this.#pages = []
     this.#isAscending = true
-    const bytes = buffer.subarray(HEAD_BYTES, offsetOf(pages.length))
-    if (this.#hash === undefined) {
-      this.#maxPages = Math.min(LARGE_PAGES, 2 * this.#maxPages)
-      this.#lent.push(buffer.buffer)
-      for (const former of this.#lent.splice(0, this.#lent.length - 2)) this.#pool.giveBack(former)
-    }
+    this.#maxPages = LARGE_PAGES
+    this.#lent.push(buffer.buffer)
+    for (const former of this.#lent.splice(0, this.#lent.length - 2)) this.#pool.giveBack(former)
     if (buffer === this.#buffer) this.#buffer = Buffer.from(this.#pool.take())
-    if (this.#hash === undefined) return yield { kind: 'pages', region: 0, pages, bytes }
-    const copy = {
-      pageBytes: PAGE_BYTES,
-      hashes: this.#hash.hashPages(bytes, PAGE_BYTES),
-      held: new Uint8Array(pages.length).fill(1),
-      buffer,
-      offsetBytes: HEAD_BYTES,
-      lengthBytes: bytes.length,
-      release: (): void => this.#pool.giveBack(buffer.buffer),
-    }
-    yield { kind: 'pages', region: 0, pages, bytes: NOTHING, copy }
+    yield { kind: 'pages', region: 0, pages, bytes: buffer.subarray(0, offsetOf(pages.length)) }
   }
 
   /** This loop has a function of its own, so that V8 does not compile all of `take` for it. */
@@ -102,5 +79,5 @@ export class PageBatch {
 }
 
 function offsetOf(index: number): number {
-  return HEAD_BYTES + index * PAGE_BYTES
+  return index * PAGE_BYTES
 }

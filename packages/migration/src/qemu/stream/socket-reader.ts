@@ -96,6 +96,21 @@ export class SocketReader {
     }
   }
 
+  /** Stops reading, so that a pipe can go on. Returns what has been read and not been used. */
+  handOver(): Buffer {
+    this.#socket.pause()
+    const unused = Buffer.concat([this.bytes.subarray(this.at), ...this.#pieces.splice(0)])
+    this.takeBack(Buffer.alloc(0))
+    return unused
+  }
+
+  /** Goes on after `handOver`, with what the pipe has read and not used. */
+  takeBack(unused: Uint8Array): void {
+    this.bytes = Buffer.from(unused)
+    this.at = 0
+    this.#waitingBytes = 0
+  }
+
   /** Reads until the socket closes. Undefined if that gives more than `maxBytes`. */
   async rest(maxBytes: number): Promise<Buffer | undefined> {
     await this.arrived(maxBytes + 1)

@@ -1,5 +1,6 @@
 // QEMU's migration stream with one channel, as docs/wire/machines.md describes it. All numbers are big-endian.
 import { DwcpError, type Region, type StateChunk } from '@dwcp/interface'
+import type { QemuLayout } from '@dwcp/native-rdma/pipe'
 
 export type PagesChunk = Extract<StateChunk, { kind: 'pages' }>
 
@@ -77,6 +78,11 @@ export async function readHead(read: (length: number) => Promise<Buffer>, region
   if (firstPage !== pages || (await keep(8)).readBigUInt64BE() !== BigInt(PAGE_FLAG.endOfSection))
     throw unknownInStream('more than names and lengths in its list of blocks')
   return { bytes: Buffer.concat([...kept, footerOf(sectionId)]), sectionId, blocks, pages }
+}
+
+/** Describes the sections of memory to a pipe. */
+export function layoutOf({ blocks, sectionId }: StreamHead): QemuLayout {
+  return { blocks, sectionId: sectionId.readUInt32BE() }
 }
 
 export function footerOf(sectionId: Buffer): Buffer {

@@ -1,7 +1,6 @@
 import type { Socket } from 'node:net'
 import { PassThrough, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
-import { loadHash } from '@dwcp/native-rdma/hash'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { PAGE_BYTES, regionOf } from './stream-format.ts'
@@ -32,11 +31,11 @@ function streamOf(passes: readonly (readonly (readonly [number, number])[])[]): 
 }
 
 /** Reads a stream that comes in pieces of this length, and writes it again. */
-async function pass(stream: Buffer, pieceBytes: number, copies: boolean) {
+async function pass(stream: Buffer, pieceBytes: number) {
   const pieces = Array.from({ length: Math.ceil(stream.length / pieceBytes) }, (_, at) =>
     stream.subarray(at * pieceBytes, (at + 1) * pieceBytes),
   )
-  const reader = await StreamReader.open(Readable.from(pieces) as Socket, region, copies ? await loadHash() : undefined)
+  const reader = await StreamReader.open(Readable.from(pieces) as Socket, region)
   const out = new PassThrough({ transform: (bytes, _, done) => done(null, Buffer.from(bytes)) })
   const written = buffer(out)
   const writer = await StreamWriter.open(out as unknown as Socket, reader.head.bytes, { region, isNew: true })
@@ -45,12 +44,10 @@ async function pass(stream: Buffer, pieceBytes: number, copies: boolean) {
     while (!reader.isAtDevices) yield* reader.section()
     yield* reader.flush()
   }
-  for await (const { pages, copy, bytes: plain } of chunks()) {
-    const bytes = copy?.buffer.subarray(copy.offsetBytes, copy.offsetBytes + copy.lengthBytes) ?? plain
+  for await (const { pages, bytes } of chunks()) {
     expect([...pages]).toEqual([...new Set(pages)].sort((one, other) => one - other))
     for (const [index, page] of pages.entries()) fills[page] = bytes[(index + 1) * PAGE_BYTES - 1] ?? 0
     await writer.pages(pages, bytes)
-    copy?.release()
   }
   await writer.end(await reader.devices())
   return { fills, written: await written }
@@ -60,13 +57,13 @@ test('gives the last content of each page, and writes a stream that means the sa
   const write = fc.tuple(fc.nat(603), fc.nat(3))
   const passes = fc.array(fc.array(write, { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
   await fc.assert(
-    fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), fc.boolean(), async (all, pieceBytes, copies) => {
+    fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), async (all, pieceBytes) => {
       const expected = new Uint8Array(604)
       for (const [page, fill] of all.flat()) expected[page] = fill
-      const first = await pass(streamOf(all), pieceBytes, copies)
+      const first = await pass(streamOf(all), pieceBytes)
       expect(first.fills).toEqual(expected)
       expect(first.written.subarray(-7).toString()).toBe('devices')
-      expect((await pass(first.written, pieceBytes, false)).fills).toEqual(expected)
+      expect((await pass(first.written, pieceBytes)).fills).toEqual(expected)
     }),
     { numRuns: 10 },
   )
@@ -75,7 +72,7 @@ test('gives the last content of each page, and writes a stream that means the sa
 test('refuses a stream that is cut anywhere before its devices', async () => {
   const stream = streamOf([[[1, 0]], [[601, 0]]])
   for (let length = 0; length < stream.length - 'devices'.length; length++)
-    await expect(pass(stream.subarray(0, length), 3, false)).rejects.toThrow('ended early')
+    await expect(pass(stream.subarray(0, length), 3)).rejects.toThrow('ended early')
 })
 
 test.each([
@@ -88,5 +85,5 @@ test.each([
 ])('refuses a stream in which %s is %s', async (right, wrong, what) => {
   const stream = streamOf([[[1, 0]], []])
   stream.set(hex(wrong), stream.lastIndexOf(hex(right)))
-  await expect(pass(stream, 64, false)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
+  await expect(pass(stream, 64)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
 })

@@ -1,10 +1,11 @@
 import type { Socket } from 'node:net'
-import type { Region } from '@dwcp/interface'
-import type { Hash } from '@dwcp/native-rdma/hash'
+import type { PagePipe, Region } from '@dwcp/interface'
+import { type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
 import { PageBatch } from './page-batch.js'
 import { SocketReader } from './socket-reader.js'
 import {
   footerOf,
+  layoutOf,
   PAGE_BYTES,
   PAGE_FLAG,
   type PagesChunk,
@@ -20,59 +21,73 @@ import {
 const MAX_DEVICE_BYTES = 60 << 20
 const FOOTER_BYTES = 5
 const ADDRESS_BYTES = 8
-const SAME_BLOCK_ZERO = PAGE_FLAG.sameBlock | PAGE_FLAG.zero
-const SAME_BLOCK_FULL = PAGE_FLAG.sameBlock | PAGE_FLAG.full
 
 /**
- * Turns QEMU's migration stream into chunks: `head` first, then `section` until `isAtDevices`, then `flush` and `devices`. It reads only
- * when it is asked to, so QEMU makes its passes as fast as the link carries them.
+ * Turns QEMU's migration stream into chunks: `head` first, then `section` or `run` until `isAtDevices`, then `flush` and `devices`. It reads
+ * only when it is asked to, so QEMU makes its passes as fast as the link carries them.
  */
 export class StreamReader {
-  /** Whether the last section of memory has begun. QEMU has stopped its guest by then. */
+  /** Whether `section` has begun the last section of memory, or `run` has finished it. QEMU has stopped its guest by then. */
   isAtDevices = false
   /** The target must get its bytes, with the list of blocks, as an opaque chunk before any page. */
   readonly head: StreamHead
   readonly #input: SocketReader
-  readonly #batch: PageBatch
+  readonly #socket: Socket
+  #batch: PageBatch | undefined
+  #source: QemuSource | undefined
+  /** Set while a pipe has the stream: the type of the section that it was given. */
+  #pipedSection: number | undefined
   /** Commands among the pages, which the target gets with the devices. */
   readonly #commands: Buffer[] = []
   #block: RamBlock | undefined
   #readPages = 0
 
-  private constructor(input: SocketReader, head: StreamHead, batch: PageBatch) {
+  private constructor(socket: Socket, input: SocketReader, head: StreamHead) {
+    this.#socket = socket
     this.#input = input
     this.head = head
-    this.#batch = batch
   }
 
-  /** @param hash - With it, the chunks have a `copy` in the place of their bytes (`ExportControl.takesCopies`). */
-  static async open(socket: Socket, region: Region, hash?: Hash): Promise<StreamReader> {
+  static async open(socket: Socket, region: Region): Promise<StreamReader> {
     const input = new SocketReader(socket)
-    const head = await readHead((length) => input.read(length), region)
-    return new StreamReader(input, head, new PageBatch(head.pages, hash))
+    return new StreamReader(socket, input, await readHead((length) => input.read(length), region))
   }
 
-  /** Resolves when the next section has begun to come, or the stream has ended. */
-  nextSection(): Promise<void> {
-    return this.#input.arrived(FOOTER_BYTES + 1)
+  /** Resolves when the next section has begun to come, or the stream has ended. A pipe that has the stream waits by itself. */
+  async nextSection(): Promise<void> {
+    if (this.#pipedSection === undefined) await this.#input.arrived(FOOTER_BYTES + 1)
   }
 
   /** Reads one section of memory, and yields the batches that it fills. */
   async *section(): AsyncGenerator<PagesChunk, void, undefined> {
-    const input = this.#input
-    await this.#readFooter()
-    let type = (await input.read(1)).readUInt8()
-    for (; type === SECTION.command; type = (await input.read(1)).readUInt8()) {
-      const fields = await input.read(4)
-      this.#commands.push(Buffer.concat([Uint8Array.of(type), fields, await input.read(fields.readUInt16BE(2))]))
+    this.isAtDevices = (await this.#enterSection()) === SECTION.end
+    const batch = (this.#batch ??= new PageBatch(this.head.pages))
+    for (let next = this.#takePages(batch); next !== 'end'; next = this.#takePages(batch)) {
+      if (next === 'full') yield* batch.take()
+      else await this.#input.need(next)
     }
-    if ((type !== SECTION.part && type !== SECTION.end) || !(await input.read(4)).equals(this.head.sectionId))
-      throw unknownInStream(`a section of type ${type} among the pages`)
-    this.isAtDevices = type === SECTION.end
-    for (let next = this.#takePages(); next !== 'end'; next = this.#takePages()) {
-      if (next === 'full') yield* this.#batch.take()
-      else await input.need(next)
+  }
+
+  /** Sends the next pages through a pipe, which goes from section to section until its run is over. */
+  async run(pipe: PagePipe, until: AbortSignal): Promise<PagesChunk> {
+    const source = (this.#source ??= qemuSource(this.#socket, layoutOf(this.head), unknownInStream))
+    if (this.#pipedSection === undefined) {
+      this.#pipedSection = await this.#enterSection()
+      source.enter(this.#input.handOver(), this.#pipedSection === SECTION.end)
     }
+    const chunk = await pipe.send(0, source, { until })
+    this.#readPages += chunk.pages.length
+    const unused = source.leave()
+    if (unused === undefined) return chunk
+    this.#input.takeBack(unused)
+    this.isAtDevices = this.#pipedSection === SECTION.end
+    this.#pipedSection = undefined
+    return chunk
+  }
+
+  /** The pages that had content when a pipe last read them. */
+  pagesWithContent(): Uint32Array {
+    return this.#source?.pagesWithContent() ?? new Uint32Array(0)
   }
 
   /** Returns the bytes of the pages with content that were read since the last call. */
@@ -84,7 +99,7 @@ export class StreamReader {
 
   /** Yields the pages that have been read and have not filled a batch. */
   flush(): Iterable<PagesChunk> {
-    return this.#batch.take()
+    return this.#batch?.take() ?? []
   }
 
   /** Reads to the end. The target must get the result as an opaque chunk after all pages. */
@@ -95,14 +110,28 @@ export class StreamReader {
     return Buffer.concat([...this.#commands, ...sectionAround(SECTION.end, this.head.sectionId), rest])
   }
 
+  /** Reads up to the first page of the next section of memory. @returns its type */
+  async #enterSection(): Promise<number> {
+    const input = this.#input
+    await this.#readFooter()
+    let type = (await input.read(1)).readUInt8()
+    for (; type === SECTION.command; type = (await input.read(1)).readUInt8()) {
+      const fields = await input.read(4)
+      this.#commands.push(Buffer.concat([Uint8Array.of(type), fields, await input.read(fields.readUInt16BE(2))]))
+    }
+    if ((type !== SECTION.part && type !== SECTION.end) || !(await input.read(4)).equals(this.head.sectionId))
+      throw unknownInStream(`a section of type ${type} among the pages`)
+    return type
+  }
+
   async #readFooter(): Promise<void> {
     if (!(await this.#input.read(FOOTER_BYTES)).equals(footerOf(this.head.sectionId))) throw unknownInStream('a section without its footer')
   }
 
   /** Takes pages for as long as they are there. @returns why it stopped, or how many bytes the next page needs */
-  #takePages(): 'end' | 'full' | number {
+  #takePages(batch: PageBatch): 'end' | 'full' | number {
     const input = this.#input
-    while (!this.#batch.isFull) {
+    while (!batch.isFull) {
       if (!input.has(ADDRESS_BYTES)) return ADDRESS_BYTES
       const flags = input.bytes.readUInt16BE(input.at + ADDRESS_BYTES - 2) & (PAGE_BYTES - 1)
       if (flags === PAGE_FLAG.endOfSection) {
@@ -121,36 +150,17 @@ export class StreamReader {
         const name = bytes.toString('latin1', input.at + ADDRESS_BYTES + 1, input.at + contentAt)
         this.#block = this.head.blocks.find((block) => block.name === name)
       }
-      if (this.#block === undefined) throw unknownInStream('a page outside of its blocks')
-      input.at = this.#takeRun(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), input.at, contentAt, this.#block)
+      const address = bytes.readUIntBE(input.at + 1, ADDRESS_BYTES - 2)
+      const index = bytes.readUInt8(input.at) === 0 ? Math.floor(address / (PAGE_BYTES >> 8)) : Number.POSITIVE_INFINITY
+      if (this.#block === undefined || index >= this.#block.pages) throw unknownInStream('a page outside of its blocks')
+      const content = bytes.subarray(input.at + contentAt, input.at + length)
+      if (kind === PAGE_FLAG.full) {
+        batch.add(this.#block.firstPage + index, content)
+        this.#readPages++
+      } else if (content[0] === 0) batch.addZeros(this.#block.firstPage + index)
+      else throw unknownInStream('a page that is filled with another byte than zero')
+      input.at += length
     }
     return 'full'
-  }
-
-  /**
-   * Takes the page at `start`, and those of the same block that follow whole in `view`. Each move begins with cold code, so this
-   * loop is kept free of rare cases: V8 would compile it again for each of them.
-   *
-   * @returns where the pages end
-   */
-  #takeRun(view: DataView, start: number, firstContentAt: number, { firstPage, pages }: RamBlock): number {
-    const batch = this.#batch
-    const lastStart = view.byteLength - ADDRESS_BYTES - PAGE_BYTES
-    // Bounded by the length of the view.
-    for (let at = start, contentAt = start + firstContentAt; ; contentAt = at + ADDRESS_BYTES) {
-      const index = view.getUint32(at) * 2 ** 20 + view.getUint16(at + 4) * 16 + (view.getUint8(at + 6) >> 4)
-      if (index >= pages) throw unknownInStream('a page outside of its blocks')
-      if (view.getUint8(at + 7) & PAGE_FLAG.full) {
-        batch.add(firstPage + index, new Uint8Array(view.buffer, view.byteOffset + contentAt, PAGE_BYTES))
-        this.#readPages++
-        at = contentAt + PAGE_BYTES
-      } else {
-        if (view.getUint8(contentAt) !== 0) throw unknownInStream('a page that is filled with another byte than zero')
-        batch.addZeros(firstPage + index)
-        at = contentAt + 1
-      }
-      const flags = at > lastStart || batch.isFull ? 0 : view.getUint16(at + 6) & (PAGE_BYTES - 1)
-      if (flags !== SAME_BLOCK_ZERO && flags !== SAME_BLOCK_FULL) return at
-    }
   }
 }

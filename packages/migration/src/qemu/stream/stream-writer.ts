@@ -1,6 +1,7 @@
 import type { Socket } from 'node:net'
-import { DwcpError, type Region } from '@dwcp/interface'
-import { PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
+import { DwcpError, type PageSink, type Region } from '@dwcp/interface'
+import { qemuSink } from '@dwcp/native-rdma/pipe'
+import { layoutOf, PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
 
 /** Pages are written in sections of up to this size. One holds a whole batch, so that QEMU loads it while the next is decoded. */
 const SECTION_PAGES = 512
@@ -10,7 +11,7 @@ const ZERO_RECORD_BYTES = 9
 /** The block that QEMU makes of `-m`. */
 const MAIN_BLOCK = 'pc.ram'
 
-/** Turns chunks into a migration stream that means the same as the source's: `open` with the head, then `pages`, then `end`. */
+/** Turns chunks into a migration stream that means the same as the source's: `open` with the head, then `pages` or `sink`, then `end`. */
 export class StreamWriter {
   readonly #socket: Socket
   readonly #head: StreamHead
@@ -59,6 +60,12 @@ export class StreamWriter {
         return at
       })
     }
+  }
+
+  /** Returns where a pipe writes its next run. Nothing else may be written during that. */
+  async sink(): Promise<PageSink> {
+    await this.#written
+    return qemuSink(this.#socket, layoutOf(this.#head))
   }
 
   /** Resolves when the socket has taken all pages so far. */

@@ -22,7 +22,7 @@ export function createTransferDigest(hash: Hash): TransferDigest {
       }
       if (chunk.kind !== 'pages') return
       places.update(placesOf(chunk.region, chunk.pages))
-      contents.update(chunk.copy?.hashes ?? hash.hashPages(chunk.bytes, PAGE_BYTES))
+      contents.update(chunk.placed ?? hash.hashPages(chunk.bytes, PAGE_BYTES))
     },
     value: () => `xxh3-128:${Buffer.from(hash.xxh3_128(Buffer.concat([places.digest(), contents.digest()]))).toString('hex')}`,
   }

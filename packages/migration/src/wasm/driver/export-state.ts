@@ -6,7 +6,7 @@ import { batchesOf, PAGE_BYTES, pageRange, union } from '../page-lists.js'
 import { createPageTree } from '../page-tree.js'
 import { opaqueParts } from '../state-parts.js'
 import type { CheckpointEnd } from '../worker/recorder.js'
-import { chunksByJobs, chunksByWorker } from './page-chunks.js'
+import { chunksByPipe, chunksByWorker } from './page-chunks.js'
 import { type ParkedWorkload } from './parking.js'
 import type { WorkerThread } from './worker-thread.js'
 
@@ -53,8 +53,8 @@ export async function* exportState(source: ExportSource, control: ExportControl,
     tree.opaque(bytes)
     return { kind: 'opaque', bytes }
   }
-  const lent = control.takesCopies || control.mayReturn ? await thread.call('lend', 0, { signal }) : undefined
-  const chunks = lent && control.takesCopies ? chunksByJobs(lent, tree, signal) : chunksByWorker(thread, tree, signal)
+  const lent = control.pipe || control.mayReturn ? await thread.call('lend', 0, { signal }) : undefined
+  const chunks = lent && control.pipe ? chunksByPipe(control.pipe, lent, tree) : chunksByWorker(thread, tree, signal)
   let { onCheckpoint } = source
   async function* checkpoint(unsent: Uint32Array, then: OnCheckpoint): AsyncGenerator<StateChunk> {
     const rest = await thread.call('copyRest', { pages: unsent, hashes: needsRecheck ? tree.hashes(0) : undefined }, { signal })
@@ -80,7 +80,7 @@ export async function* exportState(source: ExportSource, control: ExportControl,
       let sent = 0
       for await (const chunk of chunks(unsent)) {
         // Pages that were copied ahead before the stop are copied again after it. That costs one or two MiB, and is always right.
-        if (control.stop.aborted) break
+        if (control.stop.aborted && chunk.placed === undefined) break
         sent += chunk.pages.length
         yield chunk
         signal.throwIfAborted()

@@ -1,5 +1,6 @@
-import type { LentMemory, StateChunk } from '@dwcp/interface'
-import { copyPages } from '@dwcp/native-rdma/memory'
+import type { LentMemory, PagePipe, StateChunk } from '@dwcp/interface'
+import { memorySource } from '@dwcp/native-rdma/pipe'
+import { pipeAll } from '../../live/pipe-all.js'
 import { BufferPool } from '../buffer-pool.js'
 import { BATCH_PAGES, PAGE_BYTES } from '../page-lists.js'
 import type { PageTree } from '../page-tree.js'
@@ -18,12 +19,6 @@ export type PageChunks = (pages: Uint32Array) => AsyncIterable<PagesChunk>
  * program.
  */
 const COPIES_AHEAD = 2
-/** How many buffers are kept for further copies: as many as are on their way at the same time on a fast link. */
-const SPARE_COPIES = 16
-/** The longest head of a frame: that of a batch in which every run has one page. */
-const HEAD_BYTES = 64 + 8 * BATCH_PAGES
-const CHECK_BYTES = 16
-const NOTHING = new Uint8Array(0)
 
 /** Lets the worker copy pages between two slices. Their bytes are lent until the next chunk is asked for. */
 export function chunksByWorker(thread: WorkerThread, tree: PageTree, signal: AbortSignal): PageChunks {
@@ -42,30 +37,23 @@ export function chunksByWorker(thread: WorkerThread, tree: PageTree, signal: Abo
   }
 }
 
-/** Lets native jobs copy pages while the program runs. The buffers come back when their frames have arrived. */
-export function chunksByJobs(memory: LentMemory, tree: PageTree, signal: AbortSignal): PageChunks {
-  const buffers = new BufferPool(HEAD_BYTES + BATCH_PAGES * PAGE_BYTES + CHECK_BYTES, SPARE_COPIES)
-  const copy = async (pages: Uint32Array): Promise<NonNullable<PagesChunk['copy']>> => {
-    const buffer = new Uint8Array(buffers.take())
-    const options = { pageBytes: PAGE_BYTES, offsetBytes: HEAD_BYTES, signal }
-    const { count, ...told } = await copyPages(memory, pages, buffer, options)
-    const release = (): void => buffers.giveBack(buffer.buffer)
-    return { ...told, pageBytes: PAGE_BYTES, buffer, offsetBytes: HEAD_BYTES, lengthBytes: count * PAGE_BYTES, release }
-  }
+/** Lets a pipe read the pages while the program runs. */
+export function chunksByPipe(pipe: PagePipe, memory: LentMemory, tree: PageTree): PageChunks {
+  const source = memorySource(memory)
   return async function* (pages) {
-    for await (const { batch, copied } of copyAhead(pages, copy)) {
-      tree.set(0, batch, copied.hashes)
-      yield { kind: 'pages', region: 0, pages: batch, bytes: NOTHING, copy: copied }
+    for await (const chunk of pipeAll(pipe, 0, source, pages)) {
+      tree.set(0, chunk.pages, chunk.placed)
+      yield chunk
     }
   }
 }
 
 /** Copies pages in batches, and begins some of them before the reader asks for them. */
-async function* copyAhead<Copy>(
+async function* copyAhead(
   pages: Uint32Array,
-  copy: (batch: Uint32Array) => Promise<Copy>,
-): AsyncGenerator<{ readonly batch: Uint32Array; readonly copied: Copy }, void, undefined> {
-  const begun: { readonly batch: Uint32Array; readonly copying: Promise<Copy> }[] = []
+  copy: (batch: Uint32Array) => Promise<Uint8Array>,
+): AsyncGenerator<{ readonly batch: Uint32Array; readonly copied: Uint8Array }, void, undefined> {
+  const begun: { readonly batch: Uint32Array; readonly copying: Promise<Uint8Array> }[] = []
   let next = 0
   const begin = (): void => {
     if (next >= pages.length) return

@@ -1,5 +1,6 @@
-import type { Digest, Grant, LentMemory, Region, StateChunk, WorkloadManifest, WorkloadTarget } from '@dwcp/interface'
+import type { Digest, Grant, LentMemory, PageSink, Region, StateChunk, WorkloadManifest, WorkloadTarget } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
+import { memorySink } from '@dwcp/native-rdma/pipe'
 import { BufferPool } from '../buffer-pool.js'
 import { invalidState, unsupported, wasmError } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
@@ -130,6 +131,11 @@ export class WasmTarget implements WorkloadTarget {
 
   async memory(region: number, lengthBytes: number): Promise<LentMemory | undefined> {
     return this.#reader?.memory(region, lengthBytes)
+  }
+
+  async sink(region: number, { lengthBytes }: { readonly lengthBytes: number }): Promise<PageSink | undefined> {
+    const memory = await this.memory(region, lengthBytes)
+    return memory && memorySink({ ...memory, lengthBytes })
   }
 
   async start(grant: Grant): Promise<WasmWorkload> {

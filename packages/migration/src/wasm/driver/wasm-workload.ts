@@ -2,9 +2,10 @@ import { isUint8Array } from 'node:util/types'
 import { checkInteger } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
+import { memorySource } from '@dwcp/native-rdma/pipe'
 import { type WasmErrorCode, wasmError } from '../errors.js'
 import { abiOf } from '../module/class-module.js'
-import { PAGE_BYTES } from '../page-lists.js'
+import { PAGE_BYTES, pageRange } from '../page-lists.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { MAX_CLIENT_NAME_BYTES } from '../worker/host-state.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
@@ -115,6 +116,17 @@ export class WorkerWasmWorkload implements WasmWorkload {
       regions: [{ pageBytes: PAGE_BYTES, lengthBytes: memoryBytes, maxLengthBytes: this.#options.maxMemoryBytes }],
       requires: { abi: abiOf(this.module) },
     }
+  }
+
+  async canPipe(): Promise<boolean> {
+    return (await this.#thread.call('lend', 0)) !== undefined
+  }
+
+  async readMemory(): ReturnType<NonNullable<Workload['readMemory']>> {
+    // A memory that will be parked is a better baseline than any copy.
+    if (this.#exported !== undefined && this.#options.parking !== undefined) return undefined
+    const lent = await this.#thread.call('lend', 0)
+    return lent && { source: memorySource(lent), pages: pageRange(0, lent.lengthBytes / PAGE_BYTES) }
   }
 
   async start(_grant?: Grant): Promise<void> {

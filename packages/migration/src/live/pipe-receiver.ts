@@ -1,0 +1,64 @@
+import { onAbort } from '@dwcp/base'
+import { type BaselineImage, DwcpError, type Lanes, type PipedPages } from '@dwcp/interface'
+import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import type { IncomingParts } from './incoming-migration.js'
+import type { MigrationContext } from './migration-context.js'
+import { PIPE_PAGE_BYTES, type PipeRun } from './pipe-frame.js'
+import { PipeTotals } from './pipe-totals.js'
+
+const NOTHING = new Uint8Array(0)
+
+/** The target's end of the pipe of one migration. The source decides whether it is used. */
+export class PipeReceiver implements Disposable {
+  /** Whether pages have come past the decoder, whose image then lacks them. */
+  isUsed = false
+  readonly #context: MigrationContext
+  readonly #parts: IncomingParts
+  readonly #waiting: Disposable | undefined
+  readonly #totals = new PipeTotals()
+  #lanes: Lanes | undefined
+  #pipe: Pipe | undefined
+  #baseline: Promise<{ readonly image: BaselineImage | undefined }> | undefined
+
+  private constructor(context: MigrationContext, parts: IncomingParts) {
+    this.#context = context
+    this.#parts = parts
+    this.#waiting = context.transport.receiveLanes?.(parts.from, parts.migration, (lanes) => (this.#lanes = lanes))
+  }
+
+  /** Begins to wait for lanes. Returns undefined if this host, its transport or the driver has no pipe. */
+  static open(context: MigrationContext, parts: IncomingParts): PipeReceiver | undefined {
+    const isPossible = parts.target.sink !== undefined && context.transport.receiveLanes !== undefined && pipeBackend().kind === 'native'
+    return isPossible ? new PipeReceiver(context, parts) : undefined
+  }
+
+  /** Writes the pages of one run to the target. */
+  async receive({ lengthBytes, region, usesBaseline }: PipeRun, signal: AbortSignal): Promise<PipedPages> {
+    const { manifest, target } = this.#parts
+    const shape = manifest.regions[region]
+    if (this.#lanes === undefined || shape?.pageBytes !== PIPE_PAGE_BYTES || lengthBytes > shape.maxLengthBytes)
+      throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a run of the pipe has no lanes, or lies outside of region ${region}`)
+    this.isUsed = true
+    const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length })
+    if (sink === undefined) throw new DwcpError('ERR_NATIVE_UNAVAILABLE', `region ${region} cannot be written through a pipe here`)
+    const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline()) : undefined
+    signal.throwIfAborted()
+    const pipe = (this.#pipe ??= openPipe(this.#lanes))
+    using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
+    const run = await pipe.receive(sink, baseline).finally(() => signal.throwIfAborted())
+    this.#totals.add(run)
+    return { kind: 'pages', region, pages: run.pages, bytes: NOTHING, placed: run.hashes }
+  }
+
+  [Symbol.dispose](): void {
+    for (const part of [this.#waiting, this.#pipe, this.#lanes]) part?.[Symbol.dispose]()
+    this.#baseline?.then(({ image }) => image?.close()).catch(() => undefined)
+    const { rawBytes, stageMs } = this.#totals
+    if (this.isUsed) this.#context.logger.debug({ rawBytes, stageMs }, 'a pipe has received its pages')
+  }
+
+  async #lendBaseline(): Promise<{ readonly image: BaselineImage | undefined }> {
+    const { regions, workload } = this.#parts.manifest
+    return { image: await this.#context.codec.lendBaseline?.({ workload, regions }) }
+  }
+}

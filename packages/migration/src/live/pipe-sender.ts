@@ -1,0 +1,106 @@
+import { availableParallelism } from 'node:os'
+import { onAbort, sleep } from '@dwcp/base'
+import { isDwcpError, type Lanes, type NodeId, type PagePipe, type Region, type Workload } from '@dwcp/interface'
+import { copyRuns, imageSink, openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import type { MigrationContext } from './migration-context.js'
+import { encodePipeRun, PIPE_EXTENSION, PIPE_PAGE_BYTES } from './pipe-frame.js'
+import { PipeTotals } from './pipe-totals.js'
+import type { HeldStates } from './prepare-target.js'
+
+interface PipeTarget extends HeldStates {
+  readonly migration: string
+  readonly regions: readonly Region[]
+}
+
+/** Eight threads have the processor time that 100 Gbit/s need without TLS. */
+const MAX_LANES = 8
+/** A target that fails closes its lanes, and its reason comes through the session a moment later. */
+const REASON_WAIT_MS = 1_000
+const NOTHING = new Uint8Array(0)
+
+/** The source's end of the pipe of one migration. */
+export class PipeSender implements Disposable {
+  readonly totals: PipeTotals = new PipeTotals()
+  /** Whether a run is under way. Its bytes are counted only when it is over. */
+  isSending = false
+  readonly #context: MigrationContext
+  readonly #target: PipeTarget
+  readonly #lanes: Lanes
+  readonly #pipe: Pipe
+
+  private constructor(context: MigrationContext, target: PipeTarget, lanes: Lanes) {
+    this.#context = context
+    this.#target = target
+    this.#lanes = lanes
+    this.#pipe = openPipe(lanes)
+  }
+
+  /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
+  static async open(context: MigrationContext, workload: Workload, to: NodeId, target: PipeTarget): Promise<PipeSender | undefined> {
+    const { logger, transport, usesPipe } = context
+    if (!target.extensions.includes(PIPE_EXTENSION) || pipeBackend().kind !== 'native' || !usesPipe(to)) return undefined
+    if (!(await workload.canPipe?.())) return undefined
+    let lanes: Lanes | undefined
+    try {
+      lanes = await transport.openLanes?.(to, target.migration, { count: Math.min(availableParallelism(), MAX_LANES), class: 'migration' })
+      return lanes && new PipeSender(context, target, lanes)
+    } catch (error) {
+      lanes?.[Symbol.dispose]()
+      logger.warn({ workload: workload.id, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
+      return undefined
+    }
+  }
+
+  get lanes(): number {
+    return this.#lanes.each.length
+  }
+
+  /** @param announce - Puts a frame into the state stream. */
+  forExport(announce: (frame: Uint8Array) => Promise<void>, signal: AbortSignal): PagePipe {
+    const { baselines, regions, since } = this.#target
+    const send: PagePipe['send'] = async (region, source, options) => {
+      const shape = regions[region]
+      if (shape?.pageBytes !== PIPE_PAGE_BYTES) throw new RangeError(`region ${region} has no pages of ${PIPE_PAGE_BYTES} bytes`)
+      const usesBaseline = region === 0 && shape.image !== false && baselines.length > 0 && since === undefined
+      const lengthBytes = 'pages' in options ? ((options.pages.at(-1) ?? -1) + 1) * PIPE_PAGE_BYTES : shape.lengthBytes
+      await announce(encodePipeRun({ region, lengthBytes, usesBaseline }))
+      using _abort = onAbort(signal, () => this.#pipe[Symbol.dispose]())
+      this.isSending = true
+      try {
+        const run = await this.#pipe.send(source, { ...options, baselinePages: usesBaseline ? shape.maxLengthBytes / PIPE_PAGE_BYTES : 0 })
+        this.totals.add(run)
+        return { kind: 'pages', region, pages: run.pages, bytes: NOTHING, placed: run.hashes }
+      } catch (error) {
+        if (isDwcpError(error, 'ERR_NATIVE_PEER_LOST')) await sleep(this.#context.clock, REASON_WAIT_MS, signal)
+        signal.throwIfAborted()
+        throw error
+      } finally {
+        this.isSending = false
+      }
+    }
+    return { threads: this.lanes, send }
+  }
+
+  /** Copies the workload's memory into a baseline, so that its way back sends only what has changed. That only saves bytes, so it never fails. */
+  async keepBaseline(workload: Workload, to: NodeId): Promise<void> {
+    const { closing, codec, logger } = this.#context
+    try {
+      const memory = await workload.readMemory?.()
+      if (memory === undefined) return
+      const { pages, source } = memory
+      const wanted = { workload: workload.id, regions: this.#target.regions, link: to, lengthBytes: pages.length * PIPE_PAGE_BYTES }
+      await codec.makeBaseline?.(wanted, async (image) => {
+        for await (const _ of copyRuns(source, imageSink(image), { pages, signal: closing }));
+      })
+    } catch (error) {
+      logger.debug({ workload: workload.id, error }, 'no baseline could be made; the way back will send everything')
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#pipe[Symbol.dispose]()
+    this.#lanes[Symbol.dispose]()
+    const { rawBytes, stageMs } = this.totals
+    this.#context.logger.debug({ lanes: this.lanes, rawBytes, stageMs }, 'a pipe has sent its pages')
+  }
+}

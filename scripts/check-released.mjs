@@ -15,12 +15,13 @@ const OPTIONS = {
   typeRoots: [join(root, 'node_modules', '@types')],
 }
 
-/** The compiler relates no two generic mapped types that rename their keys, even if they read alike. So `program` is given a class. */
-const COMPARE_WITH_PROGRAM = [
-  "export const released: Omit<typeof then, 'program'> = today",
-  'interface Sample { count: number; add(amount: number): number; later(): Promise<string>; _hidden(): void }',
-  'export const program: typeof then.program<Sample> = today.program<Sample>',
-]
+/** The compiler relates no two generic mapped types that rename their keys, even if they read alike. So these exports are given a class. */
+const GENERIC_EXPORTS = new Map([
+  ['@dwcp/program', 'program'],
+  ['@dwcp/core/program', 'program'],
+  ['@dwcp/core/testing', 'testProgram'],
+  ['@dwcp/gateway/client', 'connect'],
+])
 
 const [flag, commit] = process.argv.slice(2)
 if (flag === '--write') writeReleased(OPTIONS, commit)
@@ -46,7 +47,10 @@ function check(release) {
     .map((specifier, at) => ({ specifier, file: join(place, `${at}.ts`) }))
   for (const { specifier, file } of checks) {
     const lines = [`import type * as now from '${now.get(specifier)}'`, `import type * as then from '${then.get(specifier)}'`]
-    const compared = /^@dwcp\/(core\/)?program$/.test(specifier) ? COMPARE_WITH_PROGRAM : ['export const released: typeof then = today']
+    const generic = GENERIC_EXPORTS.get(specifier)
+    // An earlier release may have the entry without that export.
+    const isDeclared = generic !== undefined && new RegExp(`\\b${generic}\\b`).test(files.get(then.get(specifier)))
+    const compared = isDeclared ? comparisonWithClass(generic) : ['export const released: typeof then = today']
     files.set(file, [...lines, 'declare const today: typeof now', ...compared].join('\n'))
   }
   const resolve = (specifier, from) => {
@@ -69,6 +73,15 @@ function check(release) {
   for (const fault of faults) console.error(`check:released: since ${release}, ${fault}`)
   if (faults.length > 0) process.exitCode = 1
   else console.log(`check:released: programs written against ${release} compile with all ${checks.length} entries`)
+}
+
+/** Returns the lines that compare an entry whose export `name` takes a class as its type argument. */
+function comparisonWithClass(name) {
+  return [
+    `export const released: Omit<typeof then, '${name}'> = today`,
+    'interface Sample { count: number; add(amount: number): number; later(): Promise<string>; _hidden(): void }',
+    `export const withClass: typeof then.${name}<Sample> = today.${name}<Sample>`,
+  ]
 }
 
 /**

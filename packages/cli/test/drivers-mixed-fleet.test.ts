@@ -1,14 +1,14 @@
-// As the leader of the loop, a member of the last release would ignore a spec with `driver`. `npm run test:released` runs this.
+// As the leader of the loop, a member of 3.0.0 would ignore a spec with `driver`. `npm run test:released` runs this.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { directoryOf, dwcp, groupOf } = twoBuilds(RELEASED)
 const on = (...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf('new'))
 
-test.skipIf(RELEASED === '')('a spec with a driver is refused while a member is of the last release', { timeout: 180_000 }, async () => {
+test.skipIf(RELEASED === '')('a spec with a driver is refused while a member is of 3.0.0', { timeout: 180_000 }, async () => {
   const group = groupOf(['new', 'old'])
   await group.enter('today', 'new')
   await group.enter('released', 'old')

@@ -1,8 +1,8 @@
-// A node of the last release would ignore `dryRun`, and carry the order out. `npm run test:released` runs this.
+// A node of 3.0.0 would ignore `dryRun`, and carry the order out. `npm run test:released` runs this.
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (id: string, ...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf(id))
 

@@ -1,10 +1,10 @@
-// A member of the last release knows neither revisions nor restores in place. `npm run test:released` runs this.
+// A member of 3.0.0 knows neither revisions nor restores in place. `npm run test:released` runs this.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { directoryOf, dwcp, groupOf } = twoBuilds(RELEASED)
 const on = (id: string, ...words: readonly string[]): Promise<string> =>
   dwcp(id === 'old' ? 'released' : 'today', ...words, '--dir', directoryOf(id))

@@ -1,9 +1,9 @@
-// A released node passes on what today's nodes publish about their links, and ignores it. `npm run test:released` runs this.
+// A node of 3.0.0 passes on what today's nodes publish about their links, and ignores it. `npm run test:released` runs this.
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 
 test.skipIf(RELEASED === '')('a pair that cannot connect shows beyond a released node, which works on', { timeout: 180_000 }, async () => {

@@ -1,4 +1,4 @@
-// Commands and nodes of 0cf2094 and of today give each other orders. `npm run test:released` runs this.
+// Commands and nodes of 0cf2094 and of today give each other orders. `npm run test:long` runs this.
 import { expect, test } from 'vitest'
 import { type Build, twoBuilds } from './two-builds.ts'
 

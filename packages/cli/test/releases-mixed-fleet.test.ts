@@ -1,11 +1,11 @@
-// A member of the last release counts no calls, and cannot read `health`. `npm run test:released` runs this.
+// A member of 3.0.0 counts no calls, and cannot read `health`. `npm run test:released` runs this.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Explanation } from '@dwcp/control'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { directoryOf, dwcp, groupOf } = twoBuilds(RELEASED)
 const on = (...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf('new'))
 

@@ -1,11 +1,11 @@
-// A node of the last release would run a stopped program, so it must never be able to read one. `npm run test:released` runs this.
+// A node of 3.0.0 would run a stopped program, so it must never be able to read one. `npm run test:released` runs this.
 import { once } from 'node:events'
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { twoBuilds } from './two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const LONG = { timeout: 300_000, skip: RELEASED === '' }
 const WAIT = { timeout: 90_000, interval: 300 }
 const { ask, directoryOf, dwcp, groupOf, start } = twoBuilds(RELEASED)

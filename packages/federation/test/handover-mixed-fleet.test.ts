@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of the last release, whose clusters run in this process beside today's. `npm run test:released` runs this.
+// DWCP_THIRD_RELEASE names a build of 3.0.0, whose clusters run in this process beside today's. `npm run test:released` runs this.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { kv, loadWorkload } from '@dwcp/core/samples'
@@ -6,7 +6,7 @@ import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import { type Build, type Cluster, Clusters } from './clusters.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const LONG = { timeout: 300_000, skip: RELEASED === '' }
 
 async function loadReleased(): Promise<Build> {

@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of a release. If it has classes, a gateway of today serves their objects on its nodes, or lets nobody in.
+// DWCP_THIRD_RELEASE names a build of 3.0.0. A gateway of today serves the objects of classes on its nodes, or lets nobody in.
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -11,7 +11,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { serveProgram } from '../src/index.ts'
 import { statusOf, WAIT } from './harness.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const entryOf = (name: string): string => join(RELEASED, 'packages', name, 'dist/index.js')
 const SOURCE = `import { Feed } from '@dwcp/program'
 export default class Room {

@@ -1,4 +1,4 @@
-// A class that the last release built is upgraded to one that is built today. `npm run test:released` runs this.
+// A class that 3.0.0 built is upgraded to one that is built today. `npm run test:released` runs this.
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -7,7 +7,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { buildText, Host } from './host.ts'
 import { STORING } from './web/stored.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 
 test.skipIf(RELEASED === '')('URLs, queries and headers in the heap of a released program are carried', async () => {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp released '))

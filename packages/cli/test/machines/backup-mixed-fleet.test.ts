@@ -1,4 +1,4 @@
-// Backups in a group of which one member is of a release that took no machines. `npm run test:released` runs this.
+// Backups in a group of which one member is of 3.0.0, which took no machines. `npm run test:released` runs this.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost } from '@dwcp/core/machines'
@@ -7,7 +7,7 @@ import { WAIT } from '../durable-nodes.ts'
 import { processesIn } from '../qemu-processes.ts'
 import { type Build, twoBuilds } from '../two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { problem } = await inspectHost()
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))

@@ -1,4 +1,4 @@
-// A durable machine in a group of which one member is of a release that had none. `npm run test:released` runs this.
+// A durable machine in a group of which one member is of 3.0.0, which had none. `npm run test:released` runs this.
 import { once } from 'node:events'
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
@@ -10,7 +10,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { type Build, twoBuilds } from '../two-builds.ts'
 import { echoFirmware } from './echo-firmware.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { problem } = await inspectHost()
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))

@@ -11,7 +11,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { type Build, twoBuilds } from '../two-builds.ts'
 import { echoFirmware } from './echo-firmware.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { problem } = await inspectHost()
 const { directoryOf, dwcp, folders, start } = twoBuilds(RELEASED)
 const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))

@@ -1,4 +1,4 @@
-// A node of a release neither starts nor takes the machine of an image. `npm run test:released` runs this.
+// A node of 3.0.0 neither starts nor takes the machine of an image. `npm run test:released` runs this.
 
 import { createHash } from 'node:crypto'
 import { mkdirSync, writeFileSync } from 'node:fs'
@@ -9,7 +9,7 @@ import { WAIT } from '../durable-nodes.ts'
 import { processesIn } from '../qemu-processes.ts'
 import { twoBuilds } from '../two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { problem } = await inspectHost()
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (id: string, ...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf(id))

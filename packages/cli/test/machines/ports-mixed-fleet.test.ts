@@ -1,4 +1,4 @@
-// A node of the release knows no "ports". `npm run test:released` runs this.
+// A node of 3.0.0 knows no "ports". `npm run test:released` runs this.
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspectHost } from '@dwcp/core/machines'
@@ -8,7 +8,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { type Build, twoBuilds } from '../two-builds.ts'
 import { echoFirmware } from './echo-firmware.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const { problem } = await inspectHost()
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (build: Build, id: string, ...words: readonly string[]): Promise<string> => dwcp(build, ...words, '--dir', directoryOf(id))

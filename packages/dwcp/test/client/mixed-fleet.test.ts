@@ -1,5 +1,5 @@
-// DWCP_RELEASED and DWCP_SECOND_RELEASE name builds of the last release and of 0cf2094, whose clients and nodes run in this process beside
-// today's.
+// DWCP_RELEASED, DWCP_THIRD_RELEASE and DWCP_SECOND_RELEASE name builds of the last release, of 443ea252 and of 0cf2094, whose clients and
+// nodes run in this process beside today's. Only `npm run test:long` builds 0cf2094.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
@@ -13,6 +13,7 @@ import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const THIRD_RELEASE = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const SECOND_RELEASE = process.env['DWCP_SECOND_RELEASE'] ?? ''
 const loadReleased = (folder = RELEASED): Promise<Build> => import(pathToFileURL(join(folder, 'packages/dwcp/dist/index.js')).href)
 const PATIENCE = { timeout: 60_000, interval: 50 }
@@ -92,19 +93,21 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 })
 
-test.runIf(SECOND_RELEASE)('a node says what the nodes of each release support', { timeout: 180_000 }, async () => {
-  const stage = openStage()
-  const today = await stage.node('today', {})
-  await stage.node('second', { join: [today.address] }, await loadReleased(SECOND_RELEASE))
-  await stage.node('last', { join: [today.address] }, await loadReleased())
-  await vi.waitUntil(() => today.fleet.nodes().filter(({ capacity }) => capacity).length === 3, PATIENCE)
-  const supporters = (feature: Feature): readonly string[] => ['second', 'last', 'today'].filter((id) => today.fleet.supports(id, feature))
-  expect([supporters('forwarded-orders'), supporters('holds'), supporters('levels')]).toEqual([
-    ['last', 'today'],
-    ['last', 'today'],
-    ['today'],
-  ])
-})
+const FEATURES: readonly Feature[] = ['forwarded-orders', 'holds', 'levels', 'awaited-shards']
+
+for (const [release, folder, supported] of [
+  ['0cf2094', SECOND_RELEASE, []],
+  ['443ea252', THIRD_RELEASE, ['forwarded-orders', 'holds']],
+  ['the last release', RELEASED, FEATURES],
+] as const)
+  test.runIf(folder)(`a node says what a node of ${release} supports`, { timeout: 180_000 }, async () => {
+    const stage = openStage()
+    const today = await stage.node('today', {})
+    await stage.node('old', { join: [today.address] }, await loadReleased(folder))
+    await vi.waitUntil(() => today.fleet.nodes().filter(({ capacity }) => capacity).length === 2, PATIENCE)
+    const featuresOf = (id: string): readonly Feature[] => FEATURES.filter((feature) => today.fleet.supports(id, feature))
+    expect([featuresOf('old'), featuresOf('today')]).toEqual([supported, FEATURES])
+  })
 
 test.runIf(SECOND_RELEASE)(
   'a node of 0cf2094 takes a module with later imports neither as a target nor as a keeper',

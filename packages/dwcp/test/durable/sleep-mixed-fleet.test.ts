@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of a release. Its nodes keep and take over the workloads that sleep on today's.
+// DWCP_THIRD_RELEASE names a build of 3.0.0. Its nodes keep and take over the workloads that sleep on today's.
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
@@ -10,7 +10,7 @@ import { type Build, openStage } from '../client/stage.ts'
 import { eventually } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const members = ['a', 'b', 'c']
 const TAKE_OVER_MS = 3000
 const statusOn = (node: DwcpNode) => node.workloads().find(({ id }) => id === 'store')

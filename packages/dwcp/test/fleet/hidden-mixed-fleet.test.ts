@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of the last release, whose node and client run in this process beside today's.
+// DWCP_THIRD_RELEASE names a build of 3.0.0, whose node and client run in this process beside today's.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { expect, test } from 'vitest'
@@ -8,7 +8,7 @@ import { type Build, openStage } from '../client/stage.ts'
 import { hidden, identities, MOVE } from './hidden-nodes.ts'
 import { acquainted, eventually } from './nodes.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 
 test.skipIf(RELEASED === '')('a released node and a released client work beside hidden nodes', { timeout: 300_000 }, async () => {
   const released: Build = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)

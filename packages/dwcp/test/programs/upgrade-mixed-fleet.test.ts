@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of a release. If it has classes, those that it builds and its nodes work together with today's.
+// DWCP_THIRD_RELEASE names a build of 3.0.0. The classes that it builds and its nodes work together with today's.
 import { existsSync } from 'node:fs'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
@@ -8,7 +8,7 @@ import { buildProgram } from '@dwcp/program'
 import { expect, onTestFinished, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const BUILDER = join(RELEASED, 'packages/program/dist/index.js')
 const SOURCE = `import * as api from '@dwcp/program'
   export default class Room {

@@ -49,7 +49,7 @@ export { type Logger, silentLogger } from './logger.js'
 export type { MachineOrder, MachineProvider, RentedMachine } from './machine-provider.js'
 export { type OlderMessages, olderMessages } from './older-messages.js'
 export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, WorkloadId } from './ownership.js'
-export type { BaselineImage, Lanes, PagePipe, PageSink, PageSource, PipedPages } from './page-pipe.js'
+export type { BaselineImage, Lanes, LeftMemory, PagePipe, PageSink, PageSource, PipedPages } from './page-pipe.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
 export {

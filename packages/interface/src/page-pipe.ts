@@ -30,12 +30,19 @@ export interface PagePipe {
   /** How many threads call a source at the same time. */
   readonly threads: number
   /**
-   * Sends the pages of one run, which takes about 100 ms at most. The export must yield the result before it does anything else.
+   * Sends the pages of one run, which takes about 250 ms at most. The export must yield the result before it does anything else.
    *
    * @param options - `pages` must ascend, and the result has as many of the first ones as there was time for. A source that is a stream
    * names its pages itself, and `until` ends its run early.
    */
   send(region: number, source: PageSource, options: { readonly pages: Uint32Array } | { readonly until: AbortSignal }): Promise<PipedPages>
+}
+
+/** Region 0 of a workload that is leaving. It can be read until this is disposed of, which then frees what `release` has left of it. */
+export interface LeftMemory extends AsyncDisposable {
+  readonly source: PageSource
+  /** The pages that may have content, ascending. */
+  readonly pages: Uint32Array
 }
 
 /** An image of a memory that a codec keeps: a `PageImage` of `@dwcp/native-rdma/codec`. */

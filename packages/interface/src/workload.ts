@@ -4,7 +4,7 @@ import type { DwcpError } from './errors.js'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
-import type { PagePipe, PageSink, PageSource } from './page-pipe.js'
+import type { LeftMemory, PagePipe, PageSink, PageSource } from './page-pipe.js'
 
 /** A range of memory in pages of one size. It may grow while it is exported, and never shrinks. */
 export interface Region {
@@ -124,10 +124,10 @@ export interface Workload {
   /** Whether an export would send its pages through `ExportControl.pipe`. This is asked after `describe`. */
   canPipe?(): Promise<boolean>
   /**
-   * Returns the pages of region 0 that are worth a baseline, since a pipe makes none on the way. This is asked after the first round of an
-   * export through a pipe and before `release`. The pages may change while they are read.
+   * Returns the memory for a baseline, since a pipe makes none on the way. This is asked when an export through a pipe has ended, and the
+   * memory is read while and after the workload is released.
    */
-  readMemory?(): Promise<{ readonly source: PageSource; readonly pages: Uint32Array } | undefined>
+  readMemory?(): Promise<LeftMemory | undefined>
   /**
    * Exports the state: first all pages, then rounds of changed ones, with a `round` after each pass. When `stop` is aborted, the
    * workload stops running. Then follow `stopped`, the last pages, the opaque state and `final`. A slow reader slows the export down.

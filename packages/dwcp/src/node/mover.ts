@@ -176,9 +176,11 @@ export class Mover {
         .migrate(workload, target, {
           ...options,
           onProgress: (now) => {
-            if (phases.at(-1)?.phase !== now.phase) phases.push({ phase: now.phase, startMs: performance.now() })
+            const isNew = phases.at(-1)?.phase !== now.phase
+            if (isNew) phases.push({ phase: now.phase, startMs: performance.now() })
             progress.set(workload, now)
-            publisher.publishSoon()
+            // Each record is signed, stored and sent, so the bytes of a phase are published only in the publisher's own time.
+            if (isNew) publisher.publishSoon()
             options.onProgress?.(now)
           },
         })

@@ -190,7 +190,7 @@ export class IncomingMigrations {
       await this.#options.admit?.(workload, from, arrival)
       const prefetch = this.#prefetches.get(workload)
       prefetch?.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} sends ${workload} anew`))
-      await prefetch?.finished
+      await Promise.all([prefetch?.finished, this.#context.leftBaselines.made(workload)])
       abort.signal.throwIfAborted()
       return await prepare(driver, abort.signal)
     } finally {

@@ -2,6 +2,7 @@ import { sleep } from '@dwcp/base'
 import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
 import { isDwcpError } from '@dwcp/interface'
 import type { RequestClient } from '../request-client.js'
+import type { LeftBaselines } from './left-baselines.js'
 
 /** The channel of the state streams; questions go over `migration`. */
 export const STATE_CHANNEL = 'migration/state'
@@ -27,6 +28,7 @@ export interface MigrationContext {
   readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
   /** See `MigratorOptions.usesPipe`. */
   readonly usesPipe: (peer: NodeId) => boolean
+  readonly leftBaselines: LeftBaselines
   readonly requestClient: RequestClient
   readonly clock: Clock
   readonly logger: Logger

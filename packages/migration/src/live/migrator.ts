@@ -20,6 +20,7 @@ import { closedError, createRequestClient } from '../request-client.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
 import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
 import { InterruptedMigration } from './interrupted-migration.js'
+import { LeftBaselines } from './left-baselines.js'
 import { checkMigrateOptions, resolveLimits } from './migration-arguments.js'
 import { type MigrationAdvisor, type MigrationContext, type MigrationLimits, STATE_CHANNEL } from './migration-context.js'
 import type { Whereabouts } from './migration-messages.js'
@@ -142,6 +143,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     drivers: new Map(drivers.map((driver) => [driver.kind, driver])),
     advisor,
     linkNamed,
+    leftBaselines: new LeftBaselines({ closing: closing.signal, codec, logger }),
     usesPipe: options.usesPipe ?? (() => false),
     requestClient,
     clock,
@@ -177,6 +179,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     const reason = closedError()
     closing.abort(reason)
     await Promise.allSettled([incoming.close(reason), ...[...outgoing.values(), ...prefetches.values()].map(({ settled }) => settled)])
+    await context.leftBaselines.close()
     receiver[Symbol.dispose]()
     requestClient[Symbol.dispose]()
   }

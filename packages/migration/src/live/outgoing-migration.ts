@@ -1,4 +1,4 @@
-import { LinkedAbort, reportThrown } from '@dwcp/base'
+import { Deferred, disposable, LinkedAbort, reportThrown } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -47,6 +47,7 @@ export class OutgoingMigration {
   readonly #handover: Handover
   readonly #startedMs: number
   readonly #downtimeMs: number
+  readonly #hasLeft = new Deferred<boolean>()
   #sender: StateSender | undefined
 
   constructor(context: MigrationContext, parts: OutgoingMigrationParts) {
@@ -66,13 +67,14 @@ export class OutgoingMigration {
     if (this.#parts.formerExport) await this.#parts.formerExport
     await this.#parts.turns.waitToBegin(ending.signal)
     ending.signal.throwIfAborted()
+    using _stays = disposable(() => this.#hasLeft.resolve(false))
     const { state, wireBytes, moved, movedMs, target, pipe } = await this.#sendState(await this.#requireOwnership(), ending.signal)
     await this.#waitForStart(moved, target)
     const nowMs = this.#context.clock.monotonicMs()
     // Clients are sent to the new node before the copy here is freed, since that takes time.
     this.#notify('done')
-    if (!target.isDurable) await pipe?.keepBaseline(this.#parts.workload, this.to)
     await this.#handover.release(moved)
+    this.#hasLeft.resolve(true)
     return {
       workload: this.#parts.workload.id,
       from: this.#context.self,
@@ -163,12 +165,6 @@ export class OutgoingMigration {
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
     using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
-    let baseline: Promise<void> | undefined
-    const sync = async (frames: number): Promise<void> => {
-      // A durable workload is released before its target has started it, so its baseline cannot wait until then.
-      if (target.isDurable) baseline ??= pipe?.keepBaseline(workload, this.to)
-      await Promise.all([this.#sync(target.migration, frames, ending.signal), baseline])
-    }
     const sender = new StateSender({
       context: this.#context,
       workload,
@@ -182,7 +178,7 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
-      sync: target.isDurable || workload.timing || pipe ? sync : undefined,
+      sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })
     this.#sender = sender
@@ -203,11 +199,16 @@ export class OutgoingMigration {
     using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, abort })
     let sent: CompletedTransfer
     let isOffered = false
+    let isMoved = false
     try {
       const state = await sender.finished
+      const departure = { workload, to: this.to, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
+      const held = pipe && this.#context.leftBaselines.begin(departure)
       if (!ownership.targetConsents) await receipt
       isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)
+      isMoved = true
+      await held
       sent = { target, pipe, moved, movedMs: clock.monotonicMs(), state, wireBytes: sender.progress.wireBytes }
     } catch (error) {
       abort.abort(error)

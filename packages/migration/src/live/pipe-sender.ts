@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { onAbort, sleep } from '@dwcp/base'
 import { isDwcpError, type Lanes, type NodeId, type PagePipe, type Region, type Workload } from '@dwcp/interface'
-import { copyRuns, imageSink, openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { MigrationContext } from './migration-context.js'
 import { encodePipeRun, PIPE_EXTENSION, PIPE_PAGE_BYTES } from './pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
@@ -79,22 +79,6 @@ export class PipeSender implements Disposable {
       }
     }
     return { threads: this.lanes, send }
-  }
-
-  /** Copies the workload's memory into a baseline, so that its way back sends only what has changed. That only saves bytes, so it never fails. */
-  async keepBaseline(workload: Workload, to: NodeId): Promise<void> {
-    const { closing, codec, logger } = this.#context
-    try {
-      const memory = await workload.readMemory?.()
-      if (memory === undefined) return
-      const { pages, source } = memory
-      const wanted = { workload: workload.id, regions: this.#target.regions, link: to, lengthBytes: pages.length * PIPE_PAGE_BYTES }
-      await codec.makeBaseline?.(wanted, async (image) => {
-        for await (const _ of copyRuns(source, imageSink(image), { pages, signal: closing }));
-      })
-    } catch (error) {
-      logger.debug({ workload: workload.id, error }, 'no baseline could be made; the way back will send everything')
-    }
   }
 
   [Symbol.dispose](): void {

@@ -52,6 +52,7 @@ export interface StateSenderOptions {
 /** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
 const MAX_REPEATED_ROUNDS = 8
 const SMALL_ROUND_BYTES = 256 << 10
+const SHORT_FRAME_BYTES = 16 << 10
 
 /**
  * Sends the state of one workload. It takes chunks from the driver, encodes them, and queues the frames for the transport; after each
@@ -197,8 +198,8 @@ export class StateSender {
   async #push(frame: Uint8Array): Promise<void> {
     const header = frameHeader(frame)
     this.#queuedBytes += header.length + frame.length
-    this.#queue.push(header)
-    this.#queue.push(frame)
+    // Each piece costs both nodes more than a copy of a short frame does.
+    for (const piece of frame.length > SHORT_FRAME_BYTES ? [header, frame] : [Buffer.concat([header, frame])]) this.#queue.push(piece)
     await this.#queue.waitForRoom()
   }
 

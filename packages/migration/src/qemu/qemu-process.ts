@@ -38,6 +38,9 @@ const ANSWER_TIMEOUT_MS = 30_000
 const QUIT_TIMEOUT_MS = 10_000
 const LOG_TAIL_BYTES = 1500
 
+/** The QEMUs whose guests have left, and which live on only while their memory is read, by their directories. */
+const lingering = new Map<string, QemuProcess>()
+
 /** The name of a disk within QEMU. */
 export function diskNode(index: number): string {
   return `disk${index}`
@@ -47,6 +50,8 @@ export function diskNode(index: number): string {
 export class QemuProcess {
   readonly pid: number
   readonly qmp: Qmp
+  /** Resolves when the end that `endAfter` has put off is over. */
+  lingering: Promise<void> | undefined
   readonly #files: MachineFiles
   #descriptor: number | undefined
 
@@ -59,6 +64,8 @@ export class QemuProcess {
 
   /** Starts QEMU with its guest paused. */
   static async launch(files: MachineFiles, launch: Launch): Promise<QemuProcess> {
+    // The former one may still have ports and devices of the host.
+    await lingering.get(files.directory)?.end()
     rmSync(join(files.directory, 'qmp.sock'), { force: true })
     new ConsoleHistory(files.directory).setAside()
     const [log, directory] = [openSync(join(files.directory, 'qemu.log'), 'w'), openSync(files.directory, 'r')]
@@ -140,7 +147,8 @@ export class QemuProcess {
   }
 
   get isAlive(): boolean {
-    return isAlive(this.#files, this.pid)
+    // The directory of a lingering QEMU may have been renamed or deleted.
+    return isAlive(this.lingering ? { directory: `/proc/self/fd/${this.#descriptor}` } : this.#files, this.pid)
   }
 
   /** How much memory the process holds now. */
@@ -159,6 +167,13 @@ export class QemuProcess {
     this.disconnect()
   }
 
+  /** Ends QEMU when `done` resolves, or when another one is launched in its place. From now on it no longer counts as having its directory. */
+  endAfter(done: Promise<void>): void {
+    const { directory } = this.#files
+    lingering.set(directory, this)
+    this.lingering = done.then(() => this.end()).finally(() => lingering.get(directory) === this && lingering.delete(directory))
+  }
+
   disconnect(): void {
     this.qmp.close()
     if (this.#descriptor !== undefined) closeSync(this.#descriptor)
@@ -175,14 +190,14 @@ export class QemuProcess {
 export function livingPid(files: MachineFiles): number | undefined {
   try {
     const pid = Number(readStartSync(join(files.directory, 'pid'), 32))
-    return isAlive(files, pid) ? pid : undefined
+    return isAlive(files, pid) && lingering.get(files.directory)?.pid !== pid ? pid : undefined
   } catch {
     return undefined
   }
 }
 
 /** A number may have been given to another process since, but only this QEMU has the directory as its descriptor 3. */
-function isAlive({ directory }: MachineFiles, pid: number): boolean {
+function isAlive({ directory }: Pick<MachineFiles, 'directory'>, pid: number): boolean {
   try {
     const [held, own] = [statSync(`/proc/${pid}/fd/3`), statSync(directory)]
     return held.ino === own.ino && held.dev === own.dev

@@ -25,9 +25,11 @@ constexpr size_t kOwnCheckedBytes = 12;
 constexpr size_t kCheckedHeadBytes = 16;
 
 // While less than this waits in the socket, the link would run dry during packing. With more there is time for LZ4, and then for zstd.
-constexpr uint32_t kLz4BacklogBytes = 64 << 10;
-constexpr uint32_t kZstdBacklogBytes = 256 << 10;
+constexpr uint32_t kLz4BacklogBytes = 16 << 10;
+constexpr uint32_t kZstdBacklogBytes = 128 << 10;
 constexpr int kZstdLevel = 1;
+// A receiver whose window is full and this small has stopped reading.
+constexpr uint32_t kClosedWindowBytes = 64 << 10;
 
 uint32_t OwnCheckOf(const void* head) {
   return Load32(HashPage(static_cast<const uint8_t*>(head), kOwnCheckedBytes).data());
@@ -95,7 +97,7 @@ PackMethod Lane::ChooseMethod() const {
   socklen_t length = sizeof(info);
   if (!may_pack_ || getsockopt(socket_.fd(), IPPROTO_TCP, TCP_INFO, info, &length) != 0) return PackMethod::kRaw;
   const bool is_window_full = length == sizeof(info) && (uint64_t{info[kSegmentsUnderWay]} + 1) * info[kSegmentBytes] > info[kWindowBytes];
-  const bool is_receiver_behind = is_window_full && info[kWindowBytes] < kLz4BacklogBytes;
+  const bool is_receiver_behind = is_window_full && info[kWindowBytes] < kClosedWindowBytes;
   if (info[kUnsentBytes] < kLz4BacklogBytes || is_receiver_behind) return PackMethod::kRaw;
   return info[kUnsentBytes] < kZstdBacklogBytes ? PackMethod::kLz4 : PackMethod::kZstd;
 #else

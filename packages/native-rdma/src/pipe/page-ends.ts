@@ -6,7 +6,7 @@ import { ownImage } from '../pages/page-image-native.js'
 import { descriptorOf } from '../stream/socket-options.js'
 import type { SinkHandle, SourceHandle } from './pipe-addon.js'
 
-export const PAGE_BYTES = 4096
+const PAGE_BYTES = 4096
 const MAX_DESCRIPTOR = 2 ** 31 - 1
 
 /** Makes the error of a source or a sink that has failed for a reason of its own, such as a full disk. */

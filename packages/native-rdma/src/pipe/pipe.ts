@@ -20,7 +20,7 @@ import { type RunResult, readRunResult } from './run-result.js'
  */
 export interface Pipe extends Disposable {
   /**
-   * Sends pages for about 100 ms, and at most 256 MiB. The peer must call `receive` once for it.
+   * Sends pages for about 250 ms, and at most 256 MiB. The peer must call `receive` once for it.
    *
    * @param options - `pages` are those to send, ascending, unless the source is a stream. `until` ends the run early. With
    * `baselinePages`, pages below that number are left out if the receiver's baseline has them.
@@ -46,8 +46,8 @@ export interface CopyOptions {
   readonly signal?: AbortSignal | undefined
 }
 
-/** A run this long costs JavaScript about a hundredth of its time, and still lets it steer. */
-const RUN_MS = 100
+/** A run this long costs JavaScript little, and still lets it show progress. */
+const RUN_MS = 250
 /** `kRunPages` of native/pipe/pipe.h. */
 const RUN_PAGES = 1 << 16
 const DEFAULT_THREADS = 8

@@ -1,6 +1,6 @@
 import { freemem } from 'node:os'
 import { memoryLimits } from '@dwcp/base'
-import type { Workload } from '@dwcp/interface'
+import type { LeftMemory } from '@dwcp/interface'
 import { processSource } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import type { QemuProcess } from '../qemu-process.js'
@@ -16,7 +16,7 @@ export function freeMemoryBytes(): number {
 }
 
 /** Finds the pages of the main memory that an export has seen with content, in QEMU's own process. */
-export async function readGuestMemory(qemu: QemuProcess, reader: StreamReader): ReturnType<NonNullable<Workload['readMemory']>> {
+export async function readGuestMemory(qemu: QemuProcess, reader: StreamReader): Promise<Pick<LeftMemory, 'pages' | 'source'> | undefined> {
   const answer = await qemu.qmp.query(v.string(), 'human-monitor-command', { 'command-line': `gpa2hva ${PROBED_ADDRESS}` })
   const [, name, address] = /\((.+)\) is (0x[0-9a-f]+)/.exec(answer) ?? []
   const block = reader.head.blocks.find((each) => each.name === name)

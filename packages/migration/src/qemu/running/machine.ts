@@ -8,6 +8,7 @@ import {
   type HostedEnd,
   type HostedWorkload,
   isDwcpError,
+  type LeftMemory,
   type Region,
   type StateChunk,
   type WorkloadId,
@@ -43,7 +44,7 @@ import type { StreamReader } from '../stream/stream-reader.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { readGuestMemory } from './guest-memory.js'
 import { exportMachine } from './machine-export.js'
-import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
+import { hardwareRequirements, mediaRequirements, readHardware, readProcessor, requirementsOf } from './requirements.js'
 
 export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
@@ -81,6 +82,8 @@ export class Machine implements HostedWorkload {
   #pause: GuestPause | undefined
   /** The reader of the last export, which knows the pages that have content. */
   #reader: StreamReader | undefined
+  /** Present while the guest's memory is read for a baseline. It resolves when that is over. */
+  #reading: Promise<void> | undefined
   /** The digest of the export that the guest is paused after. */
   #leftAs: Digest | undefined
   #letGo: Promise<void> | undefined
@@ -163,6 +166,8 @@ export class Machine implements HostedWorkload {
     await this.#files.removeMark()
     await this.cable?.open()
     await startGuest(this.#qemu.qmp)
+    // A move asks again if this fails.
+    readProcessor(this.#qemu.qmp, this.#definition).catch(() => undefined)
   }
 
   async stats(): Promise<{
@@ -215,8 +220,17 @@ export class Machine implements HostedWorkload {
     return true
   }
 
-  async readMemory(): ReturnType<typeof readGuestMemory> {
-    return this.#reader && readGuestMemory(this.#qemu, this.#reader)
+  async readMemory(): Promise<LeftMemory | undefined> {
+    const memory = this.#reader && (await readGuestMemory(this.#qemu, this.#reader))
+    if (memory === undefined) return undefined
+    const reading = new Deferred()
+    this.#reading = reading.promise
+    const dispose = async (): Promise<void> => {
+      if (this.#reading === reading.promise) this.#reading = undefined
+      reading.resolve()
+      await this.#qemu.lingering
+    }
+    return { ...memory, [Symbol.asyncDispose]: dispose }
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
@@ -278,7 +292,9 @@ export class Machine implements HostedWorkload {
 
   release(): Promise<void> {
     return this.#leave({ kind: 'moved' }, async () => {
-      await this.#qemu.end()
+      // A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again.
+      if (this.#reading === undefined) await this.#qemu.end()
+      else this.#qemu.endAfter(this.#reading)
       if (!this.#files.hasDisks) return this.#files.remove()
       // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
       if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(this.#leftAs)

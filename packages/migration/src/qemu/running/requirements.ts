@@ -20,6 +20,12 @@ export interface Hardware {
   readonly processor: string
 }
 
+interface Processor extends Pick<Hardware, 'processor'> {
+  /** The features of its model, and those that this host cannot give. */
+  readonly features: readonly string[]
+  readonly lacking: readonly string[]
+}
+
 const Properties = v.array(v.object({ name: v.string(), type: v.string() }))
 const Pci = v.array(
   v.object({
@@ -58,24 +64,42 @@ export async function requireSameDefinition(definition: MachineDefinition, their
   }
 }
 
-export async function readHardware(qmp: Qmp, { cpu, ports }: MachineDefinition): Promise<Hardware> {
-  const [type, kvm, blocks, [pci], model, [first], ...devices] = await Promise.all([
+/** The answers of {@link readProcessor}, which cannot change while a QEMU runs. */
+const processors = new WeakMap<Qmp, Promise<Processor>>()
+
+/** Asks a QEMU once for its processor. That takes it tens of milliseconds, so a machine asks before its first move. */
+export function readProcessor(qmp: Qmp, { cpu }: MachineDefinition): Promise<Processor> {
+  const ask = async (): Promise<Processor> => {
+    const [[first], { model }] = await Promise.all([
+      qmp.query(v.array(v.object({ 'qom-path': v.string() })), 'query-cpus-fast'),
+      qmp.query(Model, 'query-cpu-model-expansion', { type: 'static', model: { name: cpu.split(',')[0] } }),
+    ])
+    const path = first?.['qom-path']
+    const [lacking, vendor, addressBits] = await Promise.all([
+      qmp.query(v.array(v.string()), 'qom-get', { path, property: 'unavailable-features' }),
+      qmp.query(v.string(), 'qom-get', { path, property: 'vendor' }),
+      qmp.query(v.number(), 'qom-get', { path, property: 'phys-bits' }),
+    ])
+    const features = Object.keys(model.props).filter((name) => model.props[name] === true)
+    return { features, lacking, processor: `${vendor} with ${addressBits} address bits` }
+  }
+  const known = processors.get(qmp) ?? ask()
+  processors.set(qmp, known)
+  known.catch(() => processors.delete(qmp))
+  return known
+}
+
+export async function readHardware(qmp: Qmp, definition: MachineDefinition): Promise<Hardware> {
+  const { ports } = definition
+  const [{ features, lacking, processor }, type, kvm, blocks, [pci], ...devices] = await Promise.all([
+    readProcessor(qmp, definition),
     qmp.query(v.string(), 'qom-get', { path: '/machine', property: 'type' }),
     qmp.query(v.object({ enabled: v.boolean() }), 'query-kvm'),
     qmp.query(v.string(), 'human-monitor-command', { 'command-line': 'info ramblock' }),
     qmp.query(Pci, 'query-pci'),
-    qmp.query(Model, 'query-cpu-model-expansion', { type: 'static', model: { name: cpu.split(',')[0] } }),
-    qmp.query(v.array(v.object({ 'qom-path': v.string() })), 'query-cpus-fast'),
     qmp.query(Properties, 'qom-list', { path: '/machine/peripheral' }),
     qmp.query(Properties, 'qom-list', { path: '/machine/peripheral-anon' }),
   ])
-  const path = first?.['qom-path']
-  const [lacking, vendor, addressBits] = await Promise.all([
-    qmp.query(v.array(v.string()), 'qom-get', { path, property: 'unavailable-features' }),
-    qmp.query(v.string(), 'qom-get', { path, property: 'vendor' }),
-    qmp.query(v.number(), 'qom-get', { path, property: 'phys-bits' }),
-  ])
-  const features = Object.keys(model.model.props).filter((name) => model.model.props[name] === true)
   const memories = [...blocks.matchAll(/^\s*(\S+)\s+\d+ \w+\s+0x\w+ 0x\w+ (0x\w+)/gm)].map(([, name = '', size]) => ({
     name,
     size: Number(size),
@@ -92,7 +116,6 @@ export async function readHardware(qmp: Qmp, { cpu, ports }: MachineDefinition):
     ...memories.filter(({ name }) => !name.startsWith('/rom@')).map(({ name, size }) => `memory or ROM ${name} of ${sizeText(size)}`),
   ]
   const memoryBytes = memories.reduce((sum, { size }) => sum + size, 0)
-  const processor = `${vendor} with ${addressBits} address bits`
   return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, parts, processor }
 }
 

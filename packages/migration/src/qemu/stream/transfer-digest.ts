@@ -21,8 +21,12 @@ export function createTransferDigest(hash: Hash): TransferDigest {
         contents.update(hash.xxh3_128(chunk.bytes))
       }
       if (chunk.kind !== 'pages') return
-      places.update(placesOf(chunk.region, chunk.pages))
-      contents.update(chunk.placed ?? hash.hashPages(chunk.bytes, PAGE_BYTES))
+      const { bytes, pages, placed, region } = chunk
+      // Both ends of a pipe see the same runs, so their numbers count as they lie in memory.
+      if (placed)
+        for (const part of [Uint8Array.of(region), new Uint8Array(pages.buffer, pages.byteOffset, pages.byteLength)]) places.update(part)
+      else places.update(placesOf(region, pages))
+      contents.update(placed ?? hash.hashPages(bytes, PAGE_BYTES))
     },
     value: () => `xxh3-128:${Buffer.from(hash.xxh3_128(Buffer.concat([places.digest(), contents.digest()]))).toString('hex')}`,
   }

@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types'
 import { checkInteger } from '@dwcp/base'
-import type { Digest, DwcpError, ExportControl, Grant, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, DwcpError, ExportControl, Grant, LeftMemory, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { memorySource } from '@dwcp/native-rdma/pipe'
 import { type WasmErrorCode, wasmError } from '../errors.js'
@@ -77,6 +77,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
   /** The state in which it was exported, while it is stopped. */
   #exported: ExportedState | undefined
   #isParked = false
+  /** How many copies of the memory are being made for baselines. The worker outlives a release until they are done. */
+  #readers = 0
   /** Why this node does not answer requests now. */
   #refusal: Error | undefined
 
@@ -122,11 +124,16 @@ export class WorkerWasmWorkload implements WasmWorkload {
     return (await this.#thread.call('lend', 0)) !== undefined
   }
 
-  async readMemory(): ReturnType<NonNullable<Workload['readMemory']>> {
+  async readMemory(): Promise<LeftMemory | undefined> {
     // A memory that will be parked is a better baseline than any copy.
     if (this.#exported !== undefined && this.#options.parking !== undefined) return undefined
     const lent = await this.#thread.call('lend', 0)
-    return lent && { source: memorySource(lent), pages: pageRange(0, lent.lengthBytes / PAGE_BYTES) }
+    if (lent === undefined) return undefined
+    this.#readers++
+    const dispose = async (): Promise<void> => {
+      if (--this.#readers === 0 && this.#phase === 'moved' && !this.#isParked) await this.#thread.terminate({ kind: 'moved' })
+    }
+    return { source: memorySource(lent), pages: pageRange(0, lent.lengthBytes / PAGE_BYTES), [Symbol.asyncDispose]: dispose }
   }
 
   async start(_grant?: Grant): Promise<void> {
@@ -177,7 +184,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
     this.#leave('moved', moved)
     const { parking, module, maxMemoryBytes } = this.#options
     const exported = this.#exported
-    if (parking === undefined || exported === undefined) return this.#thread.terminate({ kind: 'moved' })
+    if (parking === undefined || exported === undefined)
+      return this.#readers > 0 ? this.#thread.rest({ kind: 'moved' }) : this.#thread.terminate({ kind: 'moved' })
     this.#isParked = true
     await parking.park(this.id, { thread: this.#thread, module, maxMemoryBytes, ...exported })
   }
@@ -195,7 +203,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
   async close(): Promise<void> {
     if (this.#phase !== 'moved') this.#leave('closed', wasmError('ERR_WORKLOAD_STATE', `"${this.id}" is closed`))
     // A parked worker may run the workload again by now, so it is left alone.
-    if (!this.#isParked) await this.#thread.terminate({ kind: 'closed' })
+    if (!this.#isParked && (this.#readers === 0 || this.#phase !== 'moved')) await this.#thread.terminate({ kind: 'closed' })
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -559,6 +559,9 @@ importers:
       '@dwcp/compliance':
         specifier: workspace:*
         version: link:../compliance
+      '@dwcp/native-rdma':
+        specifier: workspace:*
+        version: link:../native-rdma
       '@dwcp/program':
         specifier: workspace:*
         version: link:../program

@@ -286,6 +286,8 @@ export interface HostingTarget extends WorkloadTarget {
 /** The bytes from which a workload is made. They can be read any number of times until `run` has settled. */
 export interface WorkloadImage {
   readonly lengthBytes: number
+  /** A file on this host with the same bytes, which a reader may use in place of the stream. */
+  readonly path?: string
   /** A piece is valid only until the next one is asked for, so a reader copies what it keeps. */
   stream(): AsyncIterable<Uint8Array>
 }

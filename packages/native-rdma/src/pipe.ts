@@ -1,4 +1,15 @@
-export { fileSink, fileSource, imageSink, memorySink, memorySource, nbdSink, nbdSource, processSource } from './pipe/page-ends.js'
+export {
+  type FileExtent,
+  type FilePart,
+  fileSink,
+  fileSource,
+  imageSink,
+  memorySink,
+  memorySource,
+  nbdSink,
+  nbdSource,
+  processSource,
+} from './pipe/page-ends.js'
 export { type CopyOptions, copyRuns, openPipe, type Pipe, pipeBackend } from './pipe/pipe.js'
 export { type QemuLayout, type QemuSource, qemuSink, qemuSource } from './pipe/qemu-ends.js'
 export type { RunResult, Stage } from './pipe/run-result.js'

@@ -21,11 +21,22 @@ export const readPieces = (path: string): Bytes => ({
   [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
 })
 
-/** Reads into one buffer, since a new one for each piece keeps the garbage collector busier than the reading. Each piece is valid until the next. */
+/**
+ * Reads into two buffers in turn, since a new one for each piece keeps the garbage collector busier than the reading. One is filled while
+ * the other is lent, so each piece is valid until the next.
+ */
 export async function* lendPieces(path: string): Bytes {
   await using file = await open(path, 'r')
-  const buffer = Buffer.allocUnsafeSlow(Math.min((await file.stat()).size, 2 * STEP_BYTES))
-  for (let piece = await file.read(buffer); piece.bytesRead > 0; piece = await file.read(buffer)) yield buffer.subarray(0, piece.bytesRead)
+  const lengthBytes = Math.min((await file.stat()).size, STEP_BYTES)
+  let spare = Buffer.allocUnsafeSlow(lengthBytes)
+  for (let piece = await file.read(Buffer.allocUnsafeSlow(lengthBytes)); piece.bytesRead > 0; ) {
+    const next = file.read(spare)
+    // It is awaited below, unless the reader stops.
+    next.catch(() => undefined)
+    yield piece.buffer.subarray(0, piece.bytesRead)
+    spare = piece.buffer
+    piece = await next
+  }
 }
 
 const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)

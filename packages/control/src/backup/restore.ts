@@ -217,7 +217,7 @@ async function start(parts: Parts, ready: Ready, signal: AbortSignal, goesOn: bo
   const { file, id, lengthBytes, machine, nodes, options } = ready
   if (machine !== undefined)
     return restoreMachine(parts, { ...machine, id, isThere: goesOn && node.backups.machines.list().some((one) => one.id === id) }, signal)
-  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, stream: () => lendPieces(file) } }
+  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, path: file, stream: () => lendPieces(file) } }
   for (const on of nodes) {
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
       if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error

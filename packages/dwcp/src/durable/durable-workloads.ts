@@ -180,7 +180,7 @@ export class DurableWorkloads implements AsyncDisposable {
         await arrival?.hold()
         const first = { id, settings, epoch: created.epoch, ...(arrival && { life: arrival.life }) }
         workload = await ('checkpoint' in options
-          ? this.#store.restore(options.checkpoint.stream(), first)
+          ? this.#store.restore(options.checkpoint.stream(), { ...first, path: options.checkpoint.path })
           : this.#store.create({ ...options, ...first }))
         await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)), { mayBeHeld: arrival !== undefined })
       } catch (error) {

@@ -129,7 +129,7 @@ export class Launches implements AsyncDisposable {
     try {
       const { size } = await file.stat()
       if (size !== image.lengthBytes) throw new RangeError(`the image of ${workload} has ${size} bytes, not ${image.lengthBytes}`)
-      return await start({ ...launch, image: { lengthBytes: size, stream: () => piecesOf(file) } })
+      return await start({ ...launch, image: { lengthBytes: size, path: join(directory, image.digest), stream: () => piecesOf(file) } })
     } finally {
       await file.close()
       if (isCheckpoint) await this.#remove(image.digest)

@@ -46,11 +46,11 @@ export async function lendCheckpoint(disk: LocalDisk, sink: CheckpointSink, sign
 
 /** Makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it. */
 export async function* reborn(
-  { hash, limits }: Runtime,
-  bytes: AsyncIterable<Uint8Array>,
+  { hash }: Runtime,
+  parts: AsyncIterable<CheckpointPart>,
   { term, life, settings }: { readonly term: number; readonly life: string; readonly settings: DurableSettings },
 ): AsyncGenerator<CheckpointPart> {
-  for await (const part of whole(new MemoryDigest(hash).verify(decodeParts(bytes, limits)))) {
+  for await (const part of whole(new MemoryDigest(hash).verify(parts))) {
     if (part.kind !== 'state') yield part
     else yield { kind: 'state', state: { ...part.state, term, asleep: undefined, profile: { ...part.state.profile, life, settings } } }
   }

@@ -12,6 +12,7 @@ import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import type { Failures } from '../wasm/worker/recorder.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
 import { type Profile, ProfileSchema } from './durable-settings.js'
+import type { PipedPart } from './piped-pages.js'
 import type { LogPosition } from './state-disk.js'
 
 /** Everything in a checkpoint but the module and the pages. */
@@ -52,10 +53,11 @@ export type CheckpointPart =
   | { readonly kind: 'module'; readonly module: Uint8Array }
   | { readonly kind: 'base'; readonly digest: string }
   | { readonly kind: 'pages'; readonly pages: Uint32Array; readonly bytes: Uint8Array }
+  | PipedPart
   | { readonly kind: 'state'; readonly state: CheckpointState }
   | { readonly kind: 'image'; readonly image: ImageLayout }
 
-const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5 } as const
+const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5, piped: 7 } as const
 /** The state of a stopped program has a kind of its own, so that former versions, which would run the program, cannot read it. */
 const STOPPED_STATE_KIND = 6
 const CRC_BYTES = 4
@@ -106,6 +108,8 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
       head.varint(part.pages.length)
       for (const page of part.pages) head.varint(page)
       return part.bytes
+    case 'piped':
+      return void head.varint(part.lengthBytes)
     case 'state': {
       const { host, ...others } = part.state
       const json = Buffer.from(JSON.stringify(others))
@@ -121,7 +125,7 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
  * @throws `ERR_MIGRATION_STATE_INVALID`
  */
 export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMORY_BYTES): CheckpointPart {
-  const reader = new ByteReader(frame, (reason) => invalidState(`a part of a checkpoint cannot be read (${reason})`))
+  const reader = new ByteReader(frame, unreadable)
   if (reader.u32() !== crc32(frame.subarray(CRC_BYTES))) throw reader.error('its checksum differs')
   const kind = reader.u8()
   switch (kind) {
@@ -147,6 +151,15 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
       throw reader.error(`this version does not know its kind ${kind}`)
   }
 }
+
+/** Reads the numbers from the first bytes of a `pages` part, and says where their content begins. Other parts give undefined. */
+export function peekPages(head: Uint8Array, maxMemoryBytes: number): { readonly pages: Uint32Array; readonly atBytes: number } | undefined {
+  if (head[CRC_BYTES] !== KINDS.pages) return undefined
+  const reader = new ByteReader(head, unreadable, CRC_BYTES + 1)
+  return { pages: readPageNumbers(reader, maxMemoryBytes / PAGE_BYTES), atBytes: head.length - reader.leftBytes }
+}
+
+const unreadable = (reason: string): Error => invalidState(`a part of a checkpoint cannot be read (${reason})`)
 
 function readPageNumbers(reader: ByteReader, limit: number): Uint32Array {
   const count = reader.varint()
@@ -175,9 +188,11 @@ export async function* encodeParts(parts: AsyncIterable<CheckpointPart> | Iterab
  * @param limits - Bounds what comes from another node. This node's own files stay readable if its limits are lowered.
  */
 export async function* decodeParts(bytes: AsyncIterable<Uint8Array>, limits?: WasmLimits): AsyncGenerator<CheckpointPart> {
-  const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : limits.maxModuleBytes + maxHostStateBytes(limits)
+  const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : maxPartBytes(limits)
   for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes)
 }
+
+export const maxPartBytes = (limits: WasmLimits): number => limits.maxModuleBytes + maxHostStateBytes(limits)
 
 /** Reads where the log of a migrating workload ends. @throws `ERR_MIGRATION_STATE_INVALID` */
 export function decodeLogEnd(bytes: Uint8Array): LogPosition & Failures {
@@ -209,6 +224,7 @@ export class CheckpointBody {
     for await (const part of this.#parts) {
       if (this.#state !== undefined) throw invalidState('something follows the end of a checkpoint')
       if (part.kind === 'pages') lastPage = Math.max(lastPage, part.pages.at(-1) ?? -1)
+      else if (part.kind === 'piped') lastPage = Math.max(lastPage, part.lengthBytes / PAGE_BYTES - 1)
       else if (part.kind === 'state' && lastPage * PAGE_BYTES < part.state.memoryBytes) this.#state = part.state
       else throw invalidState(`the ${part.kind} of a checkpoint does not fit the parts before it`)
       yield part

@@ -199,7 +199,14 @@ export interface DurableStore extends AsyncDisposable {
   /** Like `create`, but the new workload begins with a checkpoint that `copy` has given. @throws `ERR_MIGRATION_STATE_INVALID` */
   restore(
     checkpoint: AsyncIterable<Uint8Array>,
-    options: { readonly id: string; readonly epoch: number; readonly settings?: Partial<DurableSettings>; readonly life?: string },
+    options: {
+      readonly id: string
+      readonly epoch: number
+      readonly settings?: Partial<DurableSettings>
+      readonly life?: string
+      /** A file with the same bytes. Native threads may read its pages, and `checkpoint` is then left unread. */
+      readonly path?: string | undefined
+    },
   ): Promise<DurableWorkload>
   /** Restores a checkpoint under an unused `id`, reads it back from the worker without running it, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>, id: string): Promise<CheckpointSummary>

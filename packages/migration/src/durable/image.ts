@@ -1,10 +1,12 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { readInto, writeAll } from '@dwcp/base'
+import { fileSink, fileSource } from '@dwcp/native-rdma/pipe'
 import { frameHeader } from '../live/state-framing.js'
 import { invalidState } from '../wasm/errors.js'
 import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../wasm/page-lists.js'
 import { type CheckpointPart, type CheckpointState, decodePart, encodePart, type ImageLayout } from './checkpoint-format.js'
+import { checkpointRefusal, type PipedPart, pipedParts } from './piped-pages.js'
 
 /** An image is synced after so many bytes. Otherwise the log, which uses the same disk, could have to wait for a gigabyte. */
 const SYNC_BYTES = 8 << 20
@@ -44,10 +46,12 @@ export class Image implements AsyncDisposable {
       if (writes.length === BATCH_PAGES) await Promise.all(writes.splice(0))
     }
     await Promise.all(writes)
-    this.#unsyncedBytes += bytes.length
-    if (this.#unsyncedBytes < SYNC_BYTES) return
-    await this.#syncing
-    this.#beginSync()
+    await this.#noteWritten(bytes.length)
+  }
+
+  async writePiped({ carry, lengthBytes }: PipedPart): Promise<void> {
+    const sink = fileSink(this.#file.fd, { offsetBytes: this.#startBytes, lengthBytes }, checkpointRefusal)
+    for await (const { pages } of carry(sink)) await this.#noteWritten(pages.length * PAGE_BYTES)
   }
 
   writeState(state: CheckpointState): Promise<void> {
@@ -73,8 +77,10 @@ export class Image implements AsyncDisposable {
   }
 
   /** Reads the module and so much of the memory. The bytes of pages are valid until the next part is asked for. */
-  async *read(memoryBytes: number, laterModule?: Uint8Array): AsyncGenerator<CheckpointPart> {
+  async *read(memoryBytes: number, laterModule: Uint8Array | undefined, isPiped: () => boolean): AsyncGenerator<CheckpointPart> {
     yield { kind: 'module', module: laterModule ?? (await this.#read(0, this.#moduleBytes)) }
+    if (isPiped())
+      return yield* pipedParts(fileSource(this.#file.fd, this.#startBytes, checkpointRefusal), pageRange(0, memoryBytes / PAGE_BYTES))
     const buffer = new ArrayBuffer(Math.min(BATCH_BYTES, memoryBytes))
     for (let at = 0; at < memoryBytes; at += BATCH_BYTES) {
       const bytes = await this.#read(this.#startBytes + at, Math.min(BATCH_BYTES, memoryBytes - at), buffer)
@@ -84,6 +90,13 @@ export class Image implements AsyncDisposable {
 
   [Symbol.asyncDispose](): Promise<void> {
     return this.#file.close()
+  }
+
+  async #noteWritten(lengthBytes: number): Promise<void> {
+    this.#unsyncedBytes += lengthBytes
+    if (this.#unsyncedBytes < SYNC_BYTES) return
+    await this.#syncing
+    this.#beginSync()
   }
 
   /** Syncs in the background. {@link Image.sync} reports a failure. */

@@ -17,6 +17,7 @@ import {
 import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
 import { Image, memoryStartOf } from './image.js'
 import { endsOf } from './log-records.js'
+import type { PipedPart } from './piped-pages.js'
 import type { DiskContent, LogPosition, LogRecord, StoredSnapshot, WorkloadLog } from './state-disk.js'
 
 interface LocalDiskOptions {
@@ -29,6 +30,7 @@ interface LocalDiskOptions {
 /** A whole checkpoint that is being written. Disposing of it deletes it or, if it was committed, the one that it has replaced. */
 export interface NewImage extends AsyncDisposable {
   write(pages: Uint32Array, bytes: Uint8Array): Promise<void>
+  writePiped(part: PipedPart): Promise<void>
   sync(): Promise<void>
   /** @param check - Called right before the commit, which it can prevent by throwing. */
   commit(state: CheckpointState, check: () => void): Promise<void>
@@ -153,7 +155,10 @@ export class LocalDisk {
       if (part?.kind !== 'module') throw invalidState('a checkpoint begins with neither a module nor a base')
       await using image = await this.newImage(part.module)
       const body = new CheckpointBody(parts)
-      for await (const next of body) if (next.kind === 'pages') await image.write(next.pages, next.bytes)
+      for await (const next of body) {
+        if (next.kind === 'pages') await image.write(next.pages, next.bytes)
+        if (next.kind === 'piped') await image.writePiped(next)
+      }
       await image.commit(body.state, check)
     } finally {
       await parts.return(undefined)
@@ -178,6 +183,7 @@ export class LocalDisk {
       await health.guard(() => file.writeModule(module).then(() => syncDirectory(directory)))
       return {
         write: (pages, bytes) => health.guard(() => file.writePages(pages, bytes)),
+        writePiped: (part) => health.guard(() => file.writePiped(part)),
         sync: () => health.guard(() => file.sync()),
         commit: async (state, check) => {
           await health.guard(() => file.writeState(state).then(() => file.sync()))
@@ -191,13 +197,17 @@ export class LocalDisk {
     }
   }
 
-  /** Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile. */
-  async *read(isWhole: boolean): AsyncGenerator<CheckpointPart> {
+  /**
+   * Reads the last checkpoint: whole, or only what it changes of its `base`. No checkpoint may be written meanwhile.
+   *
+   * @param isPiped - Says whether the pages of the image are left to a pipe. It is asked when the module has been taken.
+   */
+  async *read(isWhole: boolean, isPiped = (): boolean => false): AsyncGenerator<CheckpointPart> {
     const { state, image, snapshot, base, hasModule } = this.#require()
     const module = image.moduleName !== undefined && (isWhole || hasModule) ? this.readModule() : undefined
     if (isWhole || base === undefined) {
       await using file = await Image.open(this.#options.directory, image, 'r')
-      yield* file.read(image.memoryBytes, module)
+      yield* file.read(image.memoryBytes, module, isPiped)
     } else {
       yield { kind: 'base', digest: base }
       if (module !== undefined) yield { kind: 'module', module }

@@ -1,8 +1,10 @@
 import type { Hash } from '@dwcp/native-rdma/hash'
+import type { RunResult } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../wasm/errors.js'
 import { PAGE_BYTES } from '../wasm/page-lists.js'
 import { createPageTree, type PageTree } from '../wasm/page-tree.js'
 import { type CheckpointPart, MAX_MEMORY_BYTES, programDigest } from './checkpoint-format.js'
+import type { PipedPart } from './piped-pages.js'
 
 const HASH_BYTES = 16
 
@@ -18,6 +20,11 @@ export class MemoryDigest {
   update(pages: Uint32Array, bytes: Uint8Array): void {
     this.#tree.update(0, pages, bytes)
     this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
+  }
+
+  /** Returns a part that updates this digest while its pages are carried. */
+  watch(part: PipedPart): PipedPart {
+    return { ...part, carry: (sink) => this.#follow(part.carry(sink)) }
   }
 
   get hashes(): Uint8Array {
@@ -51,7 +58,16 @@ export class MemoryDigest {
         if (isWhole && part.state.memoryDigest !== this.of(part.state.memoryBytes))
           throw invalidState('the memory does not have the digest that its checkpoint names')
       }
-      yield part
+      if (part.kind === 'piped' && !isWhole) throw invalidState('only a whole checkpoint may come through a pipe')
+      yield part.kind === 'piped' ? this.watch(part) : part
+    }
+  }
+
+  async *#follow(runs: AsyncIterable<RunResult>): AsyncGenerator<RunResult> {
+    for await (const run of runs) {
+      this.#tree.set(0, run.pages, run.hashes)
+      this.#pages = Math.max(this.#pages, (run.pages.at(-1) ?? -1) + 1)
+      yield run
     }
   }
 }

@@ -1,4 +1,5 @@
 import { codeOf, messageOf } from '@dwcp/base'
+import { memorySink } from '@dwcp/native-rdma/pipe'
 import { BufferPool } from '../wasm/buffer-pool.js'
 import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState } from '../wasm/errors.js'
@@ -14,6 +15,7 @@ import { Instance, type Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
+import { isWorthPiping } from './piped-pages.js'
 import type { LogRecord } from './state-disk.js'
 
 const MAX_STACK_MB = 512
@@ -43,8 +45,9 @@ export async function recover(
 ): Promise<Instance> {
   const { program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
+  let isPiped = false
   const digest = new MemoryDigest(runtime.hash)
-  const parts = digest.verify(disk.read(true))
+  const parts = digest.verify(disk.read(true, () => isPiped))
   try {
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
@@ -52,6 +55,7 @@ export async function recover(
     const image = checkModule(first.value.module, maxMemoryBytes).sleeps && !isCopy ? disk.imageFile : undefined
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
     await instance.load({ seed: 0, restoring: true, memoryBytes, image })
+    isPiped = isWorthPiping(memoryBytes) && (image !== undefined || (await thread.call('lend', 0)) !== undefined)
     await fillMemory(thread, parts, (image?.memoryBytes ?? 0) / PAGE_BYTES)
     if (image !== undefined) await thread.call('expect', digest.hashes)
     const state = decodeHostState(host, profile.limits)
@@ -107,6 +111,10 @@ export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<Chec
   let writing: Promise<void> | undefined
   let seenPages = 0
   for await (const part of parts) {
+    if (part.kind === 'piped') {
+      const lent = seenPages < skippedPages ? undefined : await thread.call('lend', part.lengthBytes)
+      for await (const { pages } of part.carry(lent && memorySink(lent))) seenPages += pages.length
+    }
     if (part.kind !== 'pages' || (seenPages += part.pages.length) <= skippedPages) continue
     const bytes = new Uint8Array(buffers.take(), 0, part.bytes.length)
     bytes.set(part.bytes)

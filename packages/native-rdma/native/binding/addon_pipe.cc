@@ -121,11 +121,13 @@ void ExportEnds(Exports& exports) {
   exports.Call("processSource", [](Napi::Env env, int pid, uint64_t address, PageNumbers pages) {
     return HoldEnd(env, ProcessSource(pid, address, pages));
   });
-  exports.Call("fileSource", [](Napi::Env env, int fd, uint64_t offset, PageNumbers pages) {
-    return HoldEnd(env, FileSource(fd, offset, pages));
+  exports.Call("fileSource", [](Napi::Env env, int fd, std::span<double> pairs, PageNumbers pages) {
+    FileExtents extents;
+    for (size_t at = 0; at + 1 < pairs.size(); at += 2) extents[static_cast<uint32_t>(pairs[at])] = static_cast<uint64_t>(pairs[at + 1]);
+    return HoldEnd(env, FileSource(fd, std::move(extents), pages));
   });
-  exports.Call("fileSink", [](Napi::Env env, int fd, uint64_t offset, uint64_t end_page) {
-    return HoldEnd(env, FileSink(fd, offset, end_page));
+  exports.Call("fileSink", [](Napi::Env env, int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank) {
+    return HoldEnd(env, FileSink(fd, offset, end_page, first_page, is_blank));
   });
   exports.Call("imageSink", [](Napi::Env env, const HeldImage& image) { return HoldEnd(env, ImageSink(image)); });
   exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });

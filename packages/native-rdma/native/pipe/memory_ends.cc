@@ -82,13 +82,17 @@ class FromProcess final : public ListedSource {
 
 class FromFile final : public ListedSource {
  public:
-  FromFile(int fd, uint64_t offset, std::vector<uint32_t> numbers)
-      : ListedSource(std::move(numbers), kCachedPages), file_(fd), offset_(offset) {}
+  FromFile(int fd, FileExtents extents, std::vector<uint32_t> numbers)
+      : ListedSource(std::move(numbers), kCachedPages), file_(fd), extents_(std::move(extents)) {}
 
   Outcome Fill(Batch& batch, const Bell&) override {
     for (size_t first = 0, end; first < batch.size(); first = end) {
       end = batch.EndOfRange(first);
-      const uint64_t start = offset_ + batch.numbers[first] * kPipePageBytes;
+      const uint32_t number = batch.numbers[first];
+      const auto next = extents_.upper_bound(number);
+      if (next == extents_.begin()) return Corrupt("page " + std::to_string(number) + " is not in the file");
+      if (next != extents_.end()) end = std::min<size_t>(end, first + (next->first - number));
+      const uint64_t start = std::prev(next)->second + (number - std::prev(next)->first) * kPipePageBytes;
       for (size_t done = 0, length = (end - first) * kPipePageBytes; done < length;) {
         errno = 0;
         const ssize_t count = pread(file_.fd(), batch.buffer + first * kPipePageBytes + done, length - done, start + done);
@@ -101,19 +105,24 @@ class FromFile final : public ListedSource {
 
  private:
   const Descriptor file_;
-  const uint64_t offset_;
+  const FileExtents extents_;
 };
 
 class ToFile final : public AscendingSink {
  public:
-  ToFile(int fd, uint64_t offset, uint64_t end_page) : AscendingSink(end_page), file_(fd), offset_(offset) {}
+  ToFile(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank)
+      : AscendingSink(end_page), file_(fd), offset_(offset), first_page_(first_page), is_blank_(is_blank) {}
 
   Outcome Write(const Batch& batch, const Bell&) override {
+    if (batch.numbers.front() < first_page_) return Corrupt("page " + std::to_string(batch.numbers.front()) + " is not in the file");
+    const auto is_left_out = [&](size_t index) { return is_blank_ && batch.contents[index] == nullptr; };
     for (size_t first = 0, end; first < batch.size(); first = end) {
-      end = batch.EndOfRange(first);
+      end = first + 1;
+      if (is_left_out(first)) continue;
+      while (end < batch.size() && batch.numbers[end] == batch.numbers[end - 1] + 1 && !is_left_out(end)) ++end;
       std::vector<iovec> parts;
       for (size_t index = first; index < end; ++index) Append(parts, batch.ContentOf(index), kPipePageBytes);
-      uint64_t at = offset_ + batch.numbers[first] * kPipePageBytes;
+      uint64_t at = offset_ + (batch.numbers[first] - first_page_) * kPipePageBytes;
       for (std::span<iovec> left = parts; !left.empty();) {
         errno = 0;
         const ssize_t count = pwritev(file_.fd(), left.data(), static_cast<int>(left.size()), at);
@@ -129,6 +138,8 @@ class ToFile final : public AscendingSink {
  private:
   const Descriptor file_;
   const uint64_t offset_;
+  const uint32_t first_page_;
+  const bool is_blank_;
 };
 
 class ToImage final : public AscendingSink {
@@ -164,10 +175,12 @@ std::unique_ptr<PageSink> MemorySink(uint32_t lent, uint64_t end_page) { return 
 std::unique_ptr<PageSource> ProcessSource(int pid, uint64_t address, std::vector<uint32_t> numbers) {
   return std::make_unique<FromProcess>(pid, address, std::move(numbers));
 }
-std::unique_ptr<PageSource> FileSource(int fd, uint64_t offset, std::vector<uint32_t> numbers) {
-  return std::make_unique<FromFile>(fd, offset, std::move(numbers));
+std::unique_ptr<PageSource> FileSource(int fd, FileExtents extents, std::vector<uint32_t> numbers) {
+  return std::make_unique<FromFile>(fd, std::move(extents), std::move(numbers));
 }
-std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page) { return std::make_unique<ToFile>(fd, offset, end_page); }
+std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank) {
+  return std::make_unique<ToFile>(fd, offset, end_page, first_page, is_blank);
+}
 std::unique_ptr<PageSink> ImageSink(std::shared_ptr<PageImage> image) {
   image->ForgetIndexes();
   return std::make_unique<ToImage>(std::move(image));

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <map>
+
 #include "../pages/page_image.h"
 #include "batch.h"
 
@@ -13,9 +15,11 @@ std::unique_ptr<PageSink> MemorySink(uint32_t lent, uint64_t end_page);
 // Reads the memory of another process from `address` on, which takes the right to trace it. Only Linux has this.
 std::unique_ptr<PageSource> ProcessSource(int pid, uint64_t address, std::vector<uint32_t> numbers);
 
-// Page 0 lies at `offset`.
-std::unique_ptr<PageSource> FileSource(int fd, uint64_t offset, std::vector<uint32_t> numbers);
-std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page);
+// The offsets of some pages in a file, by their numbers. Each other page lies behind the one before it.
+using FileExtents = std::map<uint32_t, uint64_t>;
+std::unique_ptr<PageSource> FileSource(int fd, FileExtents extents, std::vector<uint32_t> numbers);
+// `first_page` lies at `offset`. A file that `is_blank` has only zeros so far, so pages of zeros are left out and its holes stay.
+std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page = 0, bool is_blank = false);
 
 // Writes to the first region of an image, which nobody else may use meanwhile.
 std::unique_ptr<PageSink> ImageSink(std::shared_ptr<PageImage> image);

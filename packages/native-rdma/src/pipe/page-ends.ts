@@ -12,7 +12,7 @@ const MAX_DESCRIPTOR = 2 ** 31 - 1
 /** Makes the error of a source or a sink that has failed for a reason of its own, such as a full disk. */
 export type Refusal = (reason: string) => Error
 
-const plainError: Refusal = (reason) => new Error(reason)
+export const plainError: Refusal = (reason) => new Error(reason)
 
 export class NativeSource implements PageSource {
   readonly end = 'source'
@@ -61,21 +61,38 @@ export function processSource(pid: number, address: number): PageSource {
   return new NativeSource((addon, pages) => addon.processSource(pid, address, pages))
 }
 
-/** Reads an open file, in which page 0 lies at `offsetBytes`. @public */
-export function fileSource(descriptor: number, offsetBytes: number, refusal?: Refusal): PageSource {
-  checkFile(descriptor, offsetBytes)
-  return new NativeSource((addon, pages) => addon.fileSource(descriptor, offsetBytes, pages), refusal)
+/** Says where a page lies in a file. The pages up to the next extent lie behind it. @public */
+export interface FileExtent {
+  readonly firstPage: number
+  readonly offsetBytes: number
 }
 
-/** Writes to so many bytes of an open file, in which page 0 lies at `offsetBytes`. It syncs nothing. @public */
-export function fileSink(
-  descriptor: number,
-  { offsetBytes, lengthBytes }: { readonly offsetBytes: number; readonly lengthBytes: number },
-  refusal?: Refusal,
-): PageSink {
-  checkFile(descriptor, offsetBytes)
-  const endPage = endPageOf(lengthBytes)
-  return new NativeSink((addon) => addon.fileSink(descriptor, offsetBytes, endPage), refusal)
+/** The part of a file that a sink writes to. @public */
+export interface FilePart {
+  /** Where the first page lies. */
+  readonly offsetBytes: number
+  readonly lengthBytes: number
+  /** @defaultValue 0 */
+  readonly firstPage?: number
+  /** Whether the part has only zeros, and gets each page once. Pages of zeros are then left out, so holes stay. @defaultValue false */
+  readonly isBlank?: boolean
+}
+
+/** Reads an open file. @param layout - The offset of page 0 in bytes, or the extents of the pages. @public */
+export function fileSource(descriptor: number, layout: number | readonly FileExtent[], refusal?: Refusal): PageSource {
+  const extents = typeof layout === 'number' ? [{ firstPage: 0, offsetBytes: layout }] : layout
+  for (const extent of extents) checkFile(descriptor, extent)
+  const pairs = Float64Array.from(extents.flatMap(({ firstPage, offsetBytes }) => [firstPage, offsetBytes]))
+  return new NativeSource((addon, pages) => addon.fileSource(descriptor, pairs, pages), refusal)
+}
+
+/** Writes to a part of an open file. It syncs nothing. @public */
+export function fileSink(descriptor: number, part: FilePart, refusal?: Refusal): PageSink {
+  const { firstPage = 0, isBlank = false, lengthBytes, offsetBytes } = part
+  checkFile(descriptor, { firstPage, offsetBytes })
+  if (typeof isBlank !== 'boolean') throw new TypeError('isBlank must be a boolean')
+  const endPage = firstPage + endPageOf(lengthBytes)
+  return new NativeSink((addon) => addon.fileSink(descriptor, offsetBytes, endPage, firstPage, isBlank), refusal)
 }
 
 /** Writes to the first region of a native image with pages of 4 KiB, which nobody else may use meanwhile. @public */
@@ -119,7 +136,8 @@ function endPageOf(lengthBytes: number): number {
   return Math.floor(lengthBytes / PAGE_BYTES)
 }
 
-function checkFile(descriptor: number, offsetBytes: number): void {
+function checkFile(descriptor: number, { firstPage, offsetBytes }: FileExtent): void {
+  checkInteger('firstPage', firstPage, 0, 2 ** 32 - 1)
   checkInteger('descriptor', descriptor, 0, MAX_DESCRIPTOR)
   checkInteger('offsetBytes', offsetBytes, 0, Number.MAX_SAFE_INTEGER)
 }

@@ -22,8 +22,9 @@ export interface PipeAddon {
   memorySource(lent: number, pages: Uint32Array): SourceHandle
   memorySink(lent: number, endPage: number): SinkHandle
   processSource(pid: number, address: number, pages: Uint32Array): SourceHandle
-  fileSource(descriptor: number, offsetBytes: number, pages: Uint32Array): SourceHandle
-  fileSink(descriptor: number, offsetBytes: number, endPage: number): SinkHandle
+  /** `extents` has pairs of a page and its offset. */
+  fileSource(descriptor: number, extents: Float64Array, pages: Uint32Array): SourceHandle
+  fileSink(descriptor: number, offsetBytes: number, endPage: number, firstPage: number, isBlank: boolean): SinkHandle
   imageSink(image: Image): SinkHandle
   nbdSource(descriptors: Int32Array, pages: Uint32Array): SourceHandle
   nbdSink(descriptors: Int32Array, endPage: number): SinkHandle

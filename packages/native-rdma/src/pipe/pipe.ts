@@ -6,7 +6,7 @@ import { type Addon, addonWith, type Backend, type NativeHandle } from '../addon
 import { checkInteger } from '../addon/check-arguments.js'
 import { closed, corrupt, outOfMemory, unavailable } from '../addon/errors.js'
 import { REKEY_BYTES, SECRET_BYTES } from '../stream/stream-seal.js'
-import { imageOf, NativeSink, NativeSource, type Refusal } from './page-ends.js'
+import { imageOf, NativeSink, NativeSource, plainError, type Refusal } from './page-ends.js'
 import { type RunResult, readRunResult } from './run-result.js'
 
 /**
@@ -144,7 +144,7 @@ class NativePipe implements Pipe {
     const addon = this.#addon
     const start = (held: NativeHandle<'pipe'>): Promise<Uint8Array> =>
       addon.pipeCopy(held, from.open(addon, firstRunOf(pages)), to?.open(addon), threads, RUN_MS)
-    const result = await this.#run((to ?? from).refusal, start)
+    const result = await this.#run(to === undefined || to.refusal === plainError ? from.refusal : to.refusal, start)
     to?.onWritten?.(result.pages)
     return result
   }

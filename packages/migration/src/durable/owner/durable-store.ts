@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { readdir, rm } from 'node:fs/promises'
+import { readdir, rm, stat } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
@@ -10,14 +10,16 @@ import type { WasmDriverOptions } from '../../wasm/driver/wasm-options.js'
 import { wasmError } from '../../wasm/errors.js'
 import { wasmLimits } from '../../wasm/worker/worker-limits.js'
 import { reborn, summaryOf } from '../checkpoint-copies.js'
+import { partsOfFile } from '../checkpoint-file.js'
 import { decodeParts } from '../checkpoint-format.js'
 import { DiskHealth } from '../disk-health.js'
 import { DiskTarget } from '../disk-target.js'
 import { durableSettings } from '../durable-settings.js'
-import type { CheckpointSummary, DurableSettings, DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from '../durable-types.js'
+import type { CheckpointSummary, DurableStore, DurableTarget, DurableWorkload, StoredWorkload } from '../durable-types.js'
 import { Instance, type Runtime } from '../instance.js'
 import { LocalDisk } from '../local-disk.js'
 import { MemoryDigest } from '../memory-digest.js'
+import { isWorthPiping } from '../piped-pages.js'
 import { recover } from '../recovery.js'
 import { Sleeper } from '../sleeper.js'
 import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from '../state-disk.js'
@@ -236,10 +238,14 @@ class FileStore implements DurableStore {
     {
       life = randomUUID(),
       settings,
+      path,
       isFromBackup = false,
-    }: { readonly life?: string; readonly settings?: Partial<DurableSettings>; readonly isFromBackup?: boolean } = {},
+    }: Omit<Parameters<DurableStore['restore']>[1], 'epoch' | 'id'> & { readonly isFromBackup?: boolean } = {},
   ): Promise<Instance> {
-    await disk.write(reborn(this.#runtime, bytes, { term, life, settings: durableSettings(settings) }), this.#closed.signal)
+    const { limits } = this.#runtime
+    const file = path === undefined ? undefined : await stat(path).catch(() => undefined)
+    const parts = path !== undefined && isWorthPiping(file?.size ?? 0) ? partsOfFile(path, limits) : decodeParts(bytes, limits)
+    await disk.write(reborn(this.#runtime, parts, { term, life, settings: durableSettings(settings) }), this.#closed.signal)
     return recover(this.#runtime, disk, [], { isFromBackup })
   }
 

@@ -1,0 +1,66 @@
+import { randomBytes } from 'node:crypto'
+import { readdir, readFile, truncate, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { kv } from '@dwcp/migration'
+import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { describe, expect, test, vi } from 'vitest'
+import { pipes } from '../counted-pipes.ts'
+import { newDirectory, openStore, run, started } from './store-lab.ts'
+
+vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+
+const VALUES = Array.from({ length: 12 }, () => randomBytes(900_000))
+const VALUE_BYTES = VALUES.length * 900_000
+const unread = { [Symbol.asyncIterator]: () => ({ next: () => Promise.reject(new Error('the stream was read')) }) }
+
+/** Writes a checkpoint whose image has older copies of some pages. */
+async function backUp(): Promise<string> {
+  await using store = await openStore()
+  const workload = await run(store)
+  for (const [index, value] of VALUES.entries()) {
+    await workload.request({ client: 'c', sequence: index + 1, payload: kv.put(`${index}`, value) })
+    if (index === 10) await workload.checkpoint()
+  }
+  const path = join(newDirectory(), 'checkpoint')
+  await workload.copy((bytes) => writeFile(path, bytes))
+  return path
+}
+
+async function flipByte(path: string, of: Buffer): Promise<void> {
+  const bytes = await readFile(path)
+  const at = bytes.indexOf(of.subarray(450_000, 450_016))
+  await writeFile(path, bytes.fill(bytes.readUInt8(at) ^ 1, at, at + 1))
+}
+
+describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout: 60_000 }, () => {
+  test('goes through pipes from its file to the image, and from there to the memory', async () => {
+    const path = await backUp()
+    await using store = await openStore()
+    const workload = await started(store.restore(unread, { id: 'w', epoch: 1, path }))
+    expect(pipes.copiedBytes).toBeGreaterThan(2 * VALUE_BYTES)
+    for (const [index, value] of VALUES.entries()) {
+      const answer = await workload.request({ client: 'd', sequence: index + 1, payload: kv.get(`${index}`) })
+      expect(value.equals(kv.decode(answer).value)).toBe(true)
+    }
+  })
+
+  test('is refused if a page of its file has changed, or the file is cut short', async () => {
+    const path = await backUp()
+    await using store = await openStore()
+    const restore = () => store.restore(unread, { id: 'w', epoch: 1, path })
+    await flipByte(path, VALUES[3] as Buffer)
+    await expect(restore()).rejects.toThrow('the memory does not have the digest')
+    await truncate(path, VALUE_BYTES)
+    await expect(restore()).rejects.toMatchObject({ code: 'ERR_MIGRATION_STATE_INVALID' })
+    expect(store.list()).toEqual([])
+  })
+
+  test.each(['changed', 'cut short'])('is not loaded from an image that was %s', async (harm) => {
+    const [path, directory] = [await backUp(), newDirectory()]
+    await using store = await openStore(directory)
+    await (await store.restore(unread, { id: 'w', epoch: 1, path })).close()
+    const image = join(directory, (await readdir(directory)).find((name) => name.endsWith('.image')) ?? '')
+    await (harm === 'changed' ? flipByte(image, VALUES[3] as Buffer) : truncate(image, 1 << 20))
+    await expect(store.recover('w', 2)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DAMAGED' })
+  })
+})

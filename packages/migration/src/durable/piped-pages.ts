@@ -1,0 +1,34 @@
+// The pages of a checkpoint that native threads carry, so that JavaScript sees only their numbers and hashes.
+import type { PageSink, PageSource } from '@dwcp/interface'
+import { copyRuns, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
+import { fileRefusal } from '../live/file-refusal.js'
+import { invalidState } from '../wasm/errors.js'
+import { PAGE_BYTES } from '../wasm/page-lists.js'
+
+/** Stands for `pages` parts. It is valid until the next part is asked for. */
+export interface PipedPart {
+  readonly kind: 'piped'
+  /** No page lies beyond this length of the memory. */
+  readonly lengthBytes: number
+  /** Where the pages are, if that is on this host. */
+  readonly local?: { readonly source: PageSource; readonly pages: Uint32Array }
+  /** Writes the pages to the sink, or only hashes them if there is none. Call it once. */
+  carry(sink: PageSink | undefined): AsyncIterable<RunResult>
+}
+
+/** The most pages of a part, which makes 8 MiB. An image is synced after so many bytes. */
+export const PIPED_PAGES = 2048
+
+/** Whether a pipe carries so many bytes on this host. Fewer than those of one part are not worth its threads. */
+export const isWorthPiping = (lengthBytes: number): boolean => lengthBytes >= PIPED_PAGES * PAGE_BYTES && pipeBackend().kind === 'native'
+
+export function* pipedParts(source: PageSource, all: Uint32Array): Generator<PipedPart> {
+  for (let first = 0; first < all.length; first += PIPED_PAGES) {
+    const pages = all.subarray(first, first + PIPED_PAGES)
+    const lengthBytes = ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES
+    yield { kind: 'piped', lengthBytes, local: { source, pages }, carry: (sink) => copyRuns(source, sink, { pages }) }
+  }
+}
+
+/** A file that cannot be read is damaged. Only a failed write says that this node's disk is full or broken. */
+export const checkpointRefusal = (reason: string): Error => (reason.includes('not be read') ? invalidState(reason) : fileRefusal(reason))

@@ -1,0 +1,12 @@
+/** The codes of Node for the words in which the system says why it could not write. */
+const CODES = [
+  [/No space left/, 'ENOSPC'],
+  [/quota exceeded/i, 'EDQUOT'],
+  [/Read-only/, 'EROFS'],
+  [/Input\/output error|I\/O error/, 'EIO'],
+] as const
+
+/** Gives the failure of a pipe's file the code that a write of Node would have had. */
+export function fileRefusal(reason: string): Error {
+  return Object.assign(new Error(reason), { code: CODES.find(([words]) => words.test(reason))?.[1] })
+}

@@ -1,3 +1,5 @@
+import type { LentMemory } from '@dwcp/interface'
+import { memorySource } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../wasm/errors.js'
 import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
 import { decodeHostState } from '../wasm/worker/host-state.js'
@@ -6,6 +8,7 @@ import type { CheckpointState } from './checkpoint-format.js'
 import type { LocalDisk, NewImage } from './local-disk.js'
 import type { LogEndState } from './log-parts.js'
 import type { MemoryDigest } from './memory-digest.js'
+import { pipedParts } from './piped-pages.js'
 import type { LogPosition, LogRecord } from './state-disk.js'
 
 interface ArrivingCopyOptions extends Pick<CheckpointState, 'maxMemoryBytes' | 'profile' | 'program'> {
@@ -43,10 +46,16 @@ export class ArrivingCopy implements AsyncDisposable {
   /** @param isInPause - Then the next chunk does not wait for the disk, so the bytes are copied. */
   async takePages(pages: Uint32Array, bytes: Uint8Array, isInPause: boolean): Promise<void> {
     const { digest, image } = this.#options
-    if (this.hasCheckpoint) return
     digest.update(pages, bytes)
     await this.#begin(() => (isInPause ? image.write(pages.slice(), new Uint8Array(bytes)) : image.write(pages, bytes)))
     if (!isInPause) await this.#writing
+  }
+
+  /** Copies pages that a pipe has placed in the memory. Nothing may write to them until this resolves. */
+  async takePlaced(pages: Uint32Array, memory: LentMemory): Promise<void> {
+    const { digest, image } = this.#options
+    await this.#writing
+    for (const part of pipedParts(memorySource(memory), pages)) await image.writePiped(digest.watch(part))
   }
 
   /**

@@ -1,6 +1,6 @@
-import { isSystemError, messageOf } from '@dwcp/base'
+import { codeOf, isSystemError, messageOf } from '@dwcp/base'
 import { type DwcpError, isDwcpError } from '@dwcp/interface'
-import { type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
+import { WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../wasm/errors.js'
 
 /** Translates the errors of one node's disk, and remembers a failed write: a later sync could report success for data that is lost. */
 export class DiskHealth {
@@ -33,6 +33,11 @@ export class DiskHealth {
       throw this.#failure
     }
   }
+}
+
+/** The error of a workload whose disk cannot be used. It keeps the code of `cause` if that is one of a workload. */
+export function asDiskFailure(cause: unknown): DwcpError<WorkloadErrorCode> {
+  return wasmError(WORKLOAD_ERROR_CODES.find((known) => known === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED', messageOf(cause), {}, cause)
 }
 
 export const isDiskFull = (error: unknown): boolean => isSystemError(error, 'ERR_WORKLOAD_DISK_FULL')

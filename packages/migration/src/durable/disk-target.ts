@@ -1,4 +1,4 @@
-import type { Digest, Grant, LentMemory, StateChunk, WorkloadManifest } from '@dwcp/interface'
+import type { Digest, Grant, LentMemory, PageSink, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { maxHostStateBytes, WasmTarget } from '../wasm/driver/wasm-target.js'
 import type { WorkerThread } from '../wasm/driver/worker-thread.js'
 import { invalidState, unsupported, wasmError } from '../wasm/errors.js'
@@ -110,8 +110,12 @@ export class DiskTarget implements DurableTarget {
   }
 
   async memory(region: number, lengthBytes: number): Promise<LentMemory | undefined> {
-    // Pages that are placed in the memory do not pass here, so an image would lack them.
+    // An image is written from the decoder's bytes, so the decoder must not place them.
     return this.#received.copy?.hasCheckpoint === false ? undefined : this.#prepared?.target.memory(region, lengthBytes)
+  }
+
+  async sink(region: number, run: { readonly lengthBytes: number }): Promise<PageSink | undefined> {
+    return this.#prepared?.target.sink(region, run)
   }
 
   async sync(): Promise<void> {
@@ -172,7 +176,11 @@ export class DiskTarget implements DurableTarget {
       if (chunk.kind === 'opaque') await takeModule()
       else if (chunk.kind === 'stopped') received.isStopped = true
       else if (chunk.kind === 'final') received.digest = chunk.digest
-      else if (chunk.kind === 'pages') await received.copy?.takePages(chunk.pages, chunk.bytes, received.isStopped === true)
+      else if (chunk.kind === 'pages' && received.copy?.hasCheckpoint === false) {
+        const memory = chunk.placed && (await prepared.target.memory(0, 0))
+        if (memory !== undefined) await received.copy.takePlaced(chunk.pages, memory)
+        else await received.copy.takePages(chunk.pages, chunk.bytes, received.isStopped === true)
+      }
     }
   }
 

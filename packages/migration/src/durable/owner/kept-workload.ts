@@ -1,16 +1,8 @@
-import { codeOf, Deferred, disposable, messageOf, SerialQueue, unlessAborted } from '@dwcp/base'
-import {
-  type Digest,
-  type DwcpError,
-  type ExportControl,
-  type StateChunk,
-  silentLogger,
-  type UpgradeReport,
-  type WorkloadManifest,
-  type WorkloadSleep,
-} from '@dwcp/interface'
+import { codeOf, Deferred, disposable, SerialQueue, unlessAborted } from '@dwcp/base'
+import type { Digest, DwcpError, ExportControl, StateChunk, UpgradeReport, WorkloadManifest, WorkloadSleep } from '@dwcp/interface'
+import { silentLogger } from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../../wasm/driver/worker-thread.js'
-import { endingError, WORKLOAD_ERROR_CODES, type WorkloadErrorCode, wasmError } from '../../wasm/errors.js'
+import { endingError, type WorkloadErrorCode, wasmError } from '../../wasm/errors.js'
 import { NODE_REQUEST_BYTE } from '../../wasm/module/class-module.js'
 import type { WorkloadRequest } from '../../wasm/worker/client-requests.js'
 import { failureRecord } from '../../wasm/worker/record-format.js'
@@ -18,7 +10,7 @@ import type { WasmStats } from '../../wasm/worker/worker-protocol.js'
 import type { CheckpointSink } from '../checkpoint-copies.js'
 import { CheckpointSchedule } from '../checkpoint-schedule.js'
 import { Checkpointer } from '../checkpointer.js'
-import { isDiskFull } from '../disk-health.js'
+import { asDiskFailure, isDiskFull } from '../disk-health.js'
 import { DiskSet } from '../disk-set.js'
 import { type Profile, requirementsOf } from '../durable-settings.js'
 import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from '../durable-types.js'
@@ -91,9 +83,8 @@ export class KeptWorkload implements DurableWorkload {
     this.finished = this.#finished.promise
     this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
-    const exclusive = this.#exclusive.bind(this)
+    const [exclusive, review] = [this.#exclusive.bind(this), this.#review.bind(this)]
     const shared = { ...options, ending: this.#ending.signal, files: this.#files, disks: () => this.#disks, exclusive }
-    const review = this.#review.bind(this)
     this.#checkpointer = new Checkpointer({ ...shared, schedule: this.#schedule, instance: () => this.#instance, review })
     this.#cycle = new SleepCycle(instance, {
       ...shared,
@@ -264,6 +255,14 @@ export class KeptWorkload implements DurableWorkload {
     return { ...manifest, requires: { ...manifest.requires, ...requirementsOf(this.#instance.profile) } }
   }
 
+  canPipe(): Promise<boolean> {
+    return this.#cycle.use(({ workload }) => workload.canPipe())
+  }
+
+  readMemory(): ReturnType<Instance['workload']['readMemory']> {
+    return this.#cycle.use(({ workload }) => workload.readMemory())
+  }
+
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     this.#checkSettled()
     checkAsDescribed(this.#instance, this.#manifestProfile)
@@ -303,8 +302,7 @@ export class KeptWorkload implements DurableWorkload {
 
   /** Stops the workload on this node, because its disk cannot be used. */
   fail(cause: unknown, reason?: DwcpError<WorkloadErrorCode>): void {
-    const code = WORKLOAD_ERROR_CODES.find((known) => known === codeOf(cause)) ?? 'ERR_WORKLOAD_DISK_FAILED'
-    const error = wasmError(code, messageOf(cause), {}, cause)
+    const error = asDiskFailure(cause)
     void this.end({ kind: 'failed', error: endingError(error) }, reason ?? error)
   }
 

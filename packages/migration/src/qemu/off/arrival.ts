@@ -63,8 +63,8 @@ export class Arrival implements HostingTarget {
     return this.#running.store(chunks, name)
   }
 
-  async sink(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink | undefined> {
-    return this.#target === this.#running ? this.#running.sink(region, run) : undefined
+  async sink(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink> {
+    return this.#target.sink(region, run)
   }
 
   sync(): Promise<void> {

@@ -2,8 +2,20 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { Deferred } from '@dwcp/base'
-import type { ExportControl, HostedEnd, HostedWorkload, StateChunk, WorkloadId, WorkloadManifest, WorkloadTiming } from '@dwcp/interface'
+import type {
+  ExportControl,
+  HostedEnd,
+  HostedWorkload,
+  PagePipe,
+  StateChunk,
+  WorkloadId,
+  WorkloadManifest,
+  WorkloadTiming,
+} from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { fileSource } from '@dwcp/native-rdma/pipe'
+import { pipeAll } from '../../live/pipe-all.js'
+import { pageRange } from '../../wasm/page-lists.js'
 import type { MachineDefinition } from '../definition.js'
 import { requireFormerDisks, requireSameBases } from '../drives/disk-images.js'
 import { detachedDisks } from '../drives/movable.js'
@@ -28,6 +40,8 @@ interface Cargo {
 }
 
 const CHUNK_BYTES = 1 << 20
+/** A pipe is given so many bytes at a time, which is as much as one of its runs can take. */
+const PIPED_BYTES = 256 << 20
 
 /** The pages that a file takes in the one region of a machine that is off. */
 export const pagesOf = (lengthBytes: number): number => Math.ceil(lengthBytes / PAGE_BYTES)
@@ -99,12 +113,16 @@ export class OffMachine implements HostedWorkload {
     return { workload: id, kind: KIND, version: OFF_FORMAT_VERSION, regions: [{ ...regionOf(pages * PAGE_BYTES), image: false }], requires }
   }
 
-  async *export({ signal }: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+  async canPipe(): Promise<boolean> {
+    return true
+  }
+
+  async *export({ pipe, signal }: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     const cargo = this.#cargo
     if (cargo === undefined) throw new Error('a machine that is off must be described before it is exported')
     const digest = createTransferDigest(await loadHash())
     try {
-      for await (const chunk of withConsole(this.#read(cargo), this.#files.directory)) {
+      for await (const chunk of withConsole(this.#read(cargo, pipe), this.#files.directory)) {
         digest.add(chunk)
         yield chunk
         signal.throwIfAborted()
@@ -144,7 +162,7 @@ export class OffMachine implements HostedWorkload {
     return this.close()
   }
 
-  async *#read({ files }: Cargo): AsyncGenerator<StateChunk, void, undefined> {
+  async *#read({ files }: Cargo, pipe: PagePipe | undefined): AsyncGenerator<StateChunk, void, undefined> {
     yield { kind: 'opaque', bytes: Buffer.from(randomUUID()) }
     this.pendingBytes = files.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
     const buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
@@ -152,7 +170,18 @@ export class OffMachine implements HostedWorkload {
     for (const { lengthBytes, path } of files) {
       const file = await open(path, 'r')
       try {
-        for (let position = 0; position < lengthBytes; position += CHUNK_BYTES) {
+        // A pipe carries only whole pages, so a short last one goes through the session.
+        const pipedBytes = pipe === undefined ? 0 : lengthBytes - (lengthBytes % PAGE_BYTES)
+        const refusal = (reason: string): Error => machineError('ERR_MACHINE_DISKS', `${path} cannot be sent: ${reason}`)
+        const source = fileSource(file.fd, [{ firstPage: page, offsetBytes: 0 }], refusal)
+        for (let position = 0; pipe !== undefined && position < pipedBytes; position += PIPED_BYTES) {
+          for await (const chunk of pipeAll(pipe, 0, source, pageRange(page, Math.min(PIPED_BYTES, pipedBytes - position) / PAGE_BYTES))) {
+            page += chunk.pages.length
+            this.pendingBytes -= chunk.pages.length * PAGE_BYTES
+            yield chunk
+          }
+        }
+        for (let position = pipedBytes; position < lengthBytes; position += CHUNK_BYTES) {
           const length = Math.min(CHUNK_BYTES, lengthBytes - position)
           const { bytesRead } = await file.read(buffer, 0, length, position)
           if (bytesRead !== length) throw machineError('ERR_MACHINE_DISKS', `${path} has changed while it was sent`)

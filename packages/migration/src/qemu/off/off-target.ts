@@ -3,9 +3,19 @@ import { createReadStream } from 'node:fs'
 import { type FileHandle, mkdir, open, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
-import { type Digest, DwcpError, type HostedWorkload, type HostingTarget, type StateChunk, type WorkloadManifest } from '@dwcp/interface'
+import {
+  type Digest,
+  DwcpError,
+  type HostedWorkload,
+  type HostingTarget,
+  type PageSink,
+  type StateChunk,
+  type WorkloadManifest,
+} from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
+import { fileRefusal } from '../../live/file-refusal.js'
 import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
 import type { MachineDefinition } from '../definition.js'
 import { requireSameBases } from '../drives/disk-images.js'
@@ -75,6 +85,15 @@ export class OffTarget implements HostingTarget {
     const result = this.#import(chunks)
     this.#importing = result.catch(() => undefined)
     return result
+  }
+
+  /** A run stays within one file, and goes on where the last chunk has ended. */
+  async sink(): Promise<PageSink> {
+    const firstPage = this.#nextPage
+    const part = this.#parts.find((each) => firstPage < each.firstPage + pagesOf(each.lengthBytes))
+    if (part === undefined) throw invalid('its pages are not those of its files')
+    const offsetBytes = (firstPage - part.firstPage) * PAGE_BYTES
+    return fileSink(part.file.fd, { firstPage, offsetBytes, lengthBytes: part.lengthBytes - offsetBytes, isBlank: true }, fileRefusal)
   }
 
   async sync(): Promise<void> {
@@ -150,11 +169,11 @@ export class OffTarget implements HostingTarget {
     return digest.value()
   }
 
-  async #write({ bytes, pages }: PagesChunk): Promise<void> {
+  async #write({ bytes, pages, placed }: PagesChunk): Promise<void> {
     if (pages.some((page, index) => page !== this.#nextPage + index)) throw invalid('its pages are out of order')
     const offsetBytes = this.#nextPage * PAGE_BYTES
     this.#nextPage += pages.length
-    for (const { file, firstPage, lengthBytes } of this.#parts) {
+    for (const { file, firstPage, lengthBytes } of placed === undefined ? this.#parts : []) {
       // The position in the file of the chunk's first byte, which may lie before or after it.
       const shift = offsetBytes - firstPage * PAGE_BYTES
       const end = Math.min(bytes.length, lengthBytes - shift)
@@ -166,7 +185,7 @@ export class OffTarget implements HostingTarget {
         while (!isSkipped && from < to) from += (await file.write(bytes, from, to - from, shift + from)).bytesWritten
       }
     }
-    this.#unflushedBytes += bytes.length
+    this.#unflushedBytes += pages.length * PAGE_BYTES
     if (this.#unflushedBytes >= FLUSH_BYTES) await this.sync()
   }
 

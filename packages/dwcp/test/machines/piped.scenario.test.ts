@@ -1,0 +1,28 @@
+import { randomBytes } from 'node:crypto'
+import { appendFile, readFile, stat, truncate } from 'node:fs/promises'
+import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { describe, expect, test, vi } from 'vitest'
+import { pipes } from '../counted-pipes.ts'
+import { runAndWrite, stop, twoSites } from './off-sites.ts'
+import { host } from './tiny-machines.ts'
+
+vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+
+describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('a pipe', { timeout: 90_000 }, () => {
+  test('carries the files of a machine that is off, with their holes and their short last pages', async () => {
+    const [a, b] = await twoSites({ definition: { disks: [{ size: '8MiB' }, { size: '8MiB' }] } })
+    await runAndWrite(a, 1)
+    await stop(a)
+    const disks = [a, b].map(({ disk }) => [disk, disk.replace(/0\.qcow2$/, '1.qcow2')]) as [string[], string[]]
+    for (const disk of disks[0]) {
+      await truncate(disk, 32 << 20)
+      await appendFile(disk, randomBytes(5000))
+    }
+    await a.node.migrate('vm', 'b')
+    expect(pipes.receivedBytes).toBe(2 * ((32 << 20) + 4096))
+    for (const [index, disk] of disks[1].entries()) {
+      expect((await readFile(disk)).equals(await readFile(disks[0][index] as string))).toBe(true)
+      expect((await stat(disk)).blocks * 512).toBeLessThan(2 << 20)
+    }
+  })
+})

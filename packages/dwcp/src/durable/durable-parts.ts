@@ -20,6 +20,8 @@ export interface DurableParts {
     | undefined
   readonly groupNames: GroupNames | undefined
   readonly transport: MessageTransport
+  /** Whether the link to a peer is fast enough for a pipe. */
+  readonly usesPipe: (peer: NodeId) => boolean
   readonly kinds: Kinds
   readonly table: WorkloadTable
   readonly room: Room

@@ -7,7 +7,7 @@ import type { LoadedWorkloads } from './loaded-workloads.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, peers, room, rules, transport }: DurableParts,
+  { candidates, clock, logger, onChange, peers, room, rules, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
@@ -18,6 +18,7 @@ export function keeperOptions(
   const siteOfPeer = (node: NodeId): string => siteOf({ labels: peers.labelsOf(node) ?? {} })
   return {
     transport,
+    usesPipe,
     ownership,
     candidates: able,
     // A copy that shares its site with another goes to a site that has none. Each answer would wait for the relay of a hidden node.

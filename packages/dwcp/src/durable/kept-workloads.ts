@@ -1,7 +1,7 @@
 import { messageOf, sleep, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { DwcpError, encodeEnding, type Grant, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
-import type { CopyStore, DurableStore, Keepers, KeepersOptions, KeptHostedWorkload, Replica } from '@dwcp/migration/durable'
+import type { CopyStore, DurableStore, Keepers, KeepersOptions, KeptHostedWorkload, Replica, StateDisk } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../limits.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import { durableArrival } from './durable-arrival.js'
@@ -45,7 +45,7 @@ export class KeptWorkloads implements AsyncDisposable {
       find: async (id) => (await programs.find(id)) ?? this.#copies?.find(id),
       disk: (id) => ({
         append: (records) => (this.#copies && this.has(id) ? this.#copies : programs).disk(id).append(records),
-        checkpoint: (bytes, signal) => this.#checkpoint(id, bytes, signal),
+        checkpoint: (...written) => this.#checkpoint(id, ...written),
       }),
       remove: (id) => programs.remove(id).then(() => this.retire(id)),
     }
@@ -212,7 +212,7 @@ export class KeptWorkloads implements AsyncDisposable {
   }
 
   /** The first byte of a checkpoint says which store it is for. */
-  async #checkpoint(id: WorkloadId, bytes: AsyncIterable<Uint8Array>, signal: AbortSignal | undefined): Promise<void> {
+  async #checkpoint(id: WorkloadId, ...[bytes, ...rest]: Parameters<StateDisk['checkpoint']>): Promise<void> {
     const { ownership, peers } = this.#parts
     const { programs } = this.#shared
     const pieces = bytes[Symbol.asyncIterator]()
@@ -228,12 +228,12 @@ export class KeptWorkloads implements AsyncDisposable {
     }
     if (first.done || !this.#copies?.takes(first.value[0])) {
       if (this.has(id)) await this.retire(id)
-      return programs.disk(id).checkpoint(all(), signal)
+      return programs.disk(id).checkpoint(all(), ...rest)
     }
     if (peers.isUntrusted(ownership.known(id)?.owner ?? ''))
       throw new DwcpError('ERR_CORE_DENIED', `the owner of ${id} is not in the trusted domain`)
     if ((await programs.find(id)) !== undefined) await programs.remove(id)
-    return this.#copies.disk(id).checkpoint(all(), signal)
+    return this.#copies.disk(id).checkpoint(all(), ...rest)
   }
 
   #require(): CopyStore {

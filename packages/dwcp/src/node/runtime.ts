@@ -114,6 +114,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     phase: (workload) => migrator.phase(workload),
     kind: (workload) => room.needsOf(workload).kind,
   })
+  const { codec, usesPipe } = await openCodec(context)
   const durable = own(
     new LazyDurable({
       ...common,
@@ -122,6 +123,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       group,
       groupNames: options.group,
       transport,
+      usesPipe,
       kinds,
       table,
       room,
@@ -131,7 +133,6 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   own(context.warnings.add(() => (durable.current ? [...durable.current.loaded.problems(), ...durable.current.kept.problems] : [])))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
-  const { codec, usesPipe } = await openCodec(context)
   own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()

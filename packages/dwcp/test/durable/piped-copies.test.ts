@@ -44,4 +44,26 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large durable program', { ti
     await expectValues(await nodes.start('b', options))
     await counter.raise()
   })
+
+  test.each([
+    { how: 'through lanes', mode: 'datacenter', failsToReceive: false, isPiped: true },
+    { how: 'through the session if the pipe fails', mode: 'datacenter', failsToReceive: true, isPiped: false },
+    { how: 'through the session on a slow link', mode: 'internet', failsToReceive: false, isPiped: false },
+  ] as const)('is copied whole to its keeper $how, which takes over with all of it', async ({ failsToReceive, isPiped, mode }) => {
+    const nodes = new TestNodes()
+    const options = { mode, group: { members: ['a', 'b', 'c'], electionTimeoutMs: 500, heartbeatMs: 50 } }
+    const a = await nodes.start('a', options)
+    const b = await nodes.start('b', { ...options, peers: { a: a.address } })
+    const c = await nodes.start('c', { ...options, peers: { a: a.address, b: b.address } })
+    await acquainted(a, b, c)
+    await a.run(program, { id: 'store', durable: { replicas: 1 } })
+    await fill(a)
+    const keeper = statusOn(a)?.durable?.keepers.includes('b') ? b : c
+    pipes.failsToReceive = failsToReceive
+    // An upgrade writes a whole checkpoint. The custom section gives the same code another digest.
+    await a.upgrade('store', Uint8Array.from([...program, 0, 2, 1, 120]))
+    expect(pipes.receivedBytes > VALUE_BYTES).toBe(isPiped)
+    await a.close()
+    await expectValues(keeper)
+  })
 })

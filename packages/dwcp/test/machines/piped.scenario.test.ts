@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { appendFile, readFile, stat, truncate } from 'node:fs/promises'
+import { appendFile, readFile, stat, truncate, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import { describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
+import { answer, durableOn, expectSameDisks, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { runAndWrite, stop, twoSites } from './off-sites.ts'
 import { host } from './tiny-machines.ts'
 
@@ -24,5 +26,22 @@ describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('
       expect((await readFile(disk)).equals(await readFile(disks[0][index] as string))).toBe(true)
       expect((await stat(disk)).blocks * 512).toBeLessThan(2 << 20)
     }
+  })
+
+  test.each([false, true])('carries the disk of a durable machine to a new keeper, unless it fails: %s', async (failsToReceive) => {
+    const { named, sites } = await openTrio({ disks: [{ size: '64MiB', base: 'base.raw' }] })
+    const [a] = sites
+    await writeFile(join(a.definitions, 'base.raw'), randomBytes(48 << 20))
+    pipes.failsToReceive = failsToReceive
+    await a.node.run({ machine: 'vm' }, { durable: { takeOverMs: 1000, replicas: 1 } })
+    const keeper = named((await whole(a))[0])
+    expect(pipes.receivedBytes).toBe(failsToReceive ? 0 : 48 << 20)
+    await a.onDisk('write -P 7 20M 3M')
+    await answer(a)
+    await a.onDisk('flush')
+    await killHost(a)
+    await expect.poll(() => durableOn(keeper), SOON).toMatchObject({ condition: expect.stringMatching(/^(running|short of copies)$/) })
+    await keeper.expectRunning()
+    await expectSameDisks(keeper, a.directory)
   })
 })

@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import * as v from 'valibot'
+import { announcedRuns, type PeerPipe, type ReceiveRun } from '../live/peer-pipe.js'
 import { frameHeader, readFrames } from '../live/state-framing.js'
 import { Count, Name, Reason } from '../parser.js'
 import { maxHostStateBytes } from '../wasm/driver/wasm-target.js'
@@ -12,7 +13,7 @@ import { BATCH_PAGES, PAGE_BYTES } from '../wasm/page-lists.js'
 import type { Failures } from '../wasm/worker/recorder.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
 import { type Profile, ProfileSchema } from './durable-settings.js'
-import type { PipedPart } from './piped-pages.js'
+import { type PipedPart, receivedPart } from './piped-pages.js'
 import type { LogPosition } from './state-disk.js'
 
 /** Everything in a checkpoint but the module and the pages. */
@@ -124,7 +125,7 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
  *
  * @throws `ERR_MIGRATION_STATE_INVALID`
  */
-export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMORY_BYTES): CheckpointPart {
+export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMORY_BYTES, receive?: ReceiveRun): CheckpointPart {
   const reader = new ByteReader(frame, unreadable)
   if (reader.u32() !== crc32(frame.subarray(CRC_BYTES))) throw reader.error('its checksum differs')
   const kind = reader.u8()
@@ -140,6 +141,12 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
     case KINDS.pages: {
       const pages = readPageNumbers(reader, maxMemoryBytes / PAGE_BYTES)
       return { kind: 'pages', pages, bytes: reader.take(pages.length * PAGE_BYTES) }
+    }
+    case KINDS.piped: {
+      const lengthBytes = reader.varint()
+      if (receive === undefined || lengthBytes > maxMemoryBytes)
+        throw reader.error('it announces a run without a pipe, or beyond the memory')
+      return receivedPart(lengthBytes, receive)
     }
     case STOPPED_STATE_KIND:
     case KINDS.state: {
@@ -173,11 +180,17 @@ function readPageNumbers(reader: ByteReader, limit: number): Uint32Array {
   })
 }
 
-export async function* encodeParts(parts: AsyncIterable<CheckpointPart> | Iterable<CheckpointPart>): AsyncGenerator<Uint8Array> {
+/** @param pipe - Carries the pages of `piped` parts. Such a part is repeated before each of its runs. */
+export async function* encodeParts(
+  parts: AsyncIterable<CheckpointPart> | Iterable<CheckpointPart>,
+  pipe?: PeerPipe,
+): AsyncGenerator<Uint8Array> {
   for await (const part of parts) {
     const frame = encodePart(part)
-    yield frameHeader(frame)
-    yield frame
+    const framed = [frameHeader(frame), frame]
+    if (part.kind !== 'piped') yield* framed
+    else if (pipe === undefined || part.local === undefined) throw new TypeError('pages that were left to a pipe need one')
+    else yield* announcedRuns(pipe, part.local, framed)
   }
 }
 
@@ -187,9 +200,13 @@ export async function* encodeParts(parts: AsyncIterable<CheckpointPart> | Iterab
  *
  * @param limits - Bounds what comes from another node. This node's own files stay readable if its limits are lowered.
  */
-export async function* decodeParts(bytes: AsyncIterable<Uint8Array>, limits?: WasmLimits): AsyncGenerator<CheckpointPart> {
+export async function* decodeParts(
+  bytes: AsyncIterable<Uint8Array>,
+  limits?: WasmLimits,
+  receive?: ReceiveRun,
+): AsyncGenerator<CheckpointPart> {
   const maxBytes = limits === undefined ? MAX_MEMORY_BYTES : maxPartBytes(limits)
-  for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes)
+  for await (const frame of readFrames(bytes, maxBytes)) yield decodePart(frame, limits?.maxMemoryBytes, receive)
 }
 
 export const maxPartBytes = (limits: WasmLimits): number => limits.maxModuleBytes + maxHostStateBytes(limits)

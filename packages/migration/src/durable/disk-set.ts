@@ -1,5 +1,6 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
+import type { PeerPipe } from '../live/peer-pipe.js'
 import { wasmError } from '../wasm/errors.js'
 import { confirming, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import { type CheckpointPart, encodeParts } from './checkpoint-format.js'
@@ -9,6 +10,7 @@ import type { AddDiskOptions } from './durable-types.js'
 import { Gate } from './gate.js'
 import type { LocalDisk } from './local-disk.js'
 import { bytesOf, commonIndex, endsOf } from './log-records.js'
+import { isWorthPiping } from './piped-pages.js'
 import type { DiskContent, LogRecord, StateDisk } from './state-disk.js'
 
 interface DiskSetOptions {
@@ -183,18 +185,27 @@ export class DiskSet {
 
   async #sendCheckpoint(replica: Replica): Promise<void> {
     const { signal } = replica.feed
-    const send = async (isWhole: boolean): Promise<void> => {
-      signal.throwIfAborted()
-      const bytes = encodeParts(this.#local.read(isWhole))
+    const send = async (isWhole: boolean, pipe?: PeerPipe): Promise<void> => {
+      const bytes = encodeParts(
+        this.#local.read(isWhole, () => pipe !== undefined),
+        pipe,
+      )
       try {
+        signal.throwIfAborted()
         await unlessAborted(signal, replica.disk.checkpoint(bytes, signal))
       } finally {
+        // This comes first, since the bytes may be waiting for a run.
+        pipe?.[Symbol.dispose]()
         await bytes.return(undefined)
       }
     }
     const { base, state } = this.#local
+    const sendWhole = async (): Promise<void> => {
+      const pipe = isWorthPiping(this.#local.imageFile.memoryBytes) ? await replica.disk.openPipe?.() : undefined
+      await (pipe === undefined ? send(true) : send(true, pipe).catch(() => send(true)))
+    }
     // The disk refuses the changes if a migration has given it another checkpoint meanwhile.
-    await (base !== undefined && base === replica.checkpointDigest ? send(false).catch(() => send(true)) : send(true))
+    await (base !== undefined && base === replica.checkpointDigest ? send(false).catch(sendWhole) : sendWhole())
     replica.checkpointDigest = state.memoryDigest
   }
 

@@ -2,6 +2,7 @@
 import type { PageSink, PageSource } from '@dwcp/interface'
 import { copyRuns, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
 import { fileRefusal } from '../live/file-refusal.js'
+import type { ReceiveRun } from '../live/peer-pipe.js'
 import { invalidState } from '../wasm/errors.js'
 import { PAGE_BYTES } from '../wasm/page-lists.js'
 
@@ -13,7 +14,7 @@ export interface PipedPart {
   /** Where the pages are, if that is on this host. */
   readonly local?: { readonly source: PageSource; readonly pages: Uint32Array }
   /** Writes the pages to the sink, or only hashes them if there is none. Call it once. */
-  carry(sink: PageSink | undefined): AsyncIterable<RunResult>
+  readonly carry: (sink: PageSink | undefined) => AsyncIterable<RunResult>
 }
 
 /** The most pages of a part, which makes 8 MiB. An image is synced after so many bytes. */
@@ -28,6 +29,15 @@ export function* pipedParts(source: PageSource, all: Uint32Array): Generator<Pip
     const lengthBytes = ((pages.at(-1) ?? 0) + 1) * PAGE_BYTES
     yield { kind: 'piped', lengthBytes, local: { source, pages }, carry: (sink) => copyRuns(source, sink, { pages }) }
   }
+}
+
+/** The part for a run that another node has announced. */
+export function receivedPart(lengthBytes: number, receive: ReceiveRun): PipedPart {
+  async function* carry(sink: PageSink | undefined): AsyncGenerator<RunResult> {
+    if (sink === undefined) throw new TypeError('the pages of another node need a sink')
+    yield await receive(() => sink)
+  }
+  return { kind: 'piped', lengthBytes, carry }
 }
 
 /** A file that cannot be read is damaged. Only a failed write says that this node's disk is full or broken. */

@@ -1,3 +1,5 @@
+import type { PeerPipe, ReceiveRun } from '../live/peer-pipe.js'
+
 /** A place in the log of a workload. Two logs of one workload that have the same position are equal up to it. */
 export interface LogPosition {
   readonly index: number
@@ -37,9 +39,12 @@ export interface StateDisk {
    * Stores a checkpoint atomically, and drops the records that it covers. The bytes may be cut into pieces anywhere, and must not change.
    *
    * @param signal - If it aborts before the commit, the disk stays as it was.
+   * @param receive - Takes the runs of a pipe that the bytes announce.
    * @throws the same as `append`.
    */
-  checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void>
+  checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void>
+  /** Opens a pipe for the pages of one checkpoint. Without one, the bytes of that checkpoint must announce no run. */
+  openPipe?(): Promise<PeerPipe | undefined>
 }
 
 /** A state that a {@link WriteAheadLog} has stored. */

@@ -12,6 +12,8 @@ export interface KeepersOptions {
   readonly logger: Logger
   /** The members that may get a copy, the best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
+  /** Whether the link to a node is fast enough for whole copies to go through lanes. @defaultValue none is */
+  readonly usesPipe?: (node: NodeId) => boolean
   /** Makes the owners replace each copy on this node, also the one that stays behind when a workload moves away. */
   readonly keepsNoCopies?: boolean
   /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */

@@ -2,6 +2,7 @@ import { randomInt } from 'node:crypto'
 import { messageOf, untilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { KeepersContext } from './context.js'
+import { CopyLanes } from './copy-lanes.js'
 import { type Body, type LinkId, type Message, post, protocolError } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
@@ -15,6 +16,7 @@ export class CopyWriter {
   readonly #owner: NodeId
   readonly #token = randomInt(1, 2 ** 48)
   readonly #closing = new AbortController()
+  readonly #lanes: CopyLanes
   readonly #opening: Promise<void>
   /** The number of the last write of each kind. Since an append replaces the end of the log, a late one would delete records. */
   readonly #sequences = { append: 0, checkpoint: 0 }
@@ -32,6 +34,7 @@ export class CopyWriter {
     this.id = id
     this.#options = options
     this.#owner = owner
+    this.#lanes = new CopyLanes(options.transport, owner, this.#token)
     this.#opening = this.#open(earlier).catch((error: unknown) => void this.close(messageOf(error)))
   }
 
@@ -65,6 +68,8 @@ export class CopyWriter {
   async write(message: Write, bytes?: AsyncIterable<Uint8Array>): Promise<void> {
     const { signal } = this.#closing
     const { kind, sequence, token } = message
+    // The owner learns from the lanes that its checkpoint has failed, and may repeat it before this node has cleared up.
+    if (kind === 'checkpoint' && token === this.#token && this.#lanes.isUsed) await Promise.allSettled([this.#writing.get(kind)])
     signal.throwIfAborted()
     if (token !== this.#token || sequence <= this.#sequences[kind] || this.#writing.has(kind))
       throw protocolError('a write is out of order')
@@ -72,7 +77,9 @@ export class CopyWriter {
     try {
       const disk = this.#options.store.disk(this.id.workload)
       const written =
-        message.kind === 'append' ? disk.append(message.records) : bytes && disk.checkpoint(untilAborted(bytes, signal), signal)
+        message.kind === 'append'
+          ? disk.append(message.records)
+          : bytes && disk.checkpoint(untilAborted(bytes, signal), signal, this.#lanes.receive)
       if (written === undefined) throw protocolError('a checkpoint has no bytes')
       this.#writing.set(kind, written)
       await written
@@ -82,6 +89,7 @@ export class CopyWriter {
       throw error
     } finally {
       this.#writing.delete(kind)
+      if (kind === 'checkpoint') this.#lanes.release()
     }
     signal.throwIfAborted()
   }
@@ -90,6 +98,7 @@ export class CopyWriter {
   async close(reason?: string): Promise<void> {
     if (reason !== undefined) this.#reply({ kind: 'closed', reason })
     this.#closing.abort(protocolError('the link to this keeper is closed'))
+    this.#lanes[Symbol.dispose]()
     await Promise.allSettled([this.#opening, ...this.#writing.values()])
   }
 

@@ -1,9 +1,13 @@
 import { Deferred, LinkedAbort } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { DiskContent, LogRecord, StateDisk } from '../durable/state-disk.js'
+import { openPeerPipe, type PeerPipe } from '../live/peer-pipe.js'
 import { frameHeader } from '../live/state-framing.js'
 import { HEARTBEAT_MS, type KeepersContext } from './context.js'
+import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
+
+type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'transport' | 'usesPipe'>
 
 /** Longer appends travel as objects, which have flow control and need not be repeated. */
 const MESSAGE_BYTES = 64 * 1024
@@ -18,7 +22,7 @@ const FIRST_OPEN_RETRY_MS = 2
 export class RemoteDisk implements StateDisk {
   /** Whether the keeper has asked to be replaced. */
   isDraining = false
-  readonly #options: Pick<KeepersContext, 'clock' | 'heartbeats' | 'transport'>
+  readonly #options: LinkOptions
   readonly #to: NodeId
   readonly #id: LinkId
   readonly #closing = new AbortController()
@@ -32,7 +36,7 @@ export class RemoteDisk implements StateDisk {
   #silentMs = 0
   #isCaughtUp = false
 
-  constructor(options: Pick<KeepersContext, 'clock' | 'heartbeats' | 'transport'>, to: NodeId, id: LinkId) {
+  constructor(options: LinkOptions, to: NodeId, id: LinkId) {
     this.#options = options
     this.#to = to
     this.#id = id
@@ -70,6 +74,12 @@ export class RemoteDisk implements StateDisk {
     this.#pending.push({ sequence, bytes, synced, waitedMs: 0 })
     transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
     return synced.promise
+  }
+
+  /** A keeper without the addon refuses the lanes, so that is no reason for a warning. */
+  openPipe(): Promise<PeerPipe | undefined> {
+    const { workload } = this.#id
+    return openPeerPipe(this.#options, this.#to, { name: lanesOf(this.#token ?? 0), class: 'bulk', workload, level: 'debug' })
   }
 
   checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void> {

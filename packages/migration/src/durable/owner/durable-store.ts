@@ -111,11 +111,11 @@ class FileStore implements DurableStore {
         if (closing !== undefined) await closing
         await this.#borrow(id).disk.append(copies)
       },
-      checkpoint: async (bytes, signal) => {
+      checkpoint: async (bytes, signal, receive) => {
         await this.#entries.get(id)?.workload?.closing
         const borrowed = this.#borrow(id)
         using linked = new LinkedAbort(signal, borrowed.signal)
-        const parts = decodeParts(untilAborted(bytes, linked.signal), this.#runtime.limits)
+        const parts = decodeParts(untilAborted(bytes, linked.signal), this.#runtime.limits, receive)
         await borrowed.disk.write(new MemoryDigest(this.#runtime.hash).verify(parts), linked.signal)
       },
     }

@@ -5,6 +5,8 @@ import { codeOf, messageOf, SerialQueue, syncDirectory } from '@dwcp/base'
 import * as v from 'valibot'
 import type { LogRecord, StateDisk } from '../../durable/state-disk.js'
 import { protocolError } from '../../keepers/messages.js'
+import type { ReceiveRun } from '../../live/peer-pipe.js'
+import { decodePipeRun } from '../../live/pipe-frame.js'
 import { readFrames } from '../../live/state-framing.js'
 import { Count } from '../../parser.js'
 import { createDisks, growDisks } from '../drives/disk-images.js'
@@ -110,7 +112,7 @@ export class KeptCopy implements StateDisk {
     return logged
   }
 
-  async checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal): Promise<void> {
+  async checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void> {
     let copy: OpenCopy | undefined
     const step = (work: (open: OpenCopy) => Promise<void>): Promise<void> =>
       this.#inTurn(async () => {
@@ -120,7 +122,8 @@ export class KeptCopy implements StateDisk {
       })
     try {
       for await (const frame of readFrames(withoutFirstByte(bytes), MAX_BATCH_BYTES)) {
-        if (copy !== undefined) await step((open) => open.stage(frame))
+        const run = decodePipeRun(frame)
+        if (copy !== undefined) await step((open) => (run ? open.receive(run.region, receive) : open.stage(frame)))
         else copy = await this.#inTurn(() => this.#prepare(v.parse(Head, Buffer.from(frame).toString())))
       }
       await step(async (open) => {

@@ -2,19 +2,22 @@ import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm } from 'node:fs/promises'
-import { connect } from 'node:net'
+import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { syncDirectory } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { nbdSink } from '@dwcp/native-rdma/pipe'
 import { protocolError } from '../../keepers/messages.js'
+import type { ReceiveRun } from '../../live/peer-pipe.js'
 import { machineError } from '../errors.js'
 import { decodeBatch } from '../kept/changes.js'
 import { type CopyRecord, writeCopyRecord } from '../kept/copy-record.js'
 import { type BlockHashes, hashBlocks } from '../kept/disk-blocks.js'
 import { sizeOfDisk } from '../kept-settings.js'
 import type { MachineFiles } from '../machine-files.js'
-import { NbdClient } from '../stream/nbd-client.js'
+import { diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { reusedBuffers } from '../stream/socket-reader.js'
 import { readEntries, writeEntry } from './copy-journal.js'
 
 interface ServedDisk {
@@ -26,6 +29,8 @@ interface ServedDisk {
 export const JOURNAL_BYTES: number = 32 << 20
 /** How long the server of an earlier process may take to let go of a disk. */
 const LOCK_WAIT_MS = 5_000
+/** This node's own connection to a disk, and one for each lane that a transport can open. */
+const MAX_CLIENTS = 65
 const POLL_MS = 4
 const SAID_CHARACTERS = 500
 
@@ -36,6 +41,8 @@ export class OpenCopy {
   readonly #path: string
   readonly #disks: ServedDisk[] = []
   readonly #sizes: number[] = []
+  /** The connections of a pipe's threads, by disk. */
+  readonly #piped = new Map<number, Socket[]>()
   #journal: FileHandle | undefined
   #journalBytes = 0
   #staged: FileHandle | undefined
@@ -53,7 +60,7 @@ export class OpenCopy {
       await rm(`${copy.#path}.part`, { force: true })
       for (const [index, path] of (await files.definedDisks()).entries()) {
         copy.#sizes.push(await sizeOfDisk(path))
-        copy.#disks.push(await serveDisk(files, path, `kept${index}.sock`))
+        copy.#disks.push(await serveDisk(files, path, socketOf(index)))
       }
       if (existsSync(copy.#path)) await copy.#replay()
       return copy
@@ -92,8 +99,25 @@ export class OpenCopy {
     if (batch.length > 0) await writeEntry(this.#staged, batch)
   }
 
+  /** Takes a run of a catch-up. It bypasses the journal, so a whole copy refuses it. */
+  async receive(disk: number, receive: ReceiveRun | undefined): Promise<void> {
+    const sizeBytes = this.#sizes[disk]
+    if (receive === undefined || sizeBytes === undefined || this.record.position !== undefined)
+      throw protocolError('a run of the pipe does not fit the copy')
+    const sockets = this.#piped.get(disk) ?? []
+    this.#piped.set(disk, sockets)
+    await receive(async (threads) => {
+      while (sockets.length < threads) {
+        await using directory = await open(this.#files.directory, 'r')
+        sockets.push(...(await NbdClient.openForPipe(() => connectIn(directory, socketOf(disk)), '', 1)))
+      }
+      return nbdSink(sockets, sizeBytes, diskRefusal)
+    })
+  }
+
   /** Ends a catch-up, which must have begun with an empty journal. */
   async commit(): Promise<void> {
+    this.#closePiped()
     if (this.#staged !== undefined) {
       await this.#staged.datasync()
       await this.#staged.close()
@@ -119,15 +143,21 @@ export class OpenCopy {
   async hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
     const client = this.#disks[disk]?.client
     if (client === undefined) throw protocolError(`there is no disk ${disk}`)
-    return hashBlocks(client, await loadHash(), fromBytes, this.#sizes[disk] ?? 0)
+    const blocks = await hashBlocks(client, await loadHash(), fromBytes, this.#sizes[disk] ?? 0)
+    return { ...blocks, takesRuns: this.record.position === undefined }
   }
 
   /** Leaves the journal as it is, and resolves when no process has the disks open. */
   async close(): Promise<void> {
+    this.#closePiped()
     for (const { client } of this.#disks) client[Symbol.dispose]()
     await Promise.allSettled([this.#journal?.close(), this.#staged?.close(), ...this.#disks.map(({ ended }) => ended)])
     // Best effort: the next opening deletes it too. It may be what has filled the disk.
     await rm(`${this.#path}.part`, { force: true }).catch(() => undefined)
+  }
+
+  #closePiped(): void {
+    for (const sockets of this.#piped.values()) for (const socket of sockets.splice(0)) socket.destroy()
   }
 
   async #replay(): Promise<void> {
@@ -136,15 +166,20 @@ export class OpenCopy {
   }
 }
 
-/** Starts a qemu-nbd, which ends with its one client. */
+const socketOf = (disk: number): string => `kept${disk}.sock`
+
+/** The path of a socket may have only 107 bytes, so both sides reach the directory through a descriptor. */
+async function connectIn(directory: FileHandle, name: string): Promise<Socket> {
+  // Only a socket with buffers of its own stops reading when it is paused. Another one would take replies away from a pipe.
+  const socket: Socket = connect({ path: `/proc/self/fd/${directory.fd}/${name}`, onread: reusedBuffers(() => socket) })
+  await once(socket, 'connect')
+  return socket.pause()
+}
+
+/** Starts a qemu-nbd, which ends with its last client. */
 async function serveDisk(files: MachineFiles, path: string, name: string): Promise<ServedDisk> {
-  // The path of a socket may have only 107 bytes, so both sides reach the directory through a descriptor.
   const directory = await open(files.directory, 'r')
-  const dial = async (): Promise<NbdClient> => {
-    const socket = connect(`/proc/self/fd/${directory.fd}/${name}`)
-    await once(socket, 'connect')
-    return NbdClient.open(socket, '')
-  }
+  const dial = async (): Promise<NbdClient> => NbdClient.open(await connectIn(directory, name), '')
   const lateMs = performance.now() + LOCK_WAIT_MS
   try {
     // This ends a server that an earlier process has started and never used.
@@ -155,7 +190,7 @@ async function serveDisk(files: MachineFiles, path: string, name: string): Promi
     // Repeats until it serves the disk, or LOCK_WAIT_MS are over.
     for (;;) {
       await rm(join(files.directory, name), { force: true })
-      const words = ['-f', 'qcow2', '--discard=unmap', '-k', `/proc/self/fd/3/${name}`, path]
+      const words = ['-f', 'qcow2', '--discard=unmap', `--shared=${MAX_CLIENTS}`, '-k', `/proc/self/fd/3/${name}`, path]
       const child = spawn('qemu-nbd', words, { stdio: ['ignore', 'ignore', 'pipe', directory.fd] })
       await once(child, 'spawn').catch((error: unknown) => {
         throw machineError(

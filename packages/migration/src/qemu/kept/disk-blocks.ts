@@ -16,6 +16,8 @@ export interface BlockHashes {
   readonly endBytes: number
   readonly offsets: readonly number[]
   readonly hashes: Uint8Array
+  /** Set if the copy is not whole, so that a pipe may write straight to its disks. */
+  readonly takesRuns?: boolean | undefined
 }
 
 const Offset = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
@@ -23,6 +25,7 @@ export const BlockHashesSchema: v.GenericSchema<BlockHashes> = v.object({
   endBytes: Offset,
   offsets: v.array(Offset),
   hashes: v.custom<Uint8Array>(isUint8Array),
+  takesRuns: v.optional(v.boolean()),
 })
 
 /** Which parts of a disk are read, and in which steps. */

@@ -4,6 +4,8 @@ import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
 import type { AddDiskOptions, DurableSettings } from '../../durable/durable-types.js'
 import type { StateDisk } from '../../durable/state-disk.js'
 import type { Replica } from '../../keepers/keeping.js'
+import { announcedRuns, type PeerPipe } from '../../live/peer-pipe.js'
+import { encodePipeRun } from '../../live/pipe-frame.js'
 import { frameHeader } from '../../live/state-framing.js'
 import type { MachineDefinition } from '../definition.js'
 import { firstPassBytes, granularityFor, knownStates, readDisks, removeBitmaps } from '../disk-bitmaps.js'
@@ -14,7 +16,7 @@ import { CATCH_UP_BYTE, type Change, type DiskWrite, encodeChange } from './chan
 import { writeCopyRecord } from './copy-record.js'
 import type { BlockHashes } from './disk-blocks.js'
 import { KeeperFeed } from './keeper-feed.js'
-import { CATCH_UP_PREFIX, missingWrites } from './missing-writes.js'
+import { CATCH_UP_PREFIX, type MissingParts, missingWrites } from './missing-writes.js'
 import { tapWrites } from './write-tap.js'
 
 /** Asks a keeper for the hashes of its copy, during the catch-up that has this token. */
@@ -56,6 +58,8 @@ export class ReplicatedDisks implements Replica {
   readonly #closing = new AbortController()
   readonly #changed = new Notifier()
   readonly #stores = new SerialQueue()
+  /** The keepers whose last catch-up has used a pipe and failed. */
+  readonly #failedPipes = new Set<string>()
   readonly #feeds = new Map<string, { readonly feed: KeeperFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
   /** The keepers that answers wait for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
@@ -156,7 +160,18 @@ export class ReplicatedDisks implements Replica {
       await tap.ready
       const mark = this.#mark
       using reading = new LinkedAbort(ending.signal, tap.signal)
-      await disk.checkpoint(this.#catchUp(name, feed, content?.checkpointDigest, reading.signal), reading.signal)
+      let opening: Promise<PeerPipe | undefined> | undefined
+      // After a catch-up with a pipe has failed, the next one goes without.
+      const pipe = async (): Promise<PeerPipe | undefined> => (this.#failedPipes.has(name) ? undefined : (opening ??= disk.openPipe?.()))
+      try {
+        await disk.checkpoint(this.#catchUp(name, feed, { theirMark: content?.checkpointDigest, pipe }, reading.signal), reading.signal)
+        this.#failedPipes.delete(name)
+      } catch (error) {
+        if (opening !== undefined) this.#failedPipes.add(name)
+        throw error
+      } finally {
+        void opening?.then((opened) => opened?.[Symbol.dispose]())
+      }
       reading.signal.throwIfAborted()
       this.#remember(name, mark)
       this.requireDisk(name)
@@ -286,7 +301,12 @@ export class ReplicatedDisks implements Replica {
     for (const { feed, tap } of this.#feeds.values()) if (!tap.aborted) feed.push(queued)
   }
 
-  async *#catchUp(name: string, feed: KeeperFeed, theirMark: string | undefined, signal: AbortSignal): AsyncGenerator<Uint8Array> {
+  async *#catchUp(
+    name: string,
+    feed: KeeperFeed,
+    { pipe, theirMark }: Pick<MissingParts, 'pipe'> & { readonly theirMark: string | undefined },
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
     const { files, qemu, record } = this.#parts
     const definition = this.#definition
     const framed = (batch: Uint8Array): readonly Uint8Array[] => [frameHeader(batch), batch]
@@ -306,8 +326,11 @@ export class ReplicatedDisks implements Replica {
     yield* framed(Buffer.from(JSON.stringify({ token, since, fileBytes: firstPassBytes(disks, undefined), requires })))
     const askHashes = (disk: number, fromBytes: number): Promise<BlockHashes> =>
       this.#lead?.askHashes(name, { token, disk, fromBytes }, signal) ?? Promise.reject(this.#error('it has not begun'))
-    for await (const writes of missingWrites({ qemu, disks, since, askHashes, signal })) {
-      yield* framed(Buffer.concat(writes.map((write) => encodeChange({ kind: 'write', ...write }))))
+    for await (const read of missingWrites({ qemu, disks, since, askHashes, pipe, signal })) {
+      if ('pipe' in read) {
+        const run = { region: read.disk, lengthBytes: disks[read.disk]?.sizeBytes ?? 0, usesBaseline: false }
+        yield* announcedRuns(read.pipe, read, framed(encodePipeRun(run)))
+      } else yield* framed(Buffer.concat(read.map((write) => encodeChange({ kind: 'write', ...write }))))
       yield* drained()
     }
     // A write that the tap has missed would be in no stream.

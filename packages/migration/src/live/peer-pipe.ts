@@ -1,0 +1,64 @@
+import { availableParallelism } from 'node:os'
+import type { Lanes, Logger, MessageTransport, NodeId, PageSink, PageSource, TrafficClass } from '@dwcp/interface'
+import { openPipe, type Pipe, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
+
+/** The sender's end of a pipe to another node. Disposing closes its lanes, and makes a run fail that is under way. */
+export interface PeerPipe extends Pick<Pipe, 'send'>, Disposable {
+  /** How many threads call a source at the same time. */
+  readonly threads: number
+}
+
+/** Receives the next run of a pipe. `sinkFor` is told how many threads will write at the same time. */
+export type ReceiveRun = (sinkFor: (threads: number) => PageSink | Promise<PageSink>) => Promise<RunResult>
+
+interface PeerPipeContext {
+  readonly transport: MessageTransport
+  readonly logger: Logger
+  /** Whether the link to a peer is fast enough for a pipe. @defaultValue none is */
+  readonly usesPipe?: ((peer: NodeId) => boolean) | undefined
+}
+
+/** Eight threads have the processor time that 100 Gbit/s need without TLS. */
+const MAX_LANES = 8
+
+/**
+ * Opens a pipe to a peer that waits for lanes of this name.
+ *
+ * @param options - `level` is that of the log's line if no lanes can be opened.
+ * @returns undefined if this host, the link or the peer leaves the pages to the session.
+ */
+export async function openPeerPipe(
+  { logger, transport, usesPipe }: PeerPipeContext,
+  to: NodeId,
+  options: { readonly name: string; readonly class: TrafficClass; readonly workload: string; readonly level: 'debug' | 'warn' },
+): Promise<PeerPipe | undefined> {
+  if (pipeBackend().kind !== 'native' || !usesPipe?.(to)) return undefined
+  let lanes: Lanes | undefined
+  try {
+    lanes = await transport.openLanes?.(to, options.name, { count: Math.min(availableParallelism(), MAX_LANES), class: options.class })
+    if (lanes === undefined) return undefined
+    const pipe = openPipe(lanes)
+    const close = (): void => {
+      pipe[Symbol.dispose]()
+      lanes?.[Symbol.dispose]()
+    }
+    return { threads: lanes.each.length, send: pipe.send.bind(pipe), [Symbol.dispose]: close }
+  } catch (error) {
+    lanes?.[Symbol.dispose]()
+    const { level, workload } = options
+    logger[level]({ workload, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
+    return undefined
+  }
+}
+
+/** Sends all of these pages, and yields `announcement` before each run. The peer must get it while the run waits. */
+export async function* announcedRuns(
+  pipe: PeerPipe,
+  { pages, source }: { readonly source: PageSource; readonly pages: Uint32Array },
+  announcement: readonly Uint8Array[],
+): AsyncGenerator<Uint8Array> {
+  for (let left = pages; left.length > 0; ) {
+    yield* announcement
+    left = left.subarray((await pipe.send(source, { pages: left })).pages.length)
+  }
+}

@@ -178,7 +178,9 @@ export class Store {
         for await (const batch of (await this.kv).watch({ prefix: LIVE }, { from: revision + 1, signal: this.closing }))
           this.#apply(batch.changes, batch.revision)
       } catch (error) {
-        if (!isDwcpError(error, 'ERR_KV_COMPACTED')) onError(error)
+        // A restore ends the watch in this way, and waits for the mirror.
+        if (isDwcpError(error, 'ERR_KV_COMPACTED')) continue
+        onError(error)
       }
       await sleepUntilAborted(this.clock, RETRY_MS, this.closing)
     }

@@ -96,8 +96,12 @@ const CASES: Record<string, Case> = {
     hasCopy: true,
     change(_a, b) {
       async function* spoil(chunks: AsyncIterable<StateChunk>): AsyncGenerator<StateChunk> {
-        for await (const chunk of chunks)
-          yield chunk.kind === 'pages' ? { ...chunk, bytes: Buffer.from(chunk.bytes).fill(3, 4000, 4001) } : chunk
+        for await (const chunk of chunks) {
+          if (chunk.kind !== 'pages') yield chunk
+          // Of the pages that a pipe has written, the target sees only the hashes.
+          else if (chunk.placed !== undefined) yield { ...chunk, placed: chunk.placed.map((byte) => ~byte) }
+          else yield { ...chunk, bytes: Buffer.from(chunk.bytes).fill(3, 4000, 4001) }
+        }
       }
       b.hooks.wrap = (target) => ({ import: (chunks) => target.import(spoil(chunks)) })
     },

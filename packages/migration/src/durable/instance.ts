@@ -1,4 +1,5 @@
 import { isArrayBuffer } from 'node:util/types'
+import type { Grant } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import type { WasmDriverOptions, WasmRuntime } from '../wasm/driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../wasm/driver/wasm-workload.js'
@@ -151,6 +152,12 @@ export class Instance {
     const { profile, maxMemoryBytes } = this.#options
     const digests = { program: this.program, memoryDigest: this.#digest.of(end.memoryBytes) }
     yield { kind: 'state', state: { ...end, ...digests, index: this.startIndex + records, term, profile, maxMemoryBytes } }
+  }
+
+  /** Closes it after a move. The worker stays while its memory is copied for a baseline. */
+  release(lost: Grant): Promise<void> {
+    clearInterval(this.#watch)
+    return this.workload.release(lost)
   }
 
   close(): Promise<void> {

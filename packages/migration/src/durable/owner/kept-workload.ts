@@ -1,5 +1,5 @@
 import { codeOf, Deferred, disposable, SerialQueue, unlessAborted } from '@dwcp/base'
-import type { Digest, DwcpError, ExportControl, StateChunk, UpgradeReport, WorkloadManifest, WorkloadSleep } from '@dwcp/interface'
+import type { Digest, DwcpError, ExportControl, Grant, StateChunk, UpgradeReport, WorkloadManifest, WorkloadSleep } from '@dwcp/interface'
 import { silentLogger } from '@dwcp/interface'
 import type { WasmRequestOptions, WorkloadEnd } from '../../wasm/driver/worker-thread.js'
 import { endingError, type WorkloadErrorCode, wasmError } from '../../wasm/errors.js'
@@ -284,9 +284,9 @@ export class KeptWorkload implements DurableWorkload {
     this.#review()
   }
 
-  release(): Promise<void> {
+  release(lost: Grant): Promise<void> {
     const reason = wasmError('ERR_WORKLOAD_MOVED', `"${this.id}" runs on another node now; ask there`, { workload: this.id })
-    return this.end({ kind: 'moved' }, reason)
+    return this.end({ kind: 'moved' }, reason, undefined, lost)
   }
 
   close(): Promise<void> {
@@ -307,7 +307,7 @@ export class KeptWorkload implements DurableWorkload {
   }
 
   /** Stops the workload on this node. Open and later requests get `reason`. */
-  end(end: WorkloadEnd, reason: DwcpError<WorkloadErrorCode>, lastCheckpoint?: () => Promise<void>): Promise<void> {
+  end(end: WorkloadEnd, reason: DwcpError<WorkloadErrorCode>, lastCheckpoint?: () => Promise<void>, lost?: Grant): Promise<void> {
     const close = async (): Promise<void> => {
       this.#ending.abort(reason)
       this.#cycle.stop()
@@ -317,7 +317,7 @@ export class KeptWorkload implements DurableWorkload {
       this.#disks.stop(reason)
       if (end.kind === 'moved' && this.#move === 'stopped') {
         await this.#tasks.idle()
-        setTimeout(() => void this.#instance.close(), FREE_DELAY_MS)
+        setTimeout(() => void ((lost && this.#cycle.instance?.release(lost)) ?? this.#instance.close()), FREE_DELAY_MS)
       } else {
         await this.#instance.close()
         // A task in progress may still bring another instance.

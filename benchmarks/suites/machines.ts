@@ -9,6 +9,7 @@ import { debianDisk, debianFiles } from './machines/debian-files.js'
 import { dwcpMover } from './machines/dwcp-mover.js'
 import { largeDiskCase } from './machines/large-disk-case.js'
 import { movesCase } from './machines/moves-case.js'
+import { STAGE_METRICS } from './machines/pipe-stages.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
 import { rewritingCase } from './machines/rewriting-case.js'
@@ -53,7 +54,7 @@ export const suite: Suite = {
     })
     const lan = movesCase({
       name: '512 MiB there and back, 1 Gbit/s and 0.5 ms',
-      metrics: METRICS,
+      metrics: [...METRICS, ...STAGE_METRICS],
       machine: guest,
       link: LAN,
       comesBack: 'ours',

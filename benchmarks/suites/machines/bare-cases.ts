@@ -7,6 +7,7 @@ import type { Case, Contender, Measurement, Metric } from '../../harness/suite.j
 import { type BareMachine, startBareMachine } from './bare-machine.js'
 import type { Mover } from './mover.js'
 import { RUN_TIMEOUT_MS } from './moves-case.js'
+import { STAGE_METRICS } from './pipe-stages.js'
 import { whenQuiet } from './processor-time.js'
 
 const MIB = 2 ** 20
@@ -19,6 +20,7 @@ const METRICS: readonly Metric[] = [
   { name: 'processor time', unit: 'ms', better: 'lower', exact: false },
   { name: "main loops' share", unit: '%', better: 'lower', exact: false },
   { name: "processor time with the nodes' QEMUs", unit: 'ms', better: 'lower', exact: false },
+  ...STAGE_METRICS,
 ]
 
 /** Moves a sleeping machine over the loopback. A tar file fills three quarters of its memory. */
@@ -105,6 +107,7 @@ async function measureMove(machine: BareMachine, short: boolean): Promise<Measur
     'processor time': ownMs,
     ...(after.mainLoopsMs !== undefined && { "main loops' share": (100 * (after.mainLoopsMs - (before.mainLoopsMs ?? 0))) / ownMs }),
     "processor time with the nodes' QEMUs": after.withQemusMs - before.withQemusMs,
+    ...(await machine.stages?.('a', 'b')),
   }
 }
 

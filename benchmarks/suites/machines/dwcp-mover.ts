@@ -6,6 +6,7 @@ import { type Peer, startPeer } from '../../harness/process.js'
 import type { WanSide } from '../../wanlab/place.js'
 import { certificatesFor } from '../transport/certificates.js'
 import { aroundFor, hostOf, type Mover, type Stage } from './mover.js'
+import { stageFigures } from './pipe-stages.js'
 import { mainThreadMs, processMs, reapedChildrenMs } from './processor-time.js'
 import { disksIn } from './saved-machine.js'
 
@@ -51,6 +52,8 @@ export function dwcpMover(name: string, { hasTls = false, ...options }: DwcpMove
           const qemusMs = sum([...qemuPids.filter((pid) => existsSync(`/proc/${pid}`)).map(processMs), ...nodePids.map(reapedChildrenMs)])
           return { ownMs, mainLoopsMs: sum(nodePids.map(mainThreadMs)), withQemusMs: ownMs + qemusMs }
         },
+        stages: async (from, to) =>
+          stageFigures({ source: await nodes[from].ask({ method: 'pipe' }), target: await nodes[to].ask({ method: 'pipe' }) }),
         disksOn: (side) => disksIn(folderOn(side), machine.diskBytes),
         async move(from, to) {
           const report = await nodes[from].ask<MigrationReport>({ method: 'move', argument: { workload: NAME, to: addresses[to] } })

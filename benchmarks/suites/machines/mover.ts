@@ -19,6 +19,8 @@ export interface Stage {
 export interface MovableMachine extends AsyncDisposable {
   /** Starts the target's QEMU, moves the machine there, and ends the source's. @returns what the mover has measured itself */
   move(from: WanSide, to: WanSide): Promise<Measurement>
+  /** The figures of `STAGE_METRICS` for the last move. QEMU alone has none. */
+  stages?(from: WanSide, to: WanSide): Promise<Measurement>
   disksOn(side: WanSide): readonly string[]
   /** The processes of the nodes. QEMU alone has none. */
   readonly nodePids: readonly number[]

@@ -79,7 +79,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
     const figures = await measureMove(stage, client, () => moving.move(from, to))
     return Object.fromEntries(Object.entries(figures).map(([figure, value]) => [`${name}: ${figure}`, value]))
   }
-  const there = await move('first move', 'a', 'b', SETTLE_MS)
+  const there = { ...(await move('first move', 'a', 'b', SETTLE_MS)), ...(await moving.stages?.('a', 'b')) }
   const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
   // QEMU keeps nothing of a machine that has left, so its way back would be another first move.
   const comparedMs = mover.ours ? back['way back: time'] : there['first move: time']

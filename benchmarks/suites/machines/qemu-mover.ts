@@ -58,6 +58,7 @@ export function qemuMover(how: keyof typeof VARIANTS): Mover {
       await source.call('cont')
       const tlsFolder = variant.hasTls ? await writeCredentials(join(lab.directory, 'tls')) : undefined
       let endedMs = 0
+      const ending: PromiseLike<void>[] = []
       return {
         nodePids: [],
         qemuPid: () => source.pid,
@@ -85,11 +86,12 @@ export function qemuMover(how: keyof typeof VARIANTS): Mover {
           const switched = hasDisks ? switchDisks(source, target, nodes) : undefined
           await Promise.all([migrationReaches(source, 'completed'), switched, source.call('migrate', { uri })])
           endedMs += processMs(source.pid)
-          await source[Symbol.asyncDispose]()
+          // A node ends its source's QEMU after the move, so the time of that counts for neither.
+          ending.push(source[Symbol.asyncDispose]())
           source = target
           return {}
         },
-        [Symbol.asyncDispose]: async () => source[Symbol.asyncDispose](),
+        [Symbol.asyncDispose]: async () => void (await Promise.all([...ending, source[Symbol.asyncDispose]()])),
       }
     },
   }

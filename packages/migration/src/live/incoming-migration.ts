@@ -15,7 +15,7 @@ import {
 import { type MigrationContext, untilAnswered } from './migration-context.js'
 import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
 import { decodePipeRun, PIPE_EXTENSION } from './pipe-frame.js'
-import { PipeReceiver } from './pipe-receiver.js'
+import type { PipeReceiver } from './pipe-receiver.js'
 import { readFrames } from './state-framing.js'
 
 /** A workload that has begun to run on this node. */
@@ -31,6 +31,8 @@ export interface IncomingParts {
   readonly from: NodeId
   readonly manifest: WorkloadManifest
   readonly target: WorkloadTarget
+  /** The migration takes it over. */
+  readonly pipe?: PipeReceiver | undefined
 }
 
 /**
@@ -66,7 +68,7 @@ export class IncomingMigration {
     this.workload = parts.manifest.workload
     this.#manifest = parts.manifest
     this.#target = parts.target
-    this.#pipe = PipeReceiver.open(context, parts)
+    this.#pipe = parts.pipe
     this.#lastHeardMs = context.clock.monotonicMs()
     this.#idleTimer = this.#expireWhenIdle(context.limits.idleTimeoutMs)
     this.outcome = this.#start(epoch, onIncoming)
@@ -76,7 +78,11 @@ export class IncomingMigration {
   /** The states of the workload that this node has already. Sources that do not know the entry for a former state ignore it. */
   get baselines(): readonly string[] {
     const { extensions = [], former } = this.#target
-    return statesHeld(this.#context.codec.baselines(this.workload), former, this.#pipe ? [...extensions, PIPE_EXTENSION] : extensions)
+    return statesHeld(
+      this.#context.codec.baselines(this.workload),
+      former,
+      this.#pipe && this.#target.sink ? [...extensions, PIPE_EXTENSION] : extensions,
+    )
   }
 
   get takenFrames(): number {
@@ -132,7 +138,7 @@ export class IncomingMigration {
     const pipe = this.#pipe
     for await (const frame of untilAborted(frames, signal)) {
       const run = pipe && decodePipeRun(frame)
-      const chunks = run ? [await pipe.receive(run, signal)] : await decode(frame)
+      const chunks = run ? [await pipe.receive(run, { manifest: this.#manifest, target }, signal)] : await decode(frame)
       for (const chunk of chunks) {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk

@@ -20,6 +20,7 @@ import {
   parseMigrationQuestion,
   type Whereabouts,
 } from './migration-messages.js'
+import { PipeReceiver } from './pipe-receiver.js'
 import { UninformedSources } from './uninformed-sources.js'
 import { tellWhereabouts } from './workload-location.js'
 
@@ -120,15 +121,31 @@ export class IncomingMigrations {
   }
 
   async #prepare(principal: Principal, question: Extract<MigrationQuestion, { question: 'prepare' }>): Promise<unknown> {
+    const { migration, manifest } = question
+    const from = principal.nodeId
+    const older = this.#incoming.get(manifest.workload)
+    if (older?.from === from && older.migration === migration) return { have: older.baselines }
+    const pipe = PipeReceiver.open(this.#context, from, migration)
+    try {
+      if (older?.from === from) {
+        older.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} begins again`))
+        await older.finished
+      }
+      return await this.#begin(principal, question, pipe)
+    } catch (error) {
+      pipe?.[Symbol.dispose]()
+      throw error
+    }
+  }
+
+  #begin(
+    principal: Principal,
+    question: Extract<MigrationQuestion, { question: 'prepare' }>,
+    pipe: PipeReceiver | undefined,
+  ): Promise<unknown> {
     const { migration, epoch, manifest } = question
     const from = principal.nodeId
     const { workload } = manifest
-    const older = this.#incoming.get(workload)
-    if (older?.from === from && older.migration === migration) return { have: older.baselines }
-    if (older?.from === from) {
-      older.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} begins again`))
-      await older.finished
-    }
     return this.#admit(migration, { manifest, isPrefetch: false, principal }, async (driver, signal) => {
       const { durableTarget } = this.#options
       const target: DurableArrivalTarget =
@@ -136,7 +153,7 @@ export class IncomingMigrations {
           ? await durableTarget({ workload, epoch, owner: from, active: true }, manifest.kind)
           : driver.target()
       await prepareTarget(target, manifest, signal)
-      const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target }, epoch, this.#options.onIncoming)
+      const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target, pipe }, epoch, this.#options.onIncoming)
       onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
       this.#incoming.set(workload, incoming)
       this.#uninformed.add(incoming)

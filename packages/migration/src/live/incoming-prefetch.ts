@@ -4,7 +4,7 @@ import type { IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
 import { statesHeld } from './migration-messages.js'
 
-interface PrefetchParts extends Omit<IncomingParts, 'target'> {
+interface PrefetchParts extends Omit<IncomingParts, 'pipe' | 'target'> {
   readonly name: Digest
   /** Undefined if the codec's baseline is all that is kept. */
   readonly target: WorkloadTarget | undefined

@@ -15,6 +15,7 @@ import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { isDurable } from './migration-messages.js'
 import type { MigrateOptions, MigrationPhase, MigrationReport } from './migration-report.js'
 import type { MigrationTurns } from './migration-turns.js'
+import { OutgoingLanes } from './outgoing-lanes.js'
 import { PipeSender } from './pipe-sender.js'
 import { cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
 import { watchForStall } from './stall-watch.js'
@@ -123,27 +124,34 @@ export class OutgoingMigration {
     const { linkNamed, logger } = this.#context
     const { workload } = this.#parts
     // The link is measured while the target prepares. If it has no session yet, the second call measures it.
-    linkNamed?.(this.to).catch(() => undefined)
-    const first = await this.#prepare(grant, signal)
+    const classified = Promise.resolve(linkNamed?.(this.to)).catch(() => undefined)
+    const manifest = await this.#describe()
+    const migration = crypto.randomUUID()
+    const preparing = this.#prepare(grant, manifest, migration, signal)
+    using lanes = new OutgoingLanes(this.#context, { workload, manifest, to: this.to, migration }, classified)
+    const first = await preparing
     await linkNamed?.(this.to)
-    const pipe = await PipeSender.open(this.#context, workload, this.to, first)
+    const taken = await lanes.take(first.extensions)
     try {
-      using _pipe = pipe
+      using pipe = taken && new PipeSender(this.#context, first, taken)
       return await this.#attempt(grant, first, pipe, signal)
     } catch (error) {
-      const isOfPipe = pipe !== undefined && PIPE_FAILURES.some((code) => isDwcpError(error, code) || isRefusal(error, code))
+      const isOfPipe = taken !== undefined && PIPE_FAILURES.some((code) => isDwcpError(error, code) || isRefusal(error, code))
       if (!isOfPipe && (first.baselines.length === 0 || !isRefusal(error, 'ERR_HDE_BASELINE_MISSING'))) throw error
       const why = isOfPipe ? 'the pipe has failed' : 'the target has lost its baseline'
       logger.warn({ workload: workload.id, to: this.to, error }, `${why}; sending everything`)
-      const second = await this.#prepare(grant, signal)
+      lanes[Symbol.dispose]()
+      const second = await this.#prepare(grant, await this.#describe(), crypto.randomUUID(), signal)
       return await this.#attempt(grant, { ...second, baselines: [] }, undefined, signal)
     }
   }
 
-  async #prepare(grant: Grant, signal: AbortSignal): Promise<PreparedTarget> {
+  #describe(): Promise<WorkloadManifest> {
     this.#notify('preparing')
-    const manifest = await this.#parts.workload.describe()
-    const migration = crypto.randomUUID()
+    return this.#parts.workload.describe()
+  }
+
+  async #prepare(grant: Grant, manifest: WorkloadManifest, migration: string, signal: AbortSignal): Promise<PreparedTarget> {
     const question = { question: 'prepare', migration, epoch: grant.epoch, manifest }
     try {
       const held = await prepareTarget(this.#context, this.to, { workload: this.#parts.workload, question, signal })

@@ -1,5 +1,5 @@
 import { onAbort } from '@dwcp/base'
-import { type BaselineImage, DwcpError, type Lanes, type PipedPages } from '@dwcp/interface'
+import { type BaselineImage, DwcpError, type Lanes, type NodeId, type PipedPages, type WorkloadManifest } from '@dwcp/interface'
 import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
@@ -13,35 +13,36 @@ export class PipeReceiver implements Disposable {
   /** Whether pages have come past the decoder, whose image then lacks them. */
   isUsed = false
   readonly #context: MigrationContext
-  readonly #parts: IncomingParts
   readonly #waiting: Disposable | undefined
   readonly #totals = new PipeTotals()
   #lanes: Lanes | undefined
   #pipe: Pipe | undefined
   #baseline: Promise<{ readonly image: BaselineImage | undefined }> | undefined
 
-  private constructor(context: MigrationContext, parts: IncomingParts) {
+  private constructor(context: MigrationContext, from: NodeId, migration: string) {
     this.#context = context
-    this.#parts = parts
-    this.#waiting = context.transport.receiveLanes?.(parts.from, parts.migration, (lanes) => (this.#lanes = lanes))
+    this.#waiting = context.transport.receiveLanes?.(from, migration, (lanes) => (this.#lanes = lanes))
   }
 
-  /** Begins to wait for lanes. Returns undefined if this host, its transport or the driver has no pipe. */
-  static open(context: MigrationContext, parts: IncomingParts): PipeReceiver | undefined {
-    const isPossible = parts.target.sink !== undefined && context.transport.receiveLanes !== undefined && pipeBackend().kind === 'native'
-    return isPossible ? new PipeReceiver(context, parts) : undefined
+  /** Begins to wait for lanes, which the source may open while the target prepares. Returns undefined if this host has no pipes. */
+  static open(context: MigrationContext, from: NodeId, migration: string): PipeReceiver | undefined {
+    const isPossible = context.transport.receiveLanes !== undefined && pipeBackend().kind === 'native'
+    return isPossible ? new PipeReceiver(context, from, migration) : undefined
   }
 
   /** Writes the pages of one run to the target. */
-  async receive({ lengthBytes, region, usesBaseline }: PipeRun, signal: AbortSignal): Promise<PipedPages> {
-    const { manifest, target } = this.#parts
+  async receive(
+    { lengthBytes, region, usesBaseline }: PipeRun,
+    { manifest, target }: Pick<IncomingParts, 'manifest' | 'target'>,
+    signal: AbortSignal,
+  ): Promise<PipedPages> {
     const shape = manifest.regions[region]
     if (this.#lanes === undefined || shape?.pageBytes !== PIPE_PAGE_BYTES || lengthBytes > shape.maxLengthBytes)
       throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a run of the pipe has no lanes, or lies outside of region ${region}`)
     this.isUsed = true
     const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length })
     if (sink === undefined) throw new DwcpError('ERR_NATIVE_UNAVAILABLE', `region ${region} cannot be written through a pipe here`)
-    const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline()) : undefined
+    const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline(manifest)) : undefined
     signal.throwIfAborted()
     const pipe = (this.#pipe ??= openPipe(this.#lanes))
     using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
@@ -57,8 +58,7 @@ export class PipeReceiver implements Disposable {
     if (this.isUsed) this.#context.logger.debug({ rawBytes, stageMs }, 'a pipe has received its pages')
   }
 
-  async #lendBaseline(): Promise<{ readonly image: BaselineImage | undefined }> {
-    const { regions, workload } = this.#parts.manifest
+  async #lendBaseline({ regions, workload }: WorkloadManifest): Promise<{ readonly image: BaselineImage | undefined }> {
     return { image: await this.#context.codec.lendBaseline?.({ workload, regions }) }
   }
 }

@@ -1,9 +1,8 @@
-import { availableParallelism } from 'node:os'
 import { onAbort, sleep } from '@dwcp/base'
-import { isDwcpError, type Lanes, type NodeId, type PagePipe, type Region, type Workload } from '@dwcp/interface'
-import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { isDwcpError, type Lanes, type PagePipe, type Region } from '@dwcp/interface'
+import { openPipe, type Pipe } from '@dwcp/native-rdma/pipe'
 import type { MigrationContext } from './migration-context.js'
-import { encodePipeRun, PIPE_EXTENSION, PIPE_PAGE_BYTES } from './pipe-frame.js'
+import { encodePipeRun, PIPE_PAGE_BYTES } from './pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
 import type { HeldStates } from './prepare-target.js'
 
@@ -12,8 +11,6 @@ interface PipeTarget extends HeldStates {
   readonly regions: readonly Region[]
 }
 
-/** Eight threads have the processor time that 100 Gbit/s need without TLS. */
-const MAX_LANES = 8
 /** A target that fails closes its lanes, and its reason comes through the session a moment later. */
 const REASON_WAIT_MS = 1_000
 const NOTHING = new Uint8Array(0)
@@ -21,38 +18,18 @@ const NOTHING = new Uint8Array(0)
 /** The source's end of the pipe of one migration. */
 export class PipeSender implements Disposable {
   readonly totals: PipeTotals = new PipeTotals()
+  readonly lanes: number
   /** Whether a run is under way. Its bytes are counted only when it is over. */
   isSending = false
   readonly #context: MigrationContext
   readonly #target: PipeTarget
-  readonly #lanes: Lanes
   readonly #pipe: Pipe
 
-  private constructor(context: MigrationContext, target: PipeTarget, lanes: Lanes) {
+  constructor(context: MigrationContext, target: PipeTarget, lanes: Lanes) {
     this.#context = context
     this.#target = target
-    this.#lanes = lanes
+    this.lanes = lanes.each.length
     this.#pipe = openPipe(lanes)
-  }
-
-  /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
-  static async open(context: MigrationContext, workload: Workload, to: NodeId, target: PipeTarget): Promise<PipeSender | undefined> {
-    const { logger, transport, usesPipe } = context
-    if (!target.extensions.includes(PIPE_EXTENSION) || pipeBackend().kind !== 'native' || !usesPipe(to)) return undefined
-    if (!(await workload.canPipe?.())) return undefined
-    let lanes: Lanes | undefined
-    try {
-      lanes = await transport.openLanes?.(to, target.migration, { count: Math.min(availableParallelism(), MAX_LANES), class: 'migration' })
-      return lanes && new PipeSender(context, target, lanes)
-    } catch (error) {
-      lanes?.[Symbol.dispose]()
-      logger.warn({ workload: workload.id, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
-      return undefined
-    }
-  }
-
-  get lanes(): number {
-    return this.#lanes.each.length
   }
 
   /** @param announce - Puts a frame into the state stream. */
@@ -83,7 +60,6 @@ export class PipeSender implements Disposable {
 
   [Symbol.dispose](): void {
     this.#pipe[Symbol.dispose]()
-    this.#lanes[Symbol.dispose]()
     const { rawBytes, stageMs } = this.totals
     this.#context.logger.debug({ lanes: this.lanes, rawBytes, stageMs }, 'a pipe has sent its pages')
   }

@@ -36,6 +36,24 @@ describe('the round policy', () => {
     expect(throttles(false)).toEqual([0, 0, 0.5])
   })
 
+  test('slows a workload down at once if whole pages are sent and it outruns the link', () => {
+    const first = (remainingBytes: number, sendsWholePages: boolean): unknown => {
+      const facts = {
+        remainingBytes,
+        dirtyBytesPerSecond: remainingBytes / 2,
+        roundBytes: 256 * MIB,
+        roundMs: 2000,
+        rttMs: 1,
+        slowerRatio: 1,
+      }
+      const decision = createPrecopyPolicy({ ...OPTIONS, sendsWholePages })(facts)
+      return decision.action === 'continue' && decision.throttleRatio
+    }
+    expect(first(256 * MIB, true)).toBe(0.9)
+    expect(first(64 * MIB, true)).toBe(0)
+    expect(first(256 * MIB, false)).toBeLessThan(0.9)
+  })
+
   test('stops after few rounds where the path is much faster than the changes', () => {
     const { last, rounds, throttled } = run(OPTIONS, 1000, 20)
     expect(last.action).toBe('stop')

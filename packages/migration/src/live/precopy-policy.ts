@@ -33,6 +33,11 @@ export interface PrecopyPolicyOptions {
    * slows the workload down further. @defaultValue false
    */
   readonly isLog?: boolean
+  /**
+   * Whether a page that changes is sent whole again. A round then costs as much for each byte as the first, so one that leaves about as
+   * much as it carried shows at once that the workload is too fast. @defaultValue false
+   */
+  readonly sendsWholePages?: boolean
 }
 
 /** An assumed minimum for the stop, the last scan, the journals and the first slice. The report's `pause` has the measured times. */
@@ -47,6 +52,11 @@ const LARGE_ROUND_BYTES = 4 * 1024 * 1024
 const CONVERGING_RATIO = 0.8
 /** The shares of its running time that the workload gives up, one step after the other. */
 const THROTTLE_STEPS: readonly number[] = [0, 0.5, 0.75, 0.9, 0.97]
+/**
+ * The step for a workload that outruns its link. Each weaker one makes the rounds shrink more slowly, so that the workload loses more
+ * time in all.
+ */
+const OUTRUN_STEP = 3
 /**
  * When the downtime fits already, more rounds follow as long as each leaves at most this share of what the one before left. On a fast
  * link they cost next to nothing, and each shortens the pause.
@@ -105,6 +115,11 @@ export function createPrecopyPolicy(options: PrecopyPolicyOptions): (facts: Roun
     stalled = converges ? 0 : stalled + 1
     if (stalled >= (options.isLog ? 1 : 2) && step < THROTTLE_STEPS.length - 1) {
       step++
+      stalled = 0
+    }
+    const outruns = facts.roundBytes >= LARGE_ROUND_BYTES && facts.remainingBytes > facts.roundBytes * CONVERGING_RATIO
+    if (options.sendsWholePages && outruns && step < OUTRUN_STEP) {
+      step = OUTRUN_STEP
       stalled = 0
     }
     if (rounds >= options.maxRounds || stalled >= 3) {

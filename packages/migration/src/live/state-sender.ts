@@ -136,7 +136,12 @@ export class StateSender {
     })
     this.#parts.signal.throwIfAborted()
     await this.#push(streamHeader(migration))
-    const decide = createPrecopyPolicy({ ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }), ...options })
+    const sendsWholePages = this.#parts.pipe !== undefined
+    const decide = createPrecopyPolicy({
+      ...withoutUndefined({ fixedPauseMs: workload.timing?.fixedPauseMs }),
+      sendsWholePages,
+      ...options,
+    })
     const steering = (): ExportSteering => this.#steering
     const pipe = this.#parts.pipe?.forExport((frame) => this.#pushState(frame), this.#parts.signal)
     const control = {

@@ -46,8 +46,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
     left = await disks.writtenBytes()
   }
 
-  const isHeld = await configure(qemu)
-  await pause.look()
+  const [isHeld] = await Promise.all([configure(qemu), pause.look()])
   let [passes, passesSeen] = [0, 1]
   let phase: 'running' | 'stopping' | 'ending' = 'running'
   /** Ends a run of the pipe, so that the loop below decides how to go on. */
@@ -131,15 +130,13 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
 async function configure({ qmp }: QemuProcess): Promise<boolean> {
   const parameters = await qmp.query(v.record(v.string(), v.unknown()), 'query-migrate-parameters')
   const isHeld = 'avail-switchover-bandwidth' in parameters
-  await qmp.setCapabilities({
-    events: true,
-    'pause-before-switchover': true,
-    ...(isHeld && { 'return-path': true, 'switchover-ack': true }),
-  })
-  await qmp.call('migrate-set-parameters', {
-    'max-bandwidth': 2 ** 40,
-    'downtime-limit': 1,
-    ...(isHeld && { 'avail-switchover-bandwidth': 2000 }),
-  })
+  await Promise.all([
+    qmp.setCapabilities({ events: true, 'pause-before-switchover': true, ...(isHeld && { 'return-path': true, 'switchover-ack': true }) }),
+    qmp.call('migrate-set-parameters', {
+      'max-bandwidth': 2 ** 40,
+      'downtime-limit': 1,
+      ...(isHeld && { 'avail-switchover-bandwidth': 2000 }),
+    }),
+  ])
   return isHeld
 }

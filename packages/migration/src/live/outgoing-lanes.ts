@@ -1,0 +1,62 @@
+import { availableParallelism } from 'node:os'
+import { asError } from '@dwcp/base'
+import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
+import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import type { MigrationContext } from './migration-context.js'
+import { PIPE_EXTENSION } from './pipe-frame.js'
+
+interface WantedLanes {
+  readonly workload: Workload
+  readonly manifest: WorkloadManifest
+  readonly to: NodeId
+  readonly migration: string
+}
+
+/** More lanes than this would wait for the one socket of a QEMU. */
+const MAX_LANES = 8
+/** The session carries a smaller workload in less time than lanes take to open. */
+const LEAST_BYTES = 8 << 20
+
+/** The lanes of one migration. They are opened while the target prepares, if the link is known by then. */
+export class OutgoingLanes implements Disposable {
+  readonly #context: MigrationContext
+  readonly #wanted: WantedLanes
+  #opening: Promise<Lanes | Error | undefined> | undefined
+  #isOver = false
+
+  /** Call this when the target has been asked to prepare. @param classified - Resolves when the link has been measured. */
+  constructor(context: MigrationContext, wanted: WantedLanes, classified: Promise<unknown>) {
+    this.#context = context
+    this.#wanted = wanted
+    void classified.then(() => {
+      if (!this.#isOver) void this.#open()
+    })
+  }
+
+  /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
+  async take(extensions: readonly string[]): Promise<Lanes | undefined> {
+    if (!extensions.includes(PIPE_EXTENSION)) return undefined
+    const opened = await this.#open()
+    if (!(opened instanceof Error)) return opened
+    const { to, workload } = this.#wanted
+    const message = 'no lanes could be opened; the pages go through the session, which is slower'
+    return void this.#context.logger.warn({ workload: workload.id, to, error: opened }, message)
+  }
+
+  [Symbol.dispose](): void {
+    this.#isOver = true
+    void this.#opening?.then((opened) => opened instanceof Error || opened?.[Symbol.dispose]())
+  }
+
+  #open(): Promise<Lanes | Error | undefined> {
+    const { transport, usesPipe } = this.#context
+    const { manifest, migration, to, workload } = this.#wanted
+    const open = async (): Promise<Lanes | undefined> => {
+      const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
+      if (!isLarge || pipeBackend().kind !== 'native' || !usesPipe(to) || !(await workload.canPipe?.())) return undefined
+      return transport.openLanes?.(to, migration, { count: Math.min(availableParallelism(), MAX_LANES), class: 'migration' })
+    }
+    this.#opening ??= open().catch(asError)
+    return this.#opening
+  }
+}

@@ -45,6 +45,19 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large durable program', { ti
     await counter.raise()
   })
 
+  test('sends only what has changed on its way back', async () => {
+    const nodes = new TestNodes()
+    const a = await nodes.start('a')
+    const b = await nodes.start('b', { join: [a.address] })
+    await acquainted(a, b)
+    await a.run(program, { id: 'store', durable: true })
+    await fill(a)
+    await a.migrate('store', 'b')
+    expect((await b.migrate('store', 'a')).wireBytes).toBeLessThan(VALUE_BYTES / 4)
+    expect(pipes.receivedBytes).toBeGreaterThan(2 * VALUE_BYTES)
+    await expectValues(a)
+  })
+
   test.each([
     { how: 'through lanes', mode: 'datacenter', failsToReceive: false, isPiped: true },
     { how: 'through the session if the pipe fails', mode: 'datacenter', failsToReceive: true, isPiped: false },

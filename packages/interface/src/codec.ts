@@ -75,10 +75,15 @@ export interface StateCodec {
   lendBaseline?(options: { readonly workload: string; readonly regions: readonly Region[] }): Promise<BaselineImage | undefined>
   /**
    * Lets `fill` write to an empty image, and keeps that as a baseline which only this node has. It does nothing if `lengthBytes` of content
-   * are more than can be kept, or than is worth keeping for this link.
+   * are more than can be kept, or than is worth keeping for this link. `link` is undefined within one host.
    */
   makeBaseline?(
-    options: { readonly workload: string; readonly regions: readonly Region[]; readonly link: LinkId; readonly lengthBytes: number },
+    options: {
+      readonly workload: string
+      readonly regions: readonly Region[]
+      readonly link: LinkId | undefined
+      readonly lengthBytes: number
+    },
     fill: (image: BaselineImage) => Promise<void>,
   ): Promise<void>
 }

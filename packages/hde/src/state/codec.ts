@@ -226,11 +226,11 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
       return (await firstThatFits(wanted.workload, ownOf(wanted.workload), numberPages(wanted.regions)))?.image
     },
     async makeBaseline(wanted, fill) {
-      checkFields('options', wanted, { ...TRANSFER, link: checkString, lengthBytes: numberIn({ min: 0 }) })
+      checkFields('options', wanted, { ...TRANSFER, lengthBytes: numberIn({ min: 0 }) }, { link: checkString })
       checkFunction('fill', fill)
       const { lengthBytes, link, regions, workload } = wanted
-      // A link for which no image is kept brings pages sooner than the store does.
-      const isStored = archive !== undefined && profileNamed(profile(link, lengthBytes)).image
+      // Another node of this host, or a link for which no image is kept, brings pages sooner than the store does.
+      const isStored = archive !== undefined && link !== undefined && profileNamed(profile(link, lengthBytes)).image
       if (!isStored && lengthBytes > baselineBytes) return
       const image = (await kernels()).images.create(numberPages(regions))
       try {

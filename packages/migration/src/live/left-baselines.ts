@@ -8,7 +8,8 @@ const MAX_THREADS = 4
 
 interface Departure {
   readonly workload: Workload
-  readonly to: NodeId
+  /** Undefined if the target is on this host. */
+  readonly link: NodeId | undefined
   readonly regions: readonly Region[]
   /** Resolves to whether the workload runs on its target. */
   readonly hasLeft: Promise<boolean>
@@ -45,14 +46,14 @@ export class LeftBaselines {
     await Promise.all(this.#making.values())
   }
 
-  async #make({ hasLeft, regions, to, workload }: Departure, memory: LeftMemory): Promise<void> {
+  async #make({ hasLeft, link, regions, workload }: Departure, memory: LeftMemory): Promise<void> {
     await using held = memory
     if (!(await hasLeft)) return
     const { closing, codec } = this.#context
     const { pages, source } = held
     // The other cores stay with the workloads that run here.
     const threads = Math.min(MAX_THREADS, Math.ceil(availableParallelism() / 2))
-    await codec.makeBaseline?.({ workload: workload.id, regions, link: to, lengthBytes: pages.length * PIPE_PAGE_BYTES }, async (image) => {
+    await codec.makeBaseline?.({ workload: workload.id, regions, link, lengthBytes: pages.length * PIPE_PAGE_BYTES }, async (image) => {
       for await (const _ of copyRuns(source, imageSink(image), { pages, threads, signal: closing }));
     })
   }

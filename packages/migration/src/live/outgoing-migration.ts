@@ -210,8 +210,8 @@ export class OutgoingMigration {
     let isMoved = false
     try {
       const state = await sender.finished
-      const departure = { workload, to: this.to, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
-      const held = pipe && this.#context.leftBaselines.begin(departure)
+      const departure = { workload, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
+      const held = pipe && this.#context.leftBaselines.begin({ ...departure, link: pipe.isLocal ? undefined : this.to })
       if (!ownership.targetConsents) await receipt
       isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)

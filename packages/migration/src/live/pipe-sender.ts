@@ -19,6 +19,8 @@ const NOTHING = new Uint8Array(0)
 export class PipeSender implements Disposable {
   readonly totals: PipeTotals = new PipeTotals()
   readonly lanes: number
+  /** Whether the target is on this host. */
+  readonly isLocal: boolean
   /** Whether a run is under way. Its bytes are counted only when it is over. */
   isSending = false
   readonly #context: MigrationContext
@@ -29,6 +31,7 @@ export class PipeSender implements Disposable {
     this.#context = context
     this.#target = target
     this.lanes = lanes.each.length
+    this.isLocal = lanes.isLocal
     this.#pipe = openPipe(lanes)
   }
 

@@ -1,5 +1,3 @@
-import type { StateChunk } from './workload.js'
-
 /** The connections of one transfer to one peer, beside their session. Disposing closes them. */
 export interface Lanes extends Disposable {
   readonly each: readonly {
@@ -23,7 +21,14 @@ export interface PageSink {
 }
 
 /** The pages that one run of a pipe has carried: their numbers in the order in which they were read, and the hash of each. */
-export type PipedPages = Extract<StateChunk, { kind: 'pages' }> & { readonly placed: Uint8Array }
+export interface PipedPages {
+  readonly kind: 'pages'
+  readonly region: number
+  readonly pages: Uint32Array
+  /** Always empty. It makes this a `StateChunk`. */
+  readonly bytes: Uint8Array
+  readonly placed: Uint8Array
+}
 
 /** Carries pages to the target of a migration on native threads, past the encoder and the session. */
 export interface PagePipe {

@@ -4,7 +4,7 @@ import type { DwcpError } from './errors.js'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
-import type { LeftMemory, PagePipe, PageSink, PageSource } from './page-pipe.js'
+import type { LeftMemory, PagePipe, PageSink } from './page-pipe.js'
 
 /** A range of memory in pages of one size. It may grow while it is exported, and never shrinks. */
 export interface Region {

@@ -27,8 +27,9 @@ export class LeftBaselines {
   /** Resolves when the workload may be released. A baseline only saves bytes, so a failure is only logged. */
   async begin(departure: Departure): Promise<void> {
     const { id } = departure.workload
-    const log = (error: unknown): undefined =>
-      void this.#context.logger.debug({ workload: id, error }, 'no baseline could be made; the way back will send everything')
+    const log = (error: unknown): undefined => {
+      this.#context.logger.debug({ workload: id, error }, 'no baseline could be made; the way back will send everything')
+    }
     const memory = await departure.workload.readMemory?.().catch(log)
     if (memory === undefined) return
     const making = Promise.all([this.made(id), this.#make(departure, memory).catch(log)])

@@ -40,7 +40,8 @@ export class OutgoingLanes implements Disposable {
     if (!(opened instanceof Error)) return opened
     const { to, workload } = this.#wanted
     const message = 'no lanes could be opened; the pages go through the session, which is slower'
-    return void this.#context.logger.warn({ workload: workload.id, to, error: opened }, message)
+    this.#context.logger.warn({ workload: workload.id, to, error: opened }, message)
+    return undefined
   }
 
   [Symbol.dispose](): void {

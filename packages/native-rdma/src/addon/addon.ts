@@ -2,6 +2,9 @@ import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf, packageFolder } from '@dwcp/base'
 import type { PipeAddon } from '../pipe/pipe-addon.js'
+import type { NativeHandle } from './native-handle.js'
+
+export type { NativeHandle }
 
 /** Which implementation a capability uses, and why. @public */
 export interface Backend {
@@ -26,13 +29,6 @@ export type Capability =
   | 'seal'
   | 'shared'
   | 'fabric'
-
-declare const held: unique symbol
-
-/** An opaque handle of a native object. The object is freed when the handle is collected or its environment ends. */
-export interface NativeHandle<Kind extends string> {
-  readonly [held]: Kind
-}
 
 /** The exports of native/binding/. They do not check their arguments: callers must. For `stop` see native-job.ts. */
 export interface Addon extends FabricAddon, PipeAddon {

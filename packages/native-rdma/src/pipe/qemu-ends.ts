@@ -46,7 +46,7 @@ export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal
   return Object.assign(new NativeSource(() => addon.qemuSource(connected(socket), reader), refusal), {
     enter(bytes: Uint8Array, isLastSection: boolean): void {
       checkBytes('bytes', bytes)
-      addon.qemuReaderEnter(reader, bytes, Boolean(isLastSection))
+      addon.qemuReaderEnter(reader, bytes, isLastSection)
     },
     leave: () => addon.qemuReaderLeave(reader),
     pagesWithContent: () => addon.qemuReaderPages(reader),

@@ -69,6 +69,18 @@ test.runIf(IS_WHOLE)(
   },
 )
 
+test.runIf(IS_WHOLE)(
+  'mutated input makes no reader of a pipe crash, hang, or pass on a wrong page',
+  { timeout: 120_000 + mutations * 2 },
+  ({ skip }) => {
+    // Each mutant takes a socket and threads, so the six readers get fewer than the decoders.
+    const output = run(skip, 'pipe_test', [String(Math.ceil(mutations / 50)), seed])
+    skip(output.includes('NOT TESTED') && !isCi, output)
+    const seen = [...output.matchAll(/^(.+): \d+ mutants, [1-9]\d* decoded, [1-9]\d* refused/gm)].map(([, name]) => name)
+    expect(seen, output).toEqual(['plain frames', 'sealed frames', 'plain offers', 'sealed offers', 'qemu', 'nbd'])
+  },
+)
+
 test('in CI the addon is there', () => {
   expect(isCi && 'problem' in loadAddon()).toBe(false)
 })

@@ -15,9 +15,9 @@ Library::Symbol Library::Find(const char*, const char*) { return {nullptr}; }
 
 #include <dlfcn.h>
 
-// Node 24 exports its own ZSTD_* functions. Without DEEPBIND the library's inner calls would bind to those. AddressSanitizer refuses the
+// Node 24 exports its own ZSTD_* functions. Without DEEPBIND the library's inner calls would bind to those. The sanitizers refuse the
 // flag.
-#if !defined(RTLD_DEEPBIND) || defined(__SANITIZE_ADDRESS__)
+#if !defined(RTLD_DEEPBIND) || defined(__SANITIZE_ADDRESS__) || defined(__SANITIZE_THREAD__)
 #undef RTLD_DEEPBIND
 #define RTLD_DEEPBIND 0
 #endif

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { closeSync, mkdtempSync, openSync, rmSync } from 'node:fs'
-import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
+import { type AddressInfo, connect, createServer, Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
@@ -8,6 +8,7 @@ import { expect, onTestFinished, test } from 'vitest'
 import { loadPageImages } from '../src/codec.ts'
 import * as n from '../src/index.ts'
 import { changedPages, copyPages, lendMemory } from '../src/memory.ts'
+import * as pipes from '../src/pipe.ts'
 import { prepareSharedMemory, sharedMemoryBackend } from '../src/stream.ts'
 
 /** A function and right arguments for it. */
@@ -199,6 +200,40 @@ test.runIf(sharedMemoryBackend().kind === 'native')('images, lent memories and c
     ['offsetBytes', () => copyPages(lent, pages, bytes.slice(), { pageBytes: 4096, offsetBytes: wrong('0') })],
     ['isCaller', () => prepareSharedMemory(wrong({}))],
     ['invitation', () => prepareSharedMemory({ isCaller: true }).open(wrong('text'), { bodyBytesMax: new Map() })],
+  ]
+  for (const [name, call] of calls) await expect(async () => call(), name).rejects.toThrow(`${name} must`)
+})
+
+test.runIf(pipes.pipeBackend().kind === 'native')('pipes and their ends refuse what the addon cannot take', async () => {
+  const wrong = (value: unknown): never => value as never
+  const [socket, pages] = [new Socket(), Uint32Array.of(0)]
+  const lanes = (lane: object) => wrong({ each: [lane], isLocal: true })
+  const layout = (block: object) => ({ sectionId: 1, blocks: [{ name: 'ram', pages: 1, ...block }] })
+  const source = pipes.nbdSource([socket])
+  // This descriptor is not open. No call gets as far as using it.
+  using pipe = pipes.openPipe(lanes({ descriptor: 2 ** 31 - 1 }))
+  const image = loadPageImages(await n.loadHash()).create([{ pageBytes: 8192, maxPages: 1, firstPage: 0 }])
+  const calls: readonly (readonly [string, () => unknown])[] = [
+    ['descriptor', () => pipes.openPipe(lanes({ descriptor: -1 }))],
+    ['secret', () => pipes.openPipe(lanes({ descriptor: 0, secrets: { send: bytes, receive: bytes } }))],
+    ['source', () => pipe.send({ end: 'source' })],
+    ['pages', () => pipe.send(source, { pages: wrong([0]) })],
+    ['baselinePages', () => pipe.send(source, { pages, baselinePages: -1 })],
+    ['sink', () => pipe.receive(wrong(source))],
+    ['image', () => pipe.receive(pipes.nbdSink([socket], 0), { image })],
+    ['image', () => pipes.imageSink(image)],
+    ['threads', () => pipes.copyRuns(source, undefined, { pages, threads: 0 }).next()],
+    ['pages', () => pipes.copyRuns(source, undefined, { pages: wrong(undefined) }).next()],
+    ['lent', () => pipes.memorySource({ lent: 0, lengthBytes: 0 })],
+    ['lengthBytes', () => pipes.memorySink({ lent: 1, lengthBytes: NaN })],
+    ['pid', () => pipes.processSource(0, 0)],
+    ['address', () => pipes.processSource(process.pid, -1)],
+    ['offsetBytes', () => pipes.fileSource(0, Infinity)],
+    ['descriptor', () => pipes.fileSink(wrong('1'), { offsetBytes: 0, lengthBytes: 0 })],
+    ['lengthBytes', () => pipes.nbdSink([socket], -1)],
+    ['name', () => pipes.qemuSource(socket, layout({ name: 'n'.repeat(256) }))],
+    ['pages', () => pipes.qemuSink(socket, layout({ pages: 2 ** 32 }))],
+    ['bytes', () => pipes.qemuSource(socket, layout({})).enter(wrong('text'), false)],
   ]
   for (const [name, call] of calls) await expect(async () => call(), name).rejects.toThrow(`${name} must`)
 })

@@ -6,11 +6,12 @@ import { IS_WHOLE } from '@dwcp/sim'
 import { build } from 'tsup'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { codecBackend, trackDirtyPages } from '../src/index.ts'
+import { pipeBackend } from '../src/pipe.ts'
 
 // The bundles are built here, so that the test depends on no earlier build. They lie in node_modules, so that dependencies resolve as in
 // dist.
 const folder = join(import.meta.dirname, `../node_modules/.dwcp-bundles-${process.pid}`)
-const entries = ['index', 'codec', 'hash', 'socket', 'stream', 'memory'] as const
+const entries = ['index', 'codec', 'hash', 'socket', 'stream', 'memory', 'pipe'] as const
 const TERMINATIONS = IS_WHOLE ? 20 : 5
 
 beforeAll(async () => {
@@ -49,6 +50,7 @@ const USE = {
   socket: 'm.socketBackend().kind',
   stream: 'm.streamBackend(true).kind',
   memory: 'm.trackDirtyPages(() => new WebAssembly.Memory({ initial: 1 }).buffer).backend',
+  pipe: 'm.pipeBackend().kind',
 } as const
 
 describe.each(entries)('the entry %s, alone', (entry) => {
@@ -170,6 +172,53 @@ test('a worker terminated in the middle of streams takes nothing down with it', 
     }
     console.log(terminated)`)
   expect(result).toBe(TERMINATIONS)
+})
+
+const hasPipes = process.platform === 'linux' && pipeBackend().kind === 'native'
+
+test.runIf(hasPipes)('a worker terminated in the middle of runs of pipes leaves no thread and no descriptor', async () => {
+  const result = await run(`
+    import { once } from 'node:events'
+    import { readdirSync } from 'node:fs'
+    import { Worker } from 'node:worker_threads'
+    const script = \`
+      const { parentPort } = require('node:worker_threads')
+      const { once } = require('node:events')
+      const net = require('node:net')
+      const m = require(\${JSON.stringify(F + '/pipe.cjs')})
+      const { lendMemory } = require(\${JSON.stringify(F + '/memory.cjs')})
+      const memories = [0, 1].map(() => new WebAssembly.Memory({ initial: 64, maximum: 64 }))
+      new Uint8Array(memories[0].buffer).fill(7)
+      globalThis.loans = memories.map((memory) => lendMemory(() => memory.buffer, 64 << 16))
+      const [source, sink] = [m.memorySource(loans[0].renew()), m.memorySink(loans[1].renew())]
+      const pages = Uint32Array.from({ length: 1024 }, (_, page) => page)
+      const server = net.createServer({ pauseOnConnect: true }).listen(0, '127.0.0.1', async () => {
+        const pairs = []
+        while (pairs.length < 3) {
+          const near = net.connect(server.address().port, '127.0.0.1').pause()
+          const [[far]] = await Promise.all([once(server, 'connection'), once(near, 'connect')])
+          pairs.push([near, far])
+        }
+        const open = (end, some) => m.openPipe({ each: some.map((pair) => ({ descriptor: pair[end]._handle.fd })), isLocal: true })
+        const [sender, receiver] = [0, 1].map((end) => open(end, pairs.slice(1)))
+        // Nobody sends to this one.
+        open(1, pairs.slice(0, 1)).receive(sink)
+        for (let runs = 1; ; runs += 1) {
+          const running = Promise.all([sender.send(source, { pages }), receiver.receive(sink)])
+          if (runs === 2) parentPort.postMessage(runs)
+          await running
+        }
+      })\`
+    const counts = []
+    while (counts.length < ${TERMINATIONS}) {
+      const worker = new Worker(script, { eval: true, execArgv: [] })
+      await once(worker, 'message')
+      await worker.terminate()
+      counts.push(readdirSync('/proc/self/fd').length + readdirSync('/proc/self/task').length)
+    }
+    console.log(counts.at(-1) - counts[0])`)
+  // The system may still list the thread of the last worker.
+  expect(result).toBeLessThanOrEqual(1)
 })
 
 test('a worker terminated while the addon makes an array takes nothing down with it', async () => {

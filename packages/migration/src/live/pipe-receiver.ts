@@ -42,6 +42,8 @@ export class PipeReceiver implements Disposable {
     this.isUsed = true
     const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length })
     if (sink === undefined) throw new DwcpError('ERR_NATIVE_UNAVAILABLE', `region ${region} cannot be written through a pipe here`)
+    // After an abort this may have been disposed of, and nobody would close a baseline.
+    signal.throwIfAborted()
     const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline(manifest)) : undefined
     signal.throwIfAborted()
     const pipe = (this.#pipe ??= openPipe(this.#lanes))

@@ -80,7 +80,8 @@ bool Connection::Await(short events, int timeout_ms, const Bell& stop, const Bel
 }
 
 Outcome Connection::Broken(int error) const {
-  return Outcome::Failed(fault_, std::string(name_) + (error == 0 ? " ended early" : std::string(" failed: ") + std::strerror(error)));
+  const bool has_ended = error == 0 || had_ended_;
+  return Outcome::Failed(fault_, std::string(name_) + (has_ended ? " ended early" : std::string(" failed: ") + std::strerror(error)));
 }
 
 }  // namespace dwcp

@@ -45,8 +45,8 @@ class Descriptor {
 // Reads and writes a socket as if it blocked. Each wait ends when `stop` rings.
 class Connection : public Descriptor {
  public:
-  // A connection that ends or fails gives `fault`, and a message that begins with `name`.
-  Connection(int original, Fault fault, const char* name) : Descriptor(original), fault_(fault), name_(name) {}
+  // A connection that ends or fails gives `fault`, and a message that begins with `name`. An `original` of -1 has ended already.
+  Connection(int original, Fault fault, const char* name) : Descriptor(original), fault_(fault), name_(name), had_ended_(original < 0) {}
 
   // Reads what has arrived, and doesn't wait. `count` becomes 0 if that is nothing.
   Outcome ReadSome(uint8_t* to, size_t length, size_t& count);
@@ -61,6 +61,7 @@ class Connection : public Descriptor {
 
   const Fault fault_;
   const char* const name_;
+  const bool had_ended_;
 };
 
 inline iovec PartOf(const uint8_t* data, size_t length) { return {const_cast<uint8_t*>(data), length}; }

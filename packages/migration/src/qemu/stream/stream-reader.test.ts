@@ -1,8 +1,13 @@
-import type { Socket } from 'node:net'
+import { once } from 'node:events'
+import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { PassThrough, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
+import { setImmediate as turn } from 'node:timers/promises'
+import type { PagePipe } from '@dwcp/interface'
+import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 import fc from 'fast-check'
-import { expect, test } from 'vitest'
+import { describe, expect, test } from 'vitest'
+import { reusedBuffers } from './socket-reader.ts'
 import { PAGE_BYTES, regionOf } from './stream-format.ts'
 import { StreamReader } from './stream-reader.ts'
 import { StreamWriter } from './stream-writer.ts'
@@ -30,12 +35,12 @@ function streamOf(passes: readonly (readonly (readonly [number, number])[])[]): 
   return Buffer.concat([...head, u64(region.lengthBytes + 4), ...blocks, END, ...sections, Buffer.from('devices')])
 }
 
+const piecesOf = (stream: Buffer, pieceBytes: number): Buffer[] =>
+  Array.from({ length: Math.ceil(stream.length / pieceBytes) }, (_, at) => stream.subarray(at * pieceBytes, (at + 1) * pieceBytes))
+
 /** Reads a stream that comes in pieces of this length, and writes it again. */
-async function pass(stream: Buffer, pieceBytes: number) {
-  const pieces = Array.from({ length: Math.ceil(stream.length / pieceBytes) }, (_, at) =>
-    stream.subarray(at * pieceBytes, (at + 1) * pieceBytes),
-  )
-  const reader = await StreamReader.open(Readable.from(pieces) as Socket, region)
+async function bySections(stream: Buffer, pieceBytes: number) {
+  const reader = await StreamReader.open(Readable.from(piecesOf(stream, pieceBytes)) as Socket, region)
   const out = new PassThrough({ transform: (bytes, _, done) => done(null, Buffer.from(bytes)) })
   const written = buffer(out)
   const writer = await StreamWriter.open(out as unknown as Socket, reader.head.bytes, { region, isNew: true })
@@ -53,37 +58,90 @@ async function pass(stream: Buffer, pieceBytes: number) {
   return { fills, written: await written }
 }
 
-test('gives the last content of each page, and writes a stream that means the same', async () => {
-  const write = fc.tuple(fc.nat(603), fc.nat(3))
-  const passes = fc.array(fc.array(write, { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
-  await fc.assert(
-    fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), async (all, pieceBytes) => {
-      const expected = new Uint8Array(604)
-      for (const [page, fill] of all.flat()) expected[page] = fill
-      const first = await pass(streamOf(all), pieceBytes)
-      expect(first.fills).toEqual(expected)
-      expect(first.written.subarray(-7).toString()).toBe('devices')
-      expect((await pass(first.written, pieceBytes)).fills).toEqual(expected)
-    }),
-    { numRuns: 10 },
-  )
-})
+/** Does the same through a pipe with two lanes. */
+async function byRuns(stream: Buffer, pieceBytes: number): ReturnType<typeof bySections> {
+  const server = createServer({ pauseOnConnect: true, noDelay: true })
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const sockets: Socket[] = []
+  const pair = async (): Promise<readonly [Socket, Socket]> => {
+    const near: Socket = connect({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', onread: reusedBuffers(() => near) })
+    const [[far]] = await Promise.all([once(server, 'connection'), once(near, 'connect')])
+    for (const socket of [near.pause(), far]) sockets.push(socket.on('error', () => undefined))
+    return [near, far]
+  }
+  const [[input, source], [output, target], ...lanes] = [await pair(), await pair(), await pair(), await pair()]
+  const open = (end: 0 | 1): Pipe => {
+    const each = lanes.map((lane) => ({ descriptor: Reflect.get(lane[end], '_handle').fd }))
+    return openPipe({ each, isLocal: true, [Symbol.dispose]() {} })
+  }
+  using sender = open(0)
+  using receiver = open(1)
+  const feeding = (async () => {
+    for (const piece of piecesOf(stream, pieceBytes)) await turn(source.write(piece))
+    source.end()
+  })()
+  const written = buffer(target).catch(() => Buffer.alloc(0))
+  try {
+    const reader = await StreamReader.open(input, region)
+    const writer = await StreamWriter.open(output, reader.head.bytes, { region, isNew: true })
+    const send: PagePipe['send'] = async (_, from, options) => {
+      const sink = await writer.sink()
+      const [{ hashes, pages }] = await Promise.all([sender.send(from, options), receiver.receive(sink)])
+      return { kind: 'pages', region: 0, pages, bytes: new Uint8Array(), placed: hashes }
+    }
+    // Each second run is told to end at once, so that runs also end in the middle of a record.
+    for (let runs = 0; !reader.isAtDevices; runs++)
+      await reader.run({ threads: 2, send }, runs % 2 === 0 ? AbortSignal.abort() : new AbortController().signal)
+    await writer.end(await reader.devices())
+    const { fills } = await bySections(await written, 1 << 20)
+    expect([...reader.pagesWithContent()]).toEqual([...fills.keys()].filter((page) => fills[page] !== 0))
+    return { fills, written: await written }
+  } finally {
+    await feeding
+    for (const socket of sockets) socket.destroy()
+    server.close()
+  }
+}
 
-test('refuses a stream that is cut anywhere before its devices', async () => {
-  const stream = streamOf([[[1, 0]], [[601, 0]]])
-  for (let length = 0; length < stream.length - 'devices'.length; length++)
-    await expect(pass(stream.subarray(0, length), 3)).rejects.toThrow('ended early')
-})
+for (const [path, pass] of [
+  ['section', bySections],
+  ['run', byRuns],
+] as const)
+  describe.runIf(path === 'section' || pipeBackend().kind === 'native')(`with ${path}`, () => {
+    test('gives the last content of each page, and writes a stream that means the same', async () => {
+      const write = fc.tuple(fc.nat(603), fc.nat(3))
+      const passes = fc.array(fc.array(write, { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
+      await fc.assert(
+        fc.asyncProperty(passes, fc.integer({ min: 1000, max: 70_000 }), async (all, pieceBytes) => {
+          const expected = new Uint8Array(604)
+          for (const [page, fill] of all.flat()) expected[page] = fill
+          const first = await pass(streamOf(all), pieceBytes)
+          expect(first.fills).toEqual(expected)
+          expect(first.written.subarray(-7).toString()).toBe('devices')
+          expect((await pass(first.written, pieceBytes)).fills).toEqual(expected)
+        }),
+        { numRuns: 10 },
+      )
+    })
 
-test.each([
-  ['5145564d00000003', '5145564d00000004', 'a beginning'],
-  ['0200000002', '0400000002', 'a section of type 4'],
-  ['0000000000001002', '0000000000001040', 'a page with the flags 64'],
-  ['0000000000001002', '0000000100001002', 'a page outside of its blocks'],
-  ['7e0000000208', '7f0000000208', 'a section without its footer'],
-  ['000000000025c004', '000000000025d004', 'more memory than'],
-])('refuses a stream in which %s is %s', async (right, wrong, what) => {
-  const stream = streamOf([[[1, 0]], []])
-  stream.set(hex(wrong), stream.lastIndexOf(hex(right)))
-  await expect(pass(stream, 64)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
-})
+    test('refuses a stream that is cut anywhere before its devices', async () => {
+      const stream = streamOf([[[1, 0]], [[601, 0]]])
+      for (let length = 0; length < stream.length - 'devices'.length; length++)
+        await expect(pass(stream.subarray(0, length), 3)).rejects.toThrow('ended early')
+    })
+
+    test.each([
+      ['5145564d00000003', '5145564d00000004', 'a beginning'],
+      ['0200000002', '0400000002', 'a section of type 4'],
+      ['0000000000001002', '0000000000001040', 'a page with the flags 64'],
+      ['0000000000001002', '0000000100001002', 'a page outside of its blocks'],
+      ['2e72616d00', '2e72616d01', 'a page that is filled with another byte'],
+      ['2e72616d00', '2e72616e00', 'a page outside of its blocks'],
+      ['7e0000000208', '7f0000000208', 'a section without its footer'],
+      ['000000000025c004', '000000000025d004', 'more memory than'],
+    ])('refuses a stream in which %s is %s', async (right, wrong, what) => {
+      const stream = streamOf([[[1, 0]], []])
+      stream.set(hex(wrong), stream.lastIndexOf(hex(right)))
+      await expect(pass(stream, 64)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
+    })
+  })

@@ -87,6 +87,13 @@ test('each function and method refuses a wrong argument at once, by its name', a
     [session, 'setRate', [1000, 'send'], { '1 direction': ['both'] }],
     [transport, 'send', ['b', 'c', bytes, {}], { '0 to': [7, ''], '1 channel': [7], '2 payload': ['text'], expiresAtMs: ['soon'] }],
     [transport, 'sendObject', ['b', 'c', bytes, { class: 'bulk' }], { ...sent, '0 to': [7], '1 channel': [7], '2 source': ['text'] }],
+    [
+      transport,
+      'openLanes',
+      ['b', 'n', { count: 1, class: 'bulk' }],
+      { '0 to': [7, ''], '1 name': [7], count: [0, 17], class: ['urgent'] },
+    ],
+    [transport, 'receiveLanes', ['b', 'n', () => undefined], { '0 from': [7, ''], '1 name': [7], '2 on': [undefined] }],
     [transport, 'receive', ['c', () => undefined], { '0 channel': [7], '1 on': [undefined] }],
     [transport, 'receiveObject', ['c', () => undefined], { '0 channel': [7], '1 on': [undefined] }],
   ]

@@ -1,5 +1,6 @@
 // How the ends of a session open lanes: docs/wire/pipe.md.
 import { createHmac, randomBytes } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { ByteReader, ByteWriter, Deferred, unlessAborted } from '@dwcp/base'
@@ -127,6 +128,8 @@ export class SessionLanes {
       descriptors.clear()
     }
     using limit = answerLimit(this.#session.remote, clock, TIMEOUT_MS, undefined)
+    // Each lane listens to the signal, and Node warns of more than ten listeners.
+    setMaxListeners(2 * LANES_MAX, limit.signal)
     const shared = key && createHmac('sha256', key).update(CHANNEL).update(ticket).digest()
     const { isCaller } = this.#session.origin
     const lanes = Array.from({ length: count }, async (_, serial) => {

@@ -15,15 +15,22 @@ const ask = async (node: DwcpNode, payload: Uint8Array) => {
   return simulation.decode(await workload.request({ client: 'test', sequence: ++sequence, payload }))
 }
 
-async function checked(node: DwcpNode): Promise<void> {
+export async function checked(node: DwcpNode): Promise<void> {
   for (let first = 0; first < memory.pages; first += CHECK_PAGES) {
     const { checksum, written } = await ask(node, simulation.check(first, CHECK_PAGES))
     expect(checksum).toBe(simulation.expectedChecksum(memory, first, CHECK_PAGES, written))
   }
 }
 
-/** Moves a program from one node to another, back, and there again. Every page is checked after each migration. */
-export async function thereAndBack(security: 'tls' | 'plaintext'): Promise<readonly MigrationReport[]> {
+/** Runs the program `w`, and waits until it has filled its memory. */
+export async function runFilled(node: DwcpNode): Promise<void> {
+  await node.run(await loadWorkload('simulation'), { id: 'w' })
+  await ask(node, simulation.configure(memory))
+  await expect.poll(async () => (await ask(node, simulation.status())).filled, { timeout: 20_000, interval: 5 }).toBe(memory.pages)
+}
+
+/** Returns the options of two nodes on a fast link. */
+export async function fastPair(security: 'tls' | 'plaintext'): Promise<readonly [NodeOptions, NodeOptions]> {
   const [op, other] = await createCluster(DAY_MS, 'b')
   if (op === undefined || other === undefined) throw new Error('there are two of them')
   const optionsOf = ({ home, identity, trust }: typeof op): NodeOptions => ({
@@ -32,11 +39,15 @@ export async function thereAndBack(security: 'tls' | 'plaintext'): Promise<reado
     mode: 'datacenter',
     ...(security === 'tls' ? { tls: identity, trust } : { plaintext: true }),
   })
-  await using a = await startNode(optionsOf(op))
-  await using b = await startNode(optionsOf(other))
-  await a.run(await loadWorkload('simulation'), { id: 'w' })
-  await ask(a, simulation.configure(memory))
-  await expect.poll(async () => (await ask(a, simulation.status())).filled, { timeout: 20_000, interval: 5 }).toBe(memory.pages)
+  return [optionsOf(op), optionsOf(other)]
+}
+
+/** Moves a program from one node to another, back, and there again. Every page is checked after each migration. */
+export async function thereAndBack(security: 'tls' | 'plaintext'): Promise<readonly MigrationReport[]> {
+  const [first, second] = await fastPair(security)
+  await using a = await startNode(first)
+  await using b = await startNode(second)
+  await runFilled(a)
   const reports: MigrationReport[] = []
   for (const [from, to] of [
     [a, b],

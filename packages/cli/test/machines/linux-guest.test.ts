@@ -1,5 +1,5 @@
 // One Linux guest lives through all of these tests, and so does the TCP connection of its client.
-// They take a minute. `npm test` moves such a guest in demo.test.ts, and causes the faults on machines that have only their firmware.
+// They take a minute on each path. `npm test` moves such a guest in demo.test.ts, and causes the faults on machines that have only their firmware.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -8,11 +8,12 @@ import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { canRunGuest, DEVICE, startTwoNodes, type TwoNodes } from './two-nodes.ts'
 
 const LIMIT_MS = 180_000
+/** On the first of these links the pages go through a pipe, and on the second through the session. */
+const MODES = ['datacenter', 'internet'] as const
 
-describe.runIf(IS_WHOLE && canRunGuest)('a Linux guest that writes to memory and disk', { timeout: LIMIT_MS }, () => {
+describe.runIf(IS_WHOLE && canRunGuest).each(MODES)('a Linux guest that writes to memory and disk: %s', { timeout: LIMIT_MS }, (mode) => {
   let nodes: TwoNodes
-  // On such a link the nodes keep baselines.
-  beforeAll(async () => void (nodes = await startTwoNodes({ mode: 'internet' })), LIMIT_MS)
+  beforeAll(async () => void (nodes = await startTwoNodes({ mode })), LIMIT_MS)
   afterAll(() => nodes?.[Symbol.asyncDispose]())
 
   async function expectItStays(move: Promise<unknown>, reason: RegExp): Promise<void> {
@@ -58,6 +59,7 @@ describe.runIf(IS_WHOLE && canRunGuest)('a Linux guest that writes to memory and
     await nodes.expectOneGuest()
     expect(nodes.owner.id).toBe('a')
     expect(nodes.comparisons).toBe(comparisons + 2)
+    expect([there, back].map((report) => 'lanes' in report)).toEqual([0, 1].map(() => mode === 'datacenter'))
     expect(back.wireBytes).toBeLessThan(there.wireBytes / 4)
   })
 

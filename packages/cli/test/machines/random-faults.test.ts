@@ -17,7 +17,7 @@ const SPREAD_MS: Readonly<Record<Moment, number>> = {
   transferring: 10,
   starting: 10,
 }
-/** The link class of a restarted node. Only `internet` uses baselines, but it costs more processor time. */
+/** The link class of a restarted node. `datacenter` sends through a pipe, and `internet` through the session, at more processor time. */
 const MODES = ['datacenter', 'datacenter', 'datacenter', 'internet'] as const
 
 const FAULTS: Readonly<Record<string, (nodes: TwoNodes, share: number) => Promise<unknown>>> = {
@@ -54,7 +54,7 @@ test.skipIf(ROUNDS === 0 || !canRunGuest)(
         await nodes.restart({ mode })
       }
       const outcome = await nodes.move({ at, cause }).then(
-        () => 'done',
+        ({ lanes }) => `done through ${lanes === undefined ? 'the session' : 'a pipe'}`,
         (error: Error) => error.message,
       )
       await nodes.expectOneGuest()

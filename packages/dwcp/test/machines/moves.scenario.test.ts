@@ -5,11 +5,15 @@ import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import type { StateChunk } from '@dwcp/interface'
 import { createQemuDriver } from '@dwcp/migration/qemu'
+import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { host, moveChecked, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
 const MIB = 1 << 20
 const SLOW_LINK = { mode: 'internet' } as const
+/** On the first of these links the pages go through a pipe, and on the second through the session. */
+const BOTH_PATHS = ['datacenter', 'internet'] as const
+const PATHS = IS_WHOLE ? BOTH_PATHS : BOTH_PATHS.slice(0, 1)
 
 async function pair(options?: Parameters<typeof openSite>[1]) {
   return [await openSite('a', options), await openSite('b', options)] as const
@@ -101,8 +105,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await moveChecked(a, b)
   })
 
-  test('runs on after a cancel at any step, and after a stream that its target cannot load', async () => {
-    const [a, b] = await pair({ definition: { disks: [{ size: '8MiB' }] } })
+  test.each(BOTH_PATHS)('runs on after a cancel at any step, and after a stream that its target cannot load: %s', async (mode) => {
+    const [a, b] = await pair({ definition: { disks: [{ size: '8MiB' }] }, node: { mode } })
     await a.run()
     await a.onDisk('write -P 1 0 4M')
     for (const step of ['copying', 'stopped']) {
@@ -126,7 +130,7 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await expect(a.node.migrate('vm', b.node.address, { downtimeMs: 10_000 })).rejects.toThrow(/could not be loaded.*mc146818rtx/)
     await a.expectRunning()
     await b.expectNothing()
-    await moveChecked(a, b)
+    expect('lanes' in (await moveChecked(a, b))).toBe(mode === 'datacenter')
   })
 
   test('that is paused arrives paused, also after a failure, and one that reboots on the way arrives right', async () => {
@@ -145,8 +149,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await a.expectRunning()
   })
 
-  test('that ends on the way is recorded as ended, and leaves nothing on its target', async () => {
-    const [a, b] = await pair()
+  test.each(PATHS)('that ends on the way is recorded as ended, and leaves nothing on its target: %s', async (mode) => {
+    const [a, b] = await pair({ node: { mode } })
     await a.run()
     let quit: Promise<unknown> | undefined
     intercept(b, async (chunk) => {
@@ -158,8 +162,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     await b.expectNothing()
   })
 
-  test('that writes too fast is throttled, and then refused with figures', async () => {
-    const [a, b] = await pair({ isRestless: true })
+  test.each(PATHS)('that writes too fast is throttled, and then refused with figures: %s', async (mode) => {
+    const [a, b] = await pair({ isRestless: true, node: { mode } })
     await a.run()
     intercept(b, (chunk) => (chunk.kind === 'pages' ? delay(40, chunk) : chunk))
     const statuses = new Set<string>()

@@ -1,0 +1,88 @@
+import { randomBytes } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { IS_WHOLE } from '@dwcp/sim'
+import { describe, expect, test } from 'vitest'
+import { connectClient, kv, loadWorkload } from '../../src/index.ts'
+import { hasPipes, openLaneProxy } from '../lane-proxy.ts'
+import { fastPair } from '../there-and-back.ts'
+import { host, moveChecked, openSite, type Site } from './tiny-machines.ts'
+
+const MIB = 1 << 20
+
+/** Two nodes, of which the first runs a guest that has written its 4 MiB. Its disk has so many random bytes, or there is none. */
+async function running(security: 'tls' | 'plaintext', diskBytes = 0): Promise<readonly [Site, Site]> {
+  const definition = { disks: diskBytes > 0 ? [{ size: '64MiB', from: 'image' }] : [] }
+  const [first, second] = await fastPair(security)
+  const open = (node: typeof first) => openSite('', { definition, node: { plaintext: undefined as never, ...node } })
+  const [a, b] = [await open(first), await open(second)]
+  await writeFile(join(a.definitions, 'image'), randomBytes(diskBytes))
+  await a.run()
+  await expect.poll(async () => (await a.memory()).readUInt32LE(5 * MIB - 4096), { timeout: 10_000 }).not.toBe(0)
+  return [a, b]
+}
+
+/** Returns the site as its peer reaches it through this address. */
+const behind = (site: Site, address: Site['node']['address']): Site => ({ ...site, node: { address } as Site['node'] })
+
+describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link', { timeout: 120_000 }, () => {
+  test.each(['plaintext', 'tls'] as const)(
+    'moves through a pipe, comes back at once with only what has changed, and leaves no QEMU behind: %s',
+    async (security) => {
+      const [a, b] = await running(security, 4 * MIB)
+      // A guest that runs would change all of its pages.
+      await a.monitor('stop')
+      const first = await a.pid()
+      const there = await moveChecked(a, b)
+      const back = await moveChecked(b, a)
+      expect([there.lanes, back.lanes]).toEqual([expect.any(Number), expect.any(Number)])
+      expect(there.wireBytes).toBeGreaterThan(8 * MIB)
+      expect(back.wireBytes).toBeLessThan(MIB / 4)
+      const second = await a.pid()
+      await a.monitor('cont')
+      await a.expectRunning()
+      await a.onDisk('write -P 3 2M 64k')
+      await moveChecked(a, b)
+      await b.expectRunning()
+      await expect.poll(() => [first, second].filter((pid) => existsSync(`/proc/${pid}/fd/3`)), { timeout: 5000 }).toEqual([])
+    },
+  )
+
+  const faults = [
+    ['cut', 'memory', 'plaintext'],
+    ['flip', 'disk', 'tls'],
+    ['cut', 'disk', 'tls'],
+    ['flip', 'memory', 'plaintext'],
+  ] as const
+  test.each(faults.slice(0, IS_WHOLE ? 4 : 2))(
+    'arrives right through the session after a %s in a lane that carries its %s: %s',
+    async (fault, part, security) => {
+      const [a, b] = await running(security, part === 'disk' ? 4 * MIB : 0)
+      const proxy = await openLaneProxy(b.node.address, fault)
+      const report = await moveChecked(a, behind(b, proxy.address))
+      await proxy.struck
+      expect(report.lanes).toBeUndefined()
+      await b.expectRunning()
+    },
+  )
+
+  test('leaves both nodes free to answer their clients while its lanes stand still', async () => {
+    // The sockets cannot hold a disk of this size, so the sender waits too.
+    const [a, b] = await running('plaintext', 32 * MIB)
+    for (const { node } of [a, b]) await node.run(await loadWorkload('kv'), { id: `store-${node.id}` })
+    const proxy = await openLaneProxy(b.node.address, 'hold')
+    const moving = moveChecked(a, behind(b, proxy.address))
+    await proxy.struck
+    for (const { node } of [a, b]) {
+      await using client = await connectClient({ nodes: [`127.0.0.1:${node.address.port}`], plaintext: true })
+      const value = Uint8Array.of(1, 2, 3)
+      await client.request(`store-${node.id}`, kv.put('key', value))
+      const { payload } = await client.request(`store-${node.id}`, kv.get('key'))
+      expect(kv.decode(payload)).toMatchObject({ value })
+    }
+    expect(b.node.workloads().filter(({ id, state }) => id === 'vm' && state === 'running')).toEqual([])
+    proxy.release()
+    expect((await moving).lanes).toBeGreaterThan(0)
+  })
+})

@@ -4,15 +4,20 @@ import { setMaxListeners } from 'node:events'
 import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { ByteReader, ByteWriter, Deferred, unlessAborted } from '@dwcp/base'
-import type { Clock, Lanes } from '@dwcp/interface'
+import type { Address, Clock, Lanes } from '@dwcp/interface'
 import { type TcpInfo, takeDescriptor, tcpInfo } from '@dwcp/native-rdma/socket'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { amstError } from '../errors.js'
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { TICKET_BYTES } from '../protocol/relay-messages.js'
-import type { TcpSession } from '../session/session.js'
+import type { Session } from '../session/session-types.js'
 import { answerLimit, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
+
+interface LaneSession extends Pick<Session, 'handle' | 'request'> {
+  readonly remote: Address
+  readonly origin: { readonly isCaller: boolean }
+}
 
 interface LaneParts {
   readonly tag: Uint8Array
@@ -27,7 +32,7 @@ const TIMEOUT_MS = 5_000
 
 /** Opens further connections between the ends of a session, and hands them out. Only the end that has dialled the session dials them. */
 export class SessionLanes {
-  readonly #session: TcpSession
+  readonly #session: LaneSession
   readonly #parts: LaneParts
   readonly #isLocal: boolean
   /** What takes the connections that show a ticket, by that ticket. Only a listener has any. */
@@ -37,7 +42,7 @@ export class SessionLanes {
   #lastSerial = 0
 
   /** @param first - The first connection of the session. */
-  constructor(session: TcpSession, first: Socket, parts: LaneParts) {
+  constructor(session: LaneSession, first: Socket, parts: LaneParts) {
     this.#session = session
     this.#parts = parts
     this.#isLocal = first.localAddress === first.remoteAddress

@@ -1,8 +1,7 @@
-import { availableParallelism } from 'node:os'
 import { asError } from '@dwcp/base'
 import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
-import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { MigrationContext } from './migration-context.js'
+import { openPeerLanes } from './peer-pipe.js'
 import { PIPE_EXTENSION } from './pipe-frame.js'
 
 interface WantedLanes {
@@ -12,8 +11,6 @@ interface WantedLanes {
   readonly migration: string
 }
 
-/** More lanes than this would wait for the one socket of a QEMU. */
-const MAX_LANES = 8
 /** The session carries a smaller workload in less time than lanes take to open. */
 const LEAST_BYTES = 8 << 20
 
@@ -50,12 +47,12 @@ export class OutgoingLanes implements Disposable {
   }
 
   #open(): Promise<Lanes | Error | undefined> {
-    const { transport, usesPipe } = this.#context
     const { manifest, migration, to, workload } = this.#wanted
     const open = async (): Promise<Lanes | undefined> => {
       const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
-      if (!isLarge || pipeBackend().kind !== 'native' || !usesPipe(to) || !(await workload.canPipe?.())) return undefined
-      return transport.openLanes?.(to, migration, { count: Math.min(availableParallelism(), MAX_LANES), class: 'migration' })
+      return isLarge && this.#context.usesPipe(to) && (await workload.canPipe?.())
+        ? openPeerLanes(this.#context, to, { name: migration, class: 'migration' })
+        : undefined
     }
     this.#opening ??= open().catch(asError)
     return this.#opening

@@ -18,8 +18,18 @@ interface PeerPipeContext {
   readonly usesPipe?: ((peer: NodeId) => boolean) | undefined
 }
 
-/** Eight threads have the processor time that 100 Gbit/s need without TLS. */
+/** More lanes than this would wait for the one socket of a QEMU. */
 const MAX_LANES = 8
+
+/** Opens a lane for each core. Returns undefined if this host, the link or the session leaves the pages to the session. */
+export async function openPeerLanes(
+  { transport, usesPipe }: PeerPipeContext,
+  to: NodeId,
+  options: { readonly name: string; readonly class: TrafficClass },
+): Promise<Lanes | undefined> {
+  if (pipeBackend().kind !== 'native' || !usesPipe?.(to)) return undefined
+  return transport.openLanes?.(to, options.name, { count: Math.min(availableParallelism(), MAX_LANES), class: options.class })
+}
 
 /**
  * Opens a pipe to a peer that waits for lanes of this name.
@@ -28,14 +38,13 @@ const MAX_LANES = 8
  * @returns undefined if this host, the link or the peer leaves the pages to the session.
  */
 export async function openPeerPipe(
-  { logger, transport, usesPipe }: PeerPipeContext,
+  context: PeerPipeContext,
   to: NodeId,
   options: { readonly name: string; readonly class: TrafficClass; readonly workload: string; readonly level: 'debug' | 'warn' },
 ): Promise<PeerPipe | undefined> {
-  if (pipeBackend().kind !== 'native' || !usesPipe?.(to)) return undefined
   let lanes: Lanes | undefined
   try {
-    lanes = await transport.openLanes?.(to, options.name, { count: Math.min(availableParallelism(), MAX_LANES), class: options.class })
+    lanes = await openPeerLanes(context, to, options)
     if (lanes === undefined) return undefined
     const pipe = openPipe(lanes)
     const close = (): void => {
@@ -46,7 +55,7 @@ export async function openPeerPipe(
   } catch (error) {
     lanes?.[Symbol.dispose]()
     const { level, workload } = options
-    logger[level]({ workload, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
+    context.logger[level]({ workload, to, error }, 'no lanes could be opened; the pages go through the session, which is slower')
     return undefined
   }
 }

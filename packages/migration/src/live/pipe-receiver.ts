@@ -1,7 +1,14 @@
 import { onAbort } from '@dwcp/base'
-import { type BaselineImage, DwcpError, type Lanes, type NodeId, type PipedPages, type WorkloadManifest } from '@dwcp/interface'
+import {
+  type BaselineImage,
+  DwcpError,
+  type Lanes,
+  type NodeId,
+  type PipedPages,
+  type WorkloadManifest,
+  type WorkloadTarget,
+} from '@dwcp/interface'
 import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
-import type { IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
 import { PIPE_PAGE_BYTES, type PipeRun } from './pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
@@ -33,7 +40,7 @@ export class PipeReceiver implements Disposable {
   /** Writes the pages of one run to the target. */
   async receive(
     { lengthBytes, region, usesBaseline }: PipeRun,
-    { manifest, target }: Pick<IncomingParts, 'manifest' | 'target'>,
+    { manifest, target }: { readonly manifest: WorkloadManifest; readonly target: WorkloadTarget },
     signal: AbortSignal,
   ): Promise<PipedPages> {
     const shape = manifest.regions[region]

@@ -10,9 +10,10 @@ describe.runIf(hasPipes)('a program on a fast link', { timeout: 60_000 }, () => 
   test.each([
     ['cut', 'tls'],
     ['flip', 'plaintext'],
+    ['hold', 'plaintext'],
   ] as const)('arrives whole through the session after a %s in a lane: %s', async (fault, security) => {
     const [first, second] = await fastPair(security)
-    await using a = await startNode(first)
+    await using a = await startNode(fault === 'hold' ? { ...first, limits: { stallTimeoutMs: 3000 } } : first)
     await using b = await startNode(second)
     await runFilled(a)
     const proxy = await openLaneProxy(b.address, fault)

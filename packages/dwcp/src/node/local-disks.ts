@@ -131,7 +131,7 @@ export class LocalDisks implements Disposable {
 
   /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
   async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
-    const { kinds, migrator, options, table } = this.#parts
+    const { codec, kinds, migrator, options, table } = this.#parts
     await this.rest(workload)
     if (table.has(workload) || migrator.arrival(workload) !== undefined)
       throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })
@@ -140,6 +140,8 @@ export class LocalDisks implements Disposable {
       throw new DwcpError('ERR_CORE_DISKS', `the disks of ${workload} on ${options.id} have changed meanwhile`, { details: { workload } })
     if (found === undefined) return void kinds.require(this.#unread.find(({ id }) => id === workload)?.kind)
     await found.store.delete(workload)
+    // A baseline holds the guest's data too, and a node that the machine has left may never hear of its end.
+    await codec.forget([workload])
     await this.read(workload)
   }
 

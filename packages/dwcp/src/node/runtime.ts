@@ -80,6 +80,7 @@ export interface Runtime extends AsyncDisposable {
   readonly table: WorkloadTable
   readonly durable: LazyDurable
   readonly migrator: Migrator
+  readonly codec: Pick<PageCodec, 'forget'>
   /** Present with the option `libvirtSockets`. */
   readonly relay: Relay | undefined
   /** Each phase of each migration to another node, and its end, which has no phase. */
@@ -160,7 +161,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     ...withoutUndefined({ limits: options.limits }),
   })
   room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
-  const parts = { ownership, table, durable, migrator, relay, phases, crashRecovery, sources, progress: new WeakMap() }
+  const parts = { ownership, table, durable, migrator, codec, relay, phases, crashRecovery, sources, progress: new WeakMap() }
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 

@@ -49,6 +49,17 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     },
   )
 
+  test('leaves no baseline on a node whose old copy of its disks is deleted', async () => {
+    const [a, b] = await running('plaintext', MIB)
+    await a.monitor('stop')
+    const first = await a.pid()
+    await moveChecked(a, b)
+    // The old QEMU ends when the baseline is made.
+    await expect.poll(() => existsSync(`/proc/${first}/fd/3`)).toBe(false)
+    await a.node.operations.call('delete-disks', { workload: 'vm', on: a.node.id })
+    expect((await moveChecked(b, a)).encoding.pages.unchanged).toBe(0)
+  })
+
   const faults = [
     ['cut', 'memory', 'plaintext'],
     ['flip', 'disk', 'tls'],

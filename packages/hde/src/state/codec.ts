@@ -231,7 +231,11 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
       const { lengthBytes, link, regions, workload } = wanted
       // Another node of this host, or a link for which no image is kept, brings pages sooner than the store does.
       const isStored = archive !== undefined && link !== undefined && profileNamed(profile(link, lengthBytes)).image
-      if (!isStored && lengthBytes > baselineBytes) return
+      if (!isStored && lengthBytes > baselineBytes)
+        return logger.info(
+          { workload, lengthBytes, baselineBytes },
+          'the memory is too large for a baseline; the way back will send everything',
+        )
       const image = (await kernels()).images.create(numberPages(regions))
       try {
         await fill(image)

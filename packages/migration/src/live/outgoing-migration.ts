@@ -204,7 +204,7 @@ export class OutgoingMigration {
       },
     )
     receipt.catch((error: unknown) => abort.abort(error))
-    using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, abort })
+    using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, pipe, abort })
     let sent: CompletedTransfer
     let isOffered = false
     let isMoved = false

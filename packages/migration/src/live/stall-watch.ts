@@ -1,6 +1,7 @@
 import { disposable, LinkedAbort, sleep } from '@dwcp/base'
 import { DwcpError, type NodeId, type Workload } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
+import type { PipeSender } from './pipe-sender.js'
 import type { StateSender } from './state-sender.js'
 
 interface WatchedMigration {
@@ -8,25 +9,31 @@ interface WatchedMigration {
   readonly migration: string
   readonly workload: Workload
   readonly sender: StateSender
+  readonly pipe: PipeSender | undefined
   readonly abort: AbortController
 }
 
 /** How often the progress is looked at within one `stallTimeoutMs`. */
 const LOOKS = 4
+/** A pipe gets this patience at most, so that the migration begins again before its target gives up. */
+const PIPE_PATIENCE = 2
 
 /**
  * Aborts a migration whose target makes no progress. Once the workload is stopped, nothing else would end the wait. Acknowledged bytes
  * count as progress, and so do frames that the target has taken: with a baseline, a few bytes can stand for gigabytes of its work.
  */
-export function watchForStall(context: MigrationContext, { abort, migration, sender, to, workload }: WatchedMigration): Disposable {
+export function watchForStall(context: MigrationContext, { abort, migration, pipe, sender, to, workload }: WatchedMigration): Disposable {
   const { clock, limits, requestClient } = context
   const ending = new LinkedAbort(abort.signal)
   const { signal } = ending
   const lookMs = limits.stallTimeoutMs / LOOKS
   let idleLooks = 0
   let takenFrames = 0
+  let openQuestions = 0
   const askTarget = async (): Promise<void> => {
+    openQuestions++
     const taken = await requestClient.request(to, { question: 'taken', migration }, { timeoutMs: limits.stallTimeoutMs, signal })
+    openQuestions = 0
     if (typeof taken !== 'number' || taken <= takenFrames) return
     takenFrames = taken
     idleLooks = 0
@@ -37,9 +44,15 @@ export function watchForStall(context: MigrationContext, { abort, migration, sen
       const { ackedBytes, wireBytes } = sender.progress
       idleLooks = ackedBytes === ackedBefore && sender.isWaiting ? idleLooks + 1 : 0
       ackedBefore = ackedBytes
+      const patience = sender.stopped ? 1 : (workload.timing?.patience ?? 1)
+      if (pipe?.isSending && openQuestions === 0 && idleLooks > LOOKS * Math.min(patience, PIPE_PATIENCE))
+        throw new DwcpError(
+          'ERR_NATIVE_PEER_LOST',
+          `${to} answers, but has taken no pages from its lanes for ${(idleLooks - 1) * lookMs} ms`,
+        )
       // Older versions do not know the question.
       if (idleLooks > 0) askTarget().catch(() => undefined)
-      if (idleLooks <= LOOKS * (sender.stopped ? 1 : (workload.timing?.patience ?? 1))) continue
+      if (idleLooks <= LOOKS * patience) continue
       const underWay = wireBytes > ackedBytes ? `${wireBytes - ackedBytes} bytes` : 'pages'
       const message = `${to} has accepted no data for ${(idleLooks - 1) * lookMs} ms, with ${underWay} on their way to it`
       throw new DwcpError('ERR_MIGRATION_STALLED', message, { retryable: true, details: { workload: workload.id, to } })

@@ -1,6 +1,6 @@
 // A QEMU has one NBD server. The driver's listens in the machine's directory, and any other is its user's.
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SerialQueue } from '@dwcp/base'
+import { messageOf, SerialQueue } from '@dwcp/base'
 import * as v from 'valibot'
 import type { QemuProcess } from './qemu-process.js'
 
@@ -50,17 +50,20 @@ export function stopOwnServer(qemu: QemuProcess): Promise<void> {
   })
 }
 
-/** QEMU has no query for this, but it refuses a second server. */
-export function hasUserServer(qemu: QemuProcess): Promise<boolean> {
+/** Says why the node cannot start its server, if it cannot. QEMU has no query for a user's server, but it refuses a second one. */
+export function obstaclesToServer(qemu: QemuProcess): Promise<readonly string[]> {
   return serverOf(qemu).turns.run(async () => {
-    if (await ownServerListens(qemu)) return false
+    if (await ownServerListens(qemu)) return []
     const refusal = await startServer(qemu).then(
       () => undefined,
       (error: unknown) => error,
     )
     qemu.qmp.closed.throwIfAborted()
-    if (refusal === undefined) await qemu.qmp.call('nbd-server-stop')
-    return refusal !== undefined
+    if (refusal === undefined) return qemu.qmp.call('nbd-server-stop').then(() => [])
+    const reason = messageOf(refusal)
+    return /already running/.test(reason)
+      ? ["its QEMU runs an NBD server that is not the node's (end it with nbd-server-stop)"]
+      : [`its QEMU cannot start an NBD server (${reason})`]
   })
 }
 

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { OWN_PREFIX, readDisks } from '../disk-bitmaps.js'
 import type { MachineFiles } from '../machine-files.js'
-import { hasUserServer } from '../own-server.js'
+import { obstaclesToServer } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
 import { type Drive, readDrives } from './open-drives.js'
@@ -36,17 +36,16 @@ export const MIGRATION_OVER: readonly (string | undefined)[] = [undefined, 'none
 export async function requireMovable(qemu: QemuProcess, files: MachineFiles, definition: MachineDefinition): Promise<readonly Drive[]> {
   const { qmp } = qemu
   const drives = await readDrives(qmp, definition)
-  const [status, hasServer, ...reasons] = await Promise.all([
+  const [status, ...reasons] = await Promise.all([
     qmp.status(),
-    hasUserServer(qemu),
     obstaclesToStream(qmp),
     additions(qmp, definition, drives),
+    obstaclesToServer(qemu),
   ])
   const canMove = CAN_GO_ON.includes(status) || (NEEDS_RESET.includes(status) && drives.every(({ kind }) => kind === 'disk'))
   refuseFor(definition, [
     ...(canMove ? [] : [`QEMU cannot move it in the state ${status} (resume, reboot or stop it first)`]),
     ...reasons.flat(),
-    ...(hasServer ? ["its QEMU runs an NBD server that is not the node's (end it with nbd-server-stop)"] : []),
     ...detachedDisks(files, definition),
   ])
   return drives

@@ -110,6 +110,7 @@ export {
 export type {
   Action,
   Address,
+  ArchiveBytes,
   ArchiveChain,
   ArchiveOptions,
   ArchiveReport,
@@ -131,6 +132,7 @@ export type {
   Evidence,
   ExportControl,
   ExportSteering,
+  FileHash,
   Grant,
   GrantChange,
   GuestNetwork,
@@ -163,6 +165,7 @@ export type {
   SignedItem,
   SigningDomain,
   StateChunk,
+  StoredBytes,
   TlsCredentials,
   TrafficClass,
   TrustChange,

@@ -1,7 +1,14 @@
 import type { WorkloadId } from './ownership.js'
+import type { StoredBytes } from './stored-bytes.js'
+
+/** The bytes of an archive that is being taken. */
+export interface ArchiveBytes extends StoredBytes {
+  /** What the archive says of itself, if it is made in this process. */
+  readonly report?: ArchiveReport
+}
 
 /** Takes the bytes of an archive, and may keep each piece. It stops when `signal` aborts. */
-export type ArchiveSink = (bytes: AsyncIterable<Uint8Array>, signal: AbortSignal) => Promise<void>
+export type ArchiveSink = (bytes: ArchiveBytes, signal: AbortSignal) => Promise<void>
 
 /** How an archive is taken. */
 export interface ArchiveOptions {
@@ -23,7 +30,7 @@ export interface ArchiveReport {
 }
 
 /** A whole archive, and then maybe one with its changes. */
-export type ArchiveChain = readonly AsyncIterable<Uint8Array>[]
+export type ArchiveChain = readonly StoredBytes[]
 
 /** How archives are restored. */
 export interface ArchiveRestoreOptions {

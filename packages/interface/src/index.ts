@@ -1,5 +1,13 @@
 export { readBytes, readCores, readDuration } from './amounts.js'
-export type { ArchiveChain, ArchiveOptions, ArchiveReport, ArchiveRestoreOptions, ArchiveSink, ArchiveStore } from './archives.js'
+export type {
+  ArchiveBytes,
+  ArchiveChain,
+  ArchiveOptions,
+  ArchiveReport,
+  ArchiveRestoreOptions,
+  ArchiveSink,
+  ArchiveStore,
+} from './archives.js'
 export { decodeBounded } from './bounded-msgpack.js'
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'
@@ -52,6 +60,7 @@ export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, 
 export type { BaselineImage, Lanes, LeftMemory, PagePipe, PageSink, PageSource, PipedPages } from './page-pipe.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
+export type { FileHash, StoredBytes } from './stored-bytes.js'
 export {
   type Address,
   type ByteSource,

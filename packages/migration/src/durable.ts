@@ -1,4 +1,5 @@
 export { inspectCheckpoint } from './durable/checkpoint-copies.js'
+export { sha256OfFile } from './durable/checkpoint-file.js'
 export { programDigest } from './durable/checkpoint-format.js'
 export { durableSettings, settingsOf } from './durable/durable-settings.js'
 export type {

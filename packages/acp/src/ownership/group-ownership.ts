@@ -63,6 +63,8 @@ export interface GroupOwnershipOptions {
 
 /** The group's agreement on which node may run a workload. */
 export interface GroupOwnership extends DurableOwnership {
+  /** Has the group agree now on the commands for durable workloads, so that the first of these need not wait for that. */
+  prepareDurable?(signal: AbortSignal): Promise<void>
   /** Resolves as soon as this node knows of a durable workload. */
   durableInUse(options?: { readonly signal?: AbortSignal }): Promise<void>
   /**
@@ -191,6 +193,10 @@ class AgreedOwnership implements GroupOwnership {
 
   watchDurable(watcher: (workload: WorkloadId) => void): Disposable {
     return this.#records.watchDurable(watcher)
+  }
+
+  async prepareDurable(signal: AbortSignal): Promise<void> {
+    await this.#store.prepareDurable?.(signal)
   }
 
   async durableInUse({ signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {

@@ -69,6 +69,7 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
   }
   return {
     read,
+    prepareDurable: agreeOnDurable,
     async submit(what, subject, { epoch = 0, keepers, object = '', signal } = {}) {
       using deadline = deadlineIn(clock, timeoutMs, signal)
       if (versionOf({ what, keepers }) > log.version) await agreeOnDurable(deadline.signal)

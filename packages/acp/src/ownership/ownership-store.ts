@@ -17,6 +17,8 @@ export interface CommandOptions {
 export interface OwnershipStore {
   /** @throws `ERR_OWNERSHIP_REFUSED` or `signal.reason` if the command was not applied; `ERR_OWNERSHIP_OUTCOME_UNKNOWN`. */
   submit(what: StoreCommand, subject: string, options?: CommandOptions): Promise<Answer>
+  /** Does ahead what the first durable command would wait for, if there is such a thing. */
+  prepareDurable?(signal: AbortSignal): Promise<void>
   /** The current record. No earlier command of this node can still change it. @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */
   read(workload: WorkloadId): Promise<OwnershipRecord | undefined>
   /** All current records. @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */

@@ -320,7 +320,7 @@ export class Backups {
   #place(place: string, order: Order, signal: AbortSignal): Place {
     const { node, store } = this.#parts
     const given = { environment: order.environment, schedule: order.spec?.name }
-    return new Place(place, { ...given, work: node.backups.directory, clock: store.clock, signal })
+    return new Place(place, { ...given, work: node.backups.directory, sha256OfFile: node.backups.sha256OfFile, clock: store.clock, signal })
   }
 
   /** The place that was given, or else that of the spec, or else that of the last backup. */

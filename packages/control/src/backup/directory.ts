@@ -4,11 +4,20 @@ import { createReadStream } from 'node:fs'
 import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { asError, codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
+import type { BackupAccess } from '@dwcp/core'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
+import type { StoredBytes } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
 
-export type Bytes = AsyncIterable<Uint8Array>
+type Bytes = AsyncIterable<Uint8Array>
+
+/** How files are hashed. */
+export interface Hashing {
+  /** Does it on a native thread, if the host has one. */
+  readonly sha256OfFile?: BackupAccess['sha256OfFile']
+  readonly signal: AbortSignal
+}
 
 const MANIFEST = 'manifest.json'
 const MANIFEST_BYTES_MAX = 64 << 20
@@ -17,7 +26,9 @@ export const BASE_MS = 86_400_000
 /** A file is synced in such steps. The log of a workload may be on the same disk, and then waits for one step at most. */
 const STEP_BYTES = 4 << 20
 
-export const readPieces = (path: string): Bytes => ({
+/** The bytes of a file. Its reader may leave them to native threads. */
+export const readPieces = (path: string): StoredBytes => ({
+  filePath: path,
   [Symbol.asyncIterator]: () => createReadStream(path, { highWaterMark: 1 << 20 })[Symbol.asyncIterator](),
 })
 
@@ -64,24 +75,22 @@ export async function readManifest(root: string, id: string): Promise<Manifest> 
  *
  * @throws `ERR_CONTROL_BACKUP_DAMAGED`
  */
-export async function unpack(root: string, id: string, part: Part, scratch: string, signal: AbortSignal): Promise<readonly string[]> {
+export async function unpack(root: string, id: string, part: Part, scratch: string, hashing: Hashing): Promise<readonly string[]> {
+  const { signal } = hashing
   const file = fileOf(part.name)
   const path = join(part.base === undefined ? join(root, id) : scratch, file)
   try {
     if (part.base !== undefined && part.baseDigest !== undefined) {
       const [whole, changes] = [join(root, part.base, file), join(root, id, `${file}.delta`)]
-      await verify(lendPieces(whole), part.baseDigest, signal)
-      await verify(lendPieces(changes), part.digest, signal)
+      await verify(digestOfFile(whole, hashing), part.baseDigest)
+      await verify(digestOfFile(changes, hashing), part.digest)
       return [whole, changes]
     }
-    if (part.base === undefined) await verify(lendPieces(path), part.digest, signal)
+    if (part.base === undefined) await verify(digestOfFile(path, hashing), part.digest)
     else {
       await using base = await fileBase(join(root, part.base, file))
-      await verify(
-        written(path, createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal })),
-        part.digest,
-        signal,
-      )
+      const pieces = createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal })
+      await verify(digestOf(written(path, pieces), signal), part.digest)
     }
     return [path]
   } catch (error) {
@@ -90,10 +99,25 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   }
 }
 
-async function verify(pieces: Bytes, digest: string, signal: AbortSignal): Promise<void> {
+async function verify(found: Promise<string>, digest: string): Promise<void> {
+  if ((await found) !== digest) throw new Error('it does not have the digest that the manifest names')
+}
+
+async function digestOfFile(path: string, { sha256OfFile, signal }: Hashing): Promise<string> {
+  await using file = await open(path, 'r')
+  const { size } = await file.stat()
+  const sha256 = size > STEP_BYTES ? await sha256OfFile?.(file.fd, signal) : undefined
+  if (sha256 === undefined) return await digestOf(lendPieces(path), signal)
+  await sha256.readTo(size)
+  return digestText(sha256.digest())
+}
+
+const digestText = (digest: Uint8Array): string => `sha256:${Buffer.from(digest).toString('hex')}`
+
+async function digestOf(pieces: Bytes, signal: AbortSignal): Promise<string> {
   const tally = new Tally(signal)
   await drain(tally.count(pieces))
-  if (tally.digest() !== digest) throw new Error('it does not have the digest that the manifest names')
+  return tally.digest()
 }
 
 /** Says which file of a backup or of its bases is missing or has the wrong length. Only `unpack` verifies what is in them. */
@@ -136,7 +160,7 @@ export async function deletable(root: string, unwanted: readonly string[]): Prom
   return ids.filter((id) => !kept.has(id)).toReversed()
 }
 
-interface DraftOptions {
+interface DraftOptions extends Pick<Hashing, 'sha256OfFile'> {
   /** Tells this node from others that write here. What a killed process of it has left is deleted. */
   readonly writer: string
   /** The backup to build on. It must be of the same series, since another series may delete its backups at any time. */
@@ -149,15 +173,17 @@ export class Draft implements AsyncDisposable {
   readonly #path: string
   readonly #bases: ReadonlyMap<string, string>
   readonly #signal: AbortSignal
+  readonly #sha256OfFile: Hashing['sha256OfFile']
 
-  private constructor(root: string, path: string, bases: ReadonlyMap<string, string>, signal: AbortSignal) {
+  private constructor(root: string, path: string, bases: ReadonlyMap<string, string>, { sha256OfFile, signal }: Hashing) {
     this.#root = root
     this.#path = path
     this.#bases = bases
+    this.#sha256OfFile = sha256OfFile
     this.#signal = signal
   }
 
-  static async begin(root: string, { last, writer }: DraftOptions, nowMs: number, signal: AbortSignal): Promise<Draft> {
+  static async begin(root: string, { last, sha256OfFile, writer }: DraftOptions, nowMs: number, signal: AbortSignal): Promise<Draft> {
     const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
     await rm(path, { recursive: true, force: true })
     await mkdir(path, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
@@ -165,13 +191,16 @@ export class Draft implements AsyncDisposable {
       if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
       throw Object.assign(asError(error), { message: `${root} cannot be made: is its disk connected? (${messageOf(error)})` })
     })
-    return new Draft(root, path, await basesAfter(root, last, nowMs), signal)
+    return new Draft(root, path, await basesAfter(root, last, nowMs), { sha256OfFile, signal })
   }
 
-  /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all. */
-  async add(name: string, bytes: Bytes | Iterable<Uint8Array>, read: (bytes: Bytes) => Promise<void> = drain): Promise<Part> {
+  /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all, or else their file. */
+  async add(name: string, bytes: StoredBytes | Iterable<Uint8Array>, read: (bytes: StoredBytes) => Promise<void> = drain): Promise<Part> {
+    const path = join(this.#path, fileOf(name))
+    const piped = 'writeTo' in bytes && bytes.writeTo ? await this.#addPiped(name, path, bytes.writeTo) : undefined
+    if (piped !== undefined) return read(readPieces(path)).then(() => piped)
     const tally = new Tally(this.#signal)
-    await read(written(join(this.#path, fileOf(name)), tally.count(bytes), !this.#bases.has(name)))
+    await read(written(path, tally.count(bytes), !this.#bases.has(name)))
     return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
   }
 
@@ -221,6 +250,25 @@ export class Draft implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return rm(this.#path, { recursive: true, force: true })
   }
+
+  /** Each step is hashed while it is synced, and so before it leaves the cache. @returns undefined on a host without the addon */
+  async #addPiped(name: string, path: string, writeTo: NonNullable<StoredBytes['writeTo']>): Promise<Part | undefined> {
+    await using file = await open(path, 'w+', 0o600)
+    const sha256 = await this.#sha256OfFile?.(file.fd, this.#signal)
+    if (sha256 === undefined) return undefined
+    let [bytes, syncedBytes] = [0, 0]
+    try {
+      for await (bytes of writeTo(path)) {
+        const isDue = !this.#bases.has(name) && bytes - syncedBytes >= STEP_BYTES
+        if (isDue) syncedBytes = bytes
+        const steps = await Promise.allSettled([sha256.readTo(bytes), isDue && file.datasync()])
+        for (const step of steps) if (step.status === 'rejected') throw step.reason
+      }
+    } catch (error) {
+      sayingWhere(path)(error)
+    }
+    return { name, bytes, digest: digestText(sha256.digest()), storedBytes: bytes }
+  }
 }
 
 class Tally {
@@ -242,7 +290,7 @@ class Tally {
   }
 
   digest(): string {
-    return `sha256:${this.#hash.digest('hex')}`
+    return digestText(this.#hash.digest())
   }
 }
 

@@ -2,9 +2,9 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { messageOf } from '@dwcp/base'
-import { isDwcpError } from '@dwcp/interface'
+import { type ArchiveChain, isDwcpError } from '@dwcp/interface'
 import type { Parts } from '../loop/parts.js'
-import { type Bytes, damaged, readPieces } from './directory.js'
+import { damaged, readPieces } from './directory.js'
 import type { Part } from './manifest.js'
 import type { OpenBackup } from './place.js'
 
@@ -12,7 +12,7 @@ import type { OpenBackup } from './place.js'
 export const MACHINE = 'qemu'
 
 /** Verifies the files of a machine's part, and gives their contents, the whole archive first. */
-export async function archivesOf(backup: OpenBackup, { name }: Part): Promise<readonly Bytes[]> {
+export async function archivesOf(backup: OpenBackup, { name }: Part): Promise<ArchiveChain> {
   return (await backup.files(name)).map(readPieces)
 }
 
@@ -35,12 +35,7 @@ export function whyNotHome(
  */
 export async function restoreMachine(
   parts: Parts,
-  {
-    archives,
-    id,
-    isThere,
-    part,
-  }: { readonly id: string; readonly part: Part; readonly archives: readonly Bytes[]; readonly isThere: boolean },
+  { archives, id, isThere, part }: { readonly id: string; readonly part: Part; readonly archives: ArchiveChain; readonly isThere: boolean },
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const { node } = parts

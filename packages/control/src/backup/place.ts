@@ -6,7 +6,7 @@ import { asError, ignoring, isSystemError, sleep } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
-import { BASE_MS, damaged, idsIn, readManifest, unpack } from './directory.js'
+import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack } from './directory.js'
 import { ID, type Manifest, timeOf } from './manifest.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
 
@@ -38,7 +38,7 @@ export interface OpenBackup extends AsyncDisposable {
   files(name: string): Promise<readonly string[]>
 }
 
-interface PlaceOptions {
+interface PlaceOptions extends Hashing {
   /** The directory for temporary files, and for the bases of what goes to restic. */
   readonly work: string
   /** What restic gets besides the environment of this process. */
@@ -46,7 +46,6 @@ interface PlaceOptions {
   /** The name of the schedule that writes here. Each has its own bases. */
   readonly schedule?: string | undefined
   readonly clock?: Clock
-  readonly signal: AbortSignal
 }
 
 /** Where backups are kept: a directory, or a restic repository in which each snapshot has one backup and its bases. */
@@ -101,7 +100,7 @@ export class Place {
 
   /** Opens the last backup that was complete at `at`. It never passes over a damaged one, which would lose data unnoticed. */
   async open(at: string | undefined, asker?: Asker): Promise<OpenBackup> {
-    const { signal, work } = this.#options
+    const { work } = this.#options
     const atMs = at === undefined ? Number.POSITIVE_INFINITY : Date.parse(at)
     if (Number.isNaN(atMs)) throw backupError('write the time like 2030-01-31T12:00:00Z')
     const all = await this.list()
@@ -121,7 +120,7 @@ export class Place {
       const files = (name: string): Promise<readonly string[]> => {
         const part = parts.get(name)
         const paths =
-          unpacked.get(name) ?? (part ? unpack(root, id, part, scratch, signal) : Promise.reject(damaged(id, `it has no ${name}`)))
+          unpacked.get(name) ?? (part ? unpack(root, id, part, scratch, this.#options) : Promise.reject(damaged(id, `it has no ${name}`)))
         unpacked.set(name, paths)
         return paths
       }

@@ -219,7 +219,7 @@ async function stepFor(
   if (part.kind === MACHINE && spec !== undefined)
     return { subject: name, ...(await machineStep(parts, { backup, part, spec }, note, signal)) }
   const file = await backup.file(part.name)
-  const checkpoint = { lengthBytes: part.bytes, stream: () => lendPieces(file) }
+  const checkpoint = { lengthBytes: part.bytes, path: file, stream: () => lendPieces(file) }
   return {
     subject: name,
     what: owner === undefined ? `${name}, which does not run` : `the state of ${name} on ${owner}`,

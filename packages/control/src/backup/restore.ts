@@ -1,14 +1,14 @@
-import { isRecord, messageOf, readFileLimited } from '@dwcp/base'
+import { disposable, isRecord, LinkedAbort, messageOf, readFileLimited } from '@dwcp/base'
 import { type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
-import { isDwcpError, systemClock } from '@dwcp/interface'
+import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { AuditLog } from '../store/audit-log.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
-import { type Bytes, damaged, lendPieces, readPieces } from './directory.js'
+import { damaged, lendPieces, readPieces } from './directory.js'
 import { archivesOf, drillMachine, MACHINE, restoreMachine, whyNotHome } from './machines.js'
 import { hasPart, type Part, workloadsIn } from './manifest.js'
 import { descendFrom } from './origin.js'
@@ -22,7 +22,7 @@ interface Ready extends Pick<CheckpointReport, 'options'> {
   readonly lengthBytes: number
   /** The nodes that are tried, in this order. */
   readonly nodes: readonly string[]
-  readonly machine?: { readonly part: Part; readonly archives: readonly Bytes[] }
+  readonly machine?: { readonly part: Part; readonly archives: ArchiveChain }
 }
 
 /** What has been restored, and what its user has to know. */
@@ -58,9 +58,13 @@ export async function restoreCluster(
   const { restoringKey } = node.backups
   const kv = await store.use(signal, async (own) => own)
   await requireEmpty(parts, kv, id, signal)
-  for (const { name } of backup.manifest.parts) await backup.file(name)
-  if (passphraseFile !== undefined && hasPart(backup.manifest, 'secret-keys'))
-    await node.backups.addSecretKeys(await openSecretKeys(await backup.file('secret-keys'), passphraseFile), signal)
+  // The parts are verified while the store is prepared. The cluster is changed only when all are sound.
+  const verified = verifyAll(backup)
+  await using _verified = { [Symbol.asyncDispose]: () => verified.catch(() => undefined) }
+  verified.catch(() => undefined)
+  using preparing = new LinkedAbort(signal)
+  using _preparing = disposable(() => preparing.abort(backupError('the restore has ended')))
+  if (workloadsIn(backup.manifest).some(({ kind }) => kind !== MACHINE)) void node.backups.prepareForPrograms?.(preparing.signal)
   await using lone = await startLoneNode(backup.scratch)
   await restoreStore(backup, lone, signal)
   const state = await restoreState(backup, lone, signal)
@@ -73,6 +77,9 @@ export async function restoreCluster(
   ])
   // What is declared about the new machines stays.
   for (const { key, value } of (await store.readAll(NODE_SPECS, signal)).entries) await prepared.put(key, value)
+  await verified
+  if (passphraseFile !== undefined && hasPart(backup.manifest, 'secret-keys'))
+    await node.backups.addSecretKeys(await openSecretKeys(await backup.file('secret-keys'), passphraseFile), signal)
   const ready: Ready[] = []
   for (const part of workloadsIn(backup.manifest)) ready.push(await prepare(parts, backup, part, part.workload, prepared))
 
@@ -158,6 +165,10 @@ export async function startUnderOwnName(
   await start(parts, ready, signal, false)
 }
 
+async function verifyAll(backup: OpenBackup): Promise<void> {
+  for (const { name } of backup.manifest.parts) await backup.file(name)
+}
+
 function bindingOf(name: string, { jurisdictions }: Part, epoch = 0): readonly TransactionStep[] {
   return jurisdictions ? [putLive(`bindings/workload/${name}`, { spec: { kind: 'workload', name, jurisdictions }, epoch })] : []
 }
@@ -240,7 +251,7 @@ export async function drill(
   { onPart, passphraseFile, signal }: Progress & { readonly passphraseFile?: string | undefined },
 ): Promise<string | undefined> {
   let note: string | undefined
-  const { id, parts } = backup.manifest
+  const { id } = backup.manifest
   await using lone = await startLoneNode(backup.scratch)
   onPart('the store and the shared state')
   const { head, problems } = await (await restoreStore(backup, lone, signal)).verify(undefined, signal)
@@ -260,7 +271,7 @@ export async function drill(
     if (program !== part.program || memoryDigest !== part.memoryDigest)
       throw damaged(id, `${part.name} has another program or memory than the manifest names`)
   }
-  for (const { name } of parts) await backup.file(name)
+  await verifyAll(backup)
   if (passphraseFile === undefined) return note
   const hasKeys = hasPart(backup.manifest, 'secret-keys')
   if (hasKeys) await openSecretKeys(await backup.file('secret-keys'), passphraseFile)

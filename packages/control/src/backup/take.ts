@@ -51,7 +51,12 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const isOwn = (one: Listed): boolean => one.origin?.series === origin.series
   const last = (place.repository === undefined ? earlier : await listedIn(place.directory)).findLast(isOwn)?.id
   const writer = node.backups.directory + node.id + origin.cluster
-  await using draft = await Draft.begin(place.directory, { last, writer }, store.clock.nowMs(), signal)
+  await using draft = await Draft.begin(
+    place.directory,
+    { last, writer, sha256OfFile: node.backups.sha256OfFile },
+    store.clock.nowMs(),
+    signal,
+  )
   const taking = new Taking(parts, draft, options)
   await taking.authority()
   // A spec must not be older than its workload, or the loop would undo an upgrade. And no workload of a spec may be missing.
@@ -315,7 +320,10 @@ class Taking {
     let taken: (Part & Pick<ArchiveReport, 'leftOut' | 'since'>) | undefined
     await machines.copy(workload, { node: home, since: base?.state, signal }, async (bytes) => {
       let report: ArchiveReport = { isOff: false, leftOut: [] }
-      const written = await this.#draft.add(name, bytes, async (passing) => void (report = await machines.inspect(passing)))
+      const written = await this.#draft.add(name, bytes, async (passing) => {
+        // An archive that this process has written to a file got its digest from that file, so reading it again would prove nothing.
+        report = (passing.filePath === undefined ? undefined : bytes.report) ?? (await machines.inspect(passing))
+      })
       taken = { ...written, ...report }
     })
     if (taken === undefined) return void this.leftOut.push(`the machine ${workload} and its disks, since ${home} has an older version`)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { untilRoom } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId, type WorkloadImage, type WorkloadSpec } from '@dwcp/interface'
+import { DwcpError, type NodeId, type StoredBytes, type WorkloadId, type WorkloadImage, type WorkloadSpec } from '@dwcp/interface'
 import type { KindOptions } from '../kinds/kinds.js'
 import { programOf } from '../kinds/programs.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
@@ -63,7 +63,7 @@ export class LazyDurable implements AsyncDisposable {
   }
 
   /** Gives a new checkpoint of a workload of this node to `sink`. @returns false if its program has finished. */
-  async copy(id: WorkloadId, sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<boolean> {
+  async copy(id: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<boolean> {
     const workload = (await this.open()).loaded.require(id)
     if (this.#parts.table.status(id).state === 'ended') return false
     await workload.copy(sink, signal)
@@ -76,7 +76,8 @@ export class LazyDurable implements AsyncDisposable {
     const durable = await this.open()
     await durable.busy(id)
     if (durable.owned(id)?.epoch !== epoch) throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has moved or begun anew meanwhile`)
-    await durable.loaded.require(id).revert(() => checkpoint.stream(), { isFromBackup: true })
+    const bytes = { filePath: checkpoint.path, [Symbol.asyncIterator]: () => checkpoint.stream()[Symbol.asyncIterator]() }
+    await durable.loaded.require(id).revert(() => bytes, { isFromBackup: true })
     table.changed(id)
     logger.warn({ workload: id }, 'the state of the workload was replaced by that of a backup')
     // A revert must not undo the restore in passing.

@@ -1,4 +1,15 @@
-import type { ArchiveChain, ArchiveOptions, ArchiveReport, NodeId, TlsCredentials, WorkloadId, WorkloadImage } from '@dwcp/interface'
+import type {
+  ArchiveBytes,
+  ArchiveChain,
+  ArchiveOptions,
+  ArchiveReport,
+  FileHash,
+  NodeId,
+  StoredBytes,
+  TlsCredentials,
+  WorkloadId,
+  WorkloadImage,
+} from '@dwcp/interface'
 import type { NodeResources } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 
@@ -25,7 +36,7 @@ export interface MachineBackups {
   copy(
     workload: WorkloadId,
     options: ArchiveOptions & { readonly node: NodeId },
-    sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>,
+    sink: (bytes: ArchiveBytes) => Promise<void>,
   ): Promise<boolean>
   /** Verifies an archive. @throws `ERR_MIGRATION_STATE_INVALID` */
   inspect(archive: AsyncIterable<Uint8Array>): Promise<ArchiveReport>
@@ -68,7 +79,7 @@ export interface BackupAccess {
    * Has the owner of a durable workload take a checkpoint, and gives it whole to `sink`. The workload runs on meanwhile.
    * @returns false if it has ended or finished.
    */
-  copy(workload: WorkloadId, sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<boolean>
+  copy(workload: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<boolean>
   /** The owner of a durable program, or undefined if it does not run. @throws `ERR_CORE_NO_ANSWER`, `ERR_CORE_OLDER_NODE` if `replace` would */
   replaceableOn?(workload: WorkloadId): Promise<NodeId | undefined>
   /**
@@ -77,8 +88,12 @@ export interface BackupAccess {
    * @returns false if it does not run.
    */
   replace?(workload: WorkloadId, checkpoint: WorkloadImage, signal: AbortSignal): Promise<boolean>
+  /** Does ahead what the first durable program of a cluster would wait for. It starts nothing, and never fails. */
+  prepareForPrograms?(signal: AbortSignal): Promise<void>
+  /** Begins the SHA-256 of an open file. @returns undefined on a host without the addon */
+  readonly sha256OfFile?: (descriptor: number, signal: AbortSignal) => Promise<FileHash | undefined>
   /** Verifies a checkpoint without loading it. @throws `ERR_MIGRATION_STATE_INVALID` */
-  inspect(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
+  inspect(checkpoint: StoredBytes): Promise<CheckpointReport>
   /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** The keys that encrypt the secrets in the store. A backup may have them only under its passphrase. */

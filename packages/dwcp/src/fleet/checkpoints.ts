@@ -7,13 +7,14 @@ import {
   DwcpError,
   type MessageTransport,
   type NodeId,
+  type StoredBytes,
   type WorkloadId,
 } from '@dwcp/interface'
 import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
-type CheckpointSink = (bytes: AsyncIterable<Uint8Array>) => Promise<void>
+type CheckpointSink = (bytes: StoredBytes) => Promise<void>
 
 /** Asks for the archive of a workload with disks in the place of a checkpoint. */
 type Archive = { readonly since?: string }

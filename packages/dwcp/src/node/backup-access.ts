@@ -52,6 +52,9 @@ export function backupAccess(
       if (grant !== undefined) await fleet.restores.send(grant, checkpoint, signal)
       return grant !== undefined
     },
+    prepareForPrograms: async (signal) =>
+      void (await Promise.allSettled([durable.open(), context.group?.ownership.prepareDurable?.(signal)])),
+    sha256OfFile: async (descriptor, signal) => (await import('@dwcp/migration/durable')).sha256OfFile(descriptor, signal),
     inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
     rehearse: async (checkpoint) => reportOf(await (await durable.open()).rehearse(checkpoint)),
     secretKeys: (signal) => secrets.keysInUse(signal),

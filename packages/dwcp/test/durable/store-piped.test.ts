@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto'
 import { readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { Readable } from 'node:stream'
 import { kv } from '@dwcp/migration'
+import { inspectCheckpoint } from '@dwcp/migration/durable'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import { describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
@@ -38,6 +40,42 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
     await using store = await openStore()
     const workload = await started(store.restore(unread, { id: 'w', epoch: 1, path }))
     expect(pipes.copiedBytes).toBeGreaterThan(2 * VALUE_BYTES)
+    for (const [index, value] of VALUES.entries()) {
+      const answer = await workload.request({ client: 'd', sequence: index + 1, payload: kv.get(`${index}`) })
+      expect(value.equals(kv.decode(answer).value)).toBe(true)
+    }
+  })
+
+  test('is written to a file by a pipe, with the bytes of its stream', async () => {
+    await using store = await openStore()
+    const workload = await started(store.restore(unread, { id: 'w', epoch: 1, path: await backUp() }))
+    const [streamed, piped] = [join(newDirectory(), 'streamed'), join(newDirectory(), 'piped')]
+    await writeFile(piped, '')
+    // The first of these brings the pages of the snapshot into the image.
+    for (const _ of [1, 2]) await workload.copy((bytes) => writeFile(streamed, bytes))
+    pipes.copiedBytes = 0
+    let lengthBytes = 0
+    await workload.copy(async ({ writeTo }) => {
+      for await (const finalBytes of writeTo?.(piped) ?? []) lengthBytes = finalBytes
+    })
+    expect(pipes.copiedBytes).toBeGreaterThan(VALUE_BYTES)
+    const [expected, found] = [await readFile(streamed), await readFile(piped)]
+    // The state at the end has the time.
+    let stateAt = 0
+    for (let at = 0; at < expected.length; at += 4 + expected.readUInt32BE(at)) stateAt = at
+    expect([lengthBytes, expected.compare(found, 0, stateAt, 0, stateAt)]).toEqual([found.length, 0])
+    await inspectCheckpoint(Readable.from([found]))
+  })
+
+  test('replaces the state of a running program through pipes, unless a page of its file has changed', async () => {
+    const filePath = await backUp()
+    await using store = await openStore()
+    const workload = await run(store)
+    const revert = () => workload.revert(() => ({ ...unread, filePath }), { isFromBackup: true })
+    await revert()
+    expect(pipes.copiedBytes).toBeGreaterThan(2 * VALUE_BYTES)
+    await flipByte(filePath, VALUES[3] as Buffer)
+    await expect(revert()).rejects.toThrow('the memory does not have the digest')
     for (const [index, value] of VALUES.entries()) {
       const answer = await workload.request({ client: 'd', sequence: index + 1, payload: kv.get(`${index}`) })
       expect(value.equals(kv.decode(answer).value)).toBe(true)

@@ -61,7 +61,8 @@ export type CheckpointPart =
 const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5, piped: 7 } as const
 /** The state of a stopped program has a kind of its own, so that former versions, which would run the program, cannot read it. */
 const STOPPED_STATE_KIND = 6
-const CRC_BYTES = 4
+/** A part begins with the CRC-32 of its other bytes. */
+export const CRC_BYTES = 4
 /** The most memory that WebAssembly can address. */
 export const MAX_MEMORY_BYTES: number = 2 ** 32
 

@@ -1,4 +1,4 @@
-import type { DwcpError, Grant, UpgradeReport, WorkloadSleep, WorkloadTarget } from '@dwcp/interface'
+import type { DwcpError, Grant, StoredBytes, UpgradeReport, WorkloadSleep, WorkloadTarget } from '@dwcp/interface'
 import type { WasmRunOptions } from '../wasm/driver/wasm-driver.js'
 import type { WasmWorkload } from '../wasm/driver/wasm-workload.js'
 import type { DiskContent, StateDisk } from './state-disk.js'
@@ -118,7 +118,7 @@ export interface DurableWorkload extends WasmWorkload {
    *
    * @throws `ERR_WORKLOAD_STATE` during a move or an upgrade.
    */
-  copy(sink: (bytes: AsyncIterable<Uint8Array>) => Promise<void>, signal?: AbortSignal): Promise<void>
+  copy(sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<void>
   /** Begins a hand-over. @throws `ERR_WORKLOAD_STATE` during another one, a move or an upgrade. */
   handOver(): LogShipping
   /** Goes on from the slice before the trap, and refuses the requests that the failed slice was shown. @throws `ERR_WORKLOAD_STATE` */
@@ -138,7 +138,7 @@ export interface DurableWorkload extends WasmWorkload {
    * @param options - With `isFromBackup` it may be any whole checkpoint, also one of another workload.
    * @throws `ERR_MIGRATION_STATE_INVALID`, `ERR_WORKLOAD_DISK_FULL`. The present program then goes on.
    */
-  revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void>
+  revert(checkpoint: () => StoredBytes, options?: { readonly isFromBackup?: boolean }): Promise<void>
 }
 
 /** Brings a workload to a copy with disks of its own, by a checkpoint and then by the records of its log. */

@@ -39,7 +39,7 @@ interface Attempt {
  */
 export async function recover(
   runtime: Runtime,
-  disk: LocalDisk,
+  disk: Pick<LocalDisk, 'damage' | 'id' | 'read' | 'state'> & Partial<Pick<LocalDisk, 'imageFile'>>,
   records: readonly LogRecord[],
   { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false, isCopy = false, profile = disk.state.profile }: Attempt = {},
 ): Promise<Instance> {
@@ -112,7 +112,9 @@ export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<Chec
   let seenPages = 0
   for await (const part of parts) {
     if (part.kind === 'piped') {
+      await writing
       const lent = seenPages < skippedPages ? undefined : await thread.call('lend', part.lengthBytes)
+      if (lent === undefined && seenPages >= skippedPages) throw new TypeError('pages were left to a pipe, and the memory cannot be lent')
       for await (const { pages } of part.carry(lent && memorySink(lent))) seenPages += pages.length
     }
     if (part.kind !== 'pages' || (seenPages += part.pages.length) <= skippedPages) continue

@@ -1,3 +1,4 @@
+import type { StoredBytes } from '@dwcp/interface'
 import { checkRun } from '../wasm/driver/wasm-driver.js'
 import { invalidState, unsupported } from '../wasm/errors.js'
 import { NOTICE_CLIENT } from '../wasm/module/class-module.js'
@@ -6,6 +7,7 @@ import { decodeHostState } from '../wasm/worker/host-state.js'
 import { stateOf, wholeParts } from './checkpoint-copies.js'
 import { Instance } from './instance.js'
 import { MemoryDigest } from './memory-digest.js'
+import { isWorthPiping } from './piped-pages.js'
 import { fillMemory } from './recovery.js'
 import type { Change, Successor } from './upgrade.js'
 
@@ -18,13 +20,14 @@ import type { Change, Successor } from './upgrade.js'
  */
 export async function predecessorOf(
   present: Instance,
-  checkpoint: () => AsyncIterable<Uint8Array>,
+  checkpoint: () => StoredBytes,
   { isFromBackup, log, profile, runtime }: Change & { readonly isFromBackup?: boolean },
 ): Promise<Successor> {
   const state = await stateOf(wholeParts(checkpoint(), new MemoryDigest(runtime.hash)))
   if (!isFromBackup && state.profile.life !== profile.life) throw invalidState('the checkpoint is of another workload')
   const { memoryBytes } = state
-  const parts = wholeParts(checkpoint(), new MemoryDigest(runtime.hash))
+  let isPiped = false
+  const parts = wholeParts(checkpoint(), new MemoryDigest(runtime.hash), () => isPiped)
   let next: Instance | undefined
   try {
     const first = await parts.next()
@@ -36,6 +39,7 @@ export async function predecessorOf(
     checkModule(first.value.module, maxMemoryBytes)
     next = new Instance(runtime, { id: present.workload.id, profile, module: first.value.module, maxMemoryBytes })
     await next.load({ seed: 0, restoring: true, memoryBytes })
+    isPiped = isWorthPiping(memoryBytes) && (await next.thread.call('lend', 0)) !== undefined
     await fillMemory(next.thread, parts)
     const payload = await runtime.firstRequestOf?.(present.workload.id, first.value.module)
     next.watch()

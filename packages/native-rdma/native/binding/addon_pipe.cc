@@ -2,6 +2,7 @@
 #include "../pipe/nbd_ends.h"
 #include "../pipe/pipe.h"
 #include "../pipe/qemu_ends.h"
+#include "../pipe/stored_files.h"
 #include "../system/threads.h"
 #include "exports.h"
 
@@ -14,6 +15,7 @@ using HeldSource = std::shared_ptr<PageSource>;
 using HeldSink = std::shared_ptr<PageSink>;
 using HeldReader = std::shared_ptr<QemuReader>;
 using HeldImage = std::shared_ptr<PageImage>;
+using HeldHash = std::shared_ptr<FileHash>;
 using PageNumbers = std::vector<uint32_t>;
 
 // A run has threads of its own, because it may wait for its peer for long, and libuv's few threads also serve the file system.
@@ -88,6 +90,12 @@ RamLayout LayoutOf(uint32_t section_id, Bytes names, std::span<uint32_t> pages) 
   return layout;
 }
 
+FileExtents ExtentsOf(std::span<double> pairs) {
+  FileExtents extents;
+  for (size_t at = 0; at + 1 < pairs.size(); at += 2) extents[static_cast<uint32_t>(pairs[at])] = static_cast<uint64_t>(pairs[at + 1]);
+  return extents;
+}
+
 Napi::Value HoldEnd(Napi::Env env, std::unique_ptr<PageSource> source) { return Hold(env, new HeldSource(std::move(source))); }
 Napi::Value HoldEnd(Napi::Env env, std::unique_ptr<PageSink> sink) { return Hold(env, new HeldSink(std::move(sink))); }
 
@@ -122,12 +130,10 @@ void ExportEnds(Exports& exports) {
     return HoldEnd(env, ProcessSource(pid, address, pages));
   });
   exports.Call("fileSource", [](Napi::Env env, int fd, std::span<double> pairs, PageNumbers pages) {
-    FileExtents extents;
-    for (size_t at = 0; at + 1 < pairs.size(); at += 2) extents[static_cast<uint32_t>(pairs[at])] = static_cast<uint64_t>(pairs[at + 1]);
-    return HoldEnd(env, FileSource(fd, std::move(extents), pages));
+    return HoldEnd(env, FileSource(fd, ExtentsOf(pairs), pages));
   });
-  exports.Call("fileSink", [](Napi::Env env, int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank) {
-    return HoldEnd(env, FileSink(fd, offset, end_page, first_page, is_blank));
+  exports.Call("fileSink", [](Napi::Env env, int fd, std::span<double> pairs, uint64_t end_page, bool is_blank) {
+    return HoldEnd(env, FileSink(fd, ExtentsOf(pairs), end_page, is_blank));
   });
   exports.Call("imageSink", [](Napi::Env env, const HeldImage& image) { return HoldEnd(env, ImageSink(image)); });
   exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });
@@ -135,6 +141,16 @@ void ExportEnds(Exports& exports) {
   exports.Call("qemuSource", [](Napi::Env env, int fd, const HeldReader& reader) { return HoldEnd(env, QemuSource(fd, reader)); });
   exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
     return HoldEnd(env, QemuSink(fd, LayoutOf(section_id, names, pages)));
+  });
+}
+
+void ExportStoredFiles(Exports& exports) {
+  exports.Call("fileDigestProblem", [] { return FileDigestProblem(); });
+  exports.Call("fileHashCreate", [](Napi::Env env, FileDigest kind, uint32_t crc) { return Hold(env, new HeldHash(new FileHash(kind, crc))); });
+  exports.Job("fileHashUpdate", [](HeldHash hash, int fd, uint64_t offset, uint64_t length) { return hash->Update(fd, offset, length); });
+  exports.Call("fileHashFinish", [](Napi::Env env, const HeldHash& hash) { return ArrayOf<Napi::Uint8Array>(env, hash->Finish()); });
+  exports.Call("recordSink", [](Napi::Env env, int fd, uint32_t entry, bool keeps_zeros) {
+    return HoldEnd(env, RecordSink(fd, static_cast<uint16_t>(entry), keeps_zeros));
   });
 }
 
@@ -155,7 +171,7 @@ void ExportQemuReader(Exports& exports) {
 }  // namespace
 
 void ExportPipe(Exports& exports) {
-  for (const auto part : {ExportRuns, ExportEnds, ExportQemuReader}) part(exports);
+  for (const auto part : {ExportRuns, ExportEnds, ExportStoredFiles, ExportQemuReader}) part(exports);
 }
 
 }  // namespace dwcp

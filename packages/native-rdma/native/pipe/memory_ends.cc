@@ -80,6 +80,16 @@ class FromProcess final : public ListedSource {
   const uint64_t address_;
 };
 
+// Finds the offset of a range of a batch's pages, and ends the range where its extent does.
+Outcome Locate(const FileExtents& extents, const Batch& batch, size_t first, size_t& end, uint64_t& offset) {
+  const uint32_t number = batch.numbers[first];
+  const auto next = extents.upper_bound(number);
+  if (next == extents.begin()) return Corrupt("page " + std::to_string(number) + " is not in the file");
+  if (next != extents.end()) end = std::min<size_t>(end, first + (next->first - number));
+  offset = std::prev(next)->second + (number - std::prev(next)->first) * kPipePageBytes;
+  return {};
+}
+
 class FromFile final : public ListedSource {
  public:
   FromFile(int fd, FileExtents extents, std::vector<uint32_t> numbers)
@@ -88,11 +98,8 @@ class FromFile final : public ListedSource {
   Outcome Fill(Batch& batch, const Bell&) override {
     for (size_t first = 0, end; first < batch.size(); first = end) {
       end = batch.EndOfRange(first);
-      const uint32_t number = batch.numbers[first];
-      const auto next = extents_.upper_bound(number);
-      if (next == extents_.begin()) return Corrupt("page " + std::to_string(number) + " is not in the file");
-      if (next != extents_.end()) end = std::min<size_t>(end, first + (next->first - number));
-      const uint64_t start = std::prev(next)->second + (number - std::prev(next)->first) * kPipePageBytes;
+      uint64_t start;
+      if (Outcome found = Locate(extents_, batch, first, end, start); found.failed()) return found;
       for (size_t done = 0, length = (end - first) * kPipePageBytes; done < length;) {
         errno = 0;
         const ssize_t count = pread(file_.fd(), batch.buffer + first * kPipePageBytes + done, length - done, start + done);
@@ -110,19 +117,19 @@ class FromFile final : public ListedSource {
 
 class ToFile final : public AscendingSink {
  public:
-  ToFile(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank)
-      : AscendingSink(end_page), file_(fd), offset_(offset), first_page_(first_page), is_blank_(is_blank) {}
+  ToFile(int fd, FileExtents extents, uint64_t end_page, bool is_blank)
+      : AscendingSink(end_page), file_(fd), extents_(std::move(extents)), is_blank_(is_blank) {}
 
   Outcome Write(const Batch& batch, const Bell&) override {
-    if (batch.numbers.front() < first_page_) return Corrupt("page " + std::to_string(batch.numbers.front()) + " is not in the file");
     const auto is_left_out = [&](size_t index) { return is_blank_ && batch.contents[index] == nullptr; };
     for (size_t first = 0, end; first < batch.size(); first = end) {
       end = first + 1;
       if (is_left_out(first)) continue;
       while (end < batch.size() && batch.numbers[end] == batch.numbers[end - 1] + 1 && !is_left_out(end)) ++end;
+      uint64_t at;
+      if (Outcome found = Locate(extents_, batch, first, end, at); found.failed()) return found;
       std::vector<iovec> parts;
       for (size_t index = first; index < end; ++index) Append(parts, batch.ContentOf(index), kPipePageBytes);
-      uint64_t at = offset_ + (batch.numbers[first] - first_page_) * kPipePageBytes;
       for (std::span<iovec> left = parts; !left.empty();) {
         errno = 0;
         const ssize_t count = pwritev(file_.fd(), left.data(), static_cast<int>(left.size()), at);
@@ -137,8 +144,7 @@ class ToFile final : public AscendingSink {
 
  private:
   const Descriptor file_;
-  const uint64_t offset_;
-  const uint32_t first_page_;
+  const FileExtents extents_;
   const bool is_blank_;
 };
 
@@ -178,8 +184,8 @@ std::unique_ptr<PageSource> ProcessSource(int pid, uint64_t address, std::vector
 std::unique_ptr<PageSource> FileSource(int fd, FileExtents extents, std::vector<uint32_t> numbers) {
   return std::make_unique<FromFile>(fd, std::move(extents), std::move(numbers));
 }
-std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page, bool is_blank) {
-  return std::make_unique<ToFile>(fd, offset, end_page, first_page, is_blank);
+std::unique_ptr<PageSink> FileSink(int fd, FileExtents extents, uint64_t end_page, bool is_blank) {
+  return std::make_unique<ToFile>(fd, std::move(extents), end_page, is_blank);
 }
 std::unique_ptr<PageSink> ImageSink(std::shared_ptr<PageImage> image) {
   image->ForgetIndexes();

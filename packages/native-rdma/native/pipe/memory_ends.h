@@ -18,8 +18,8 @@ std::unique_ptr<PageSource> ProcessSource(int pid, uint64_t address, std::vector
 // The offsets of some pages in a file, by their numbers. Each other page lies behind the one before it.
 using FileExtents = std::map<uint32_t, uint64_t>;
 std::unique_ptr<PageSource> FileSource(int fd, FileExtents extents, std::vector<uint32_t> numbers);
-// `first_page` lies at `offset`. A file that `is_blank` has only zeros so far, so pages of zeros are left out and its holes stay.
-std::unique_ptr<PageSink> FileSink(int fd, uint64_t offset, uint64_t end_page, uint32_t first_page = 0, bool is_blank = false);
+// A file that `is_blank` has only zeros so far, so pages of zeros are left out and its holes stay.
+std::unique_ptr<PageSink> FileSink(int fd, FileExtents extents, uint64_t end_page, bool is_blank = false);
 
 // Writes to the first region of an image, which nobody else may use meanwhile.
 std::unique_ptr<PageSink> ImageSink(std::shared_ptr<PageImage> image);

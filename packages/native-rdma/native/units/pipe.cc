@@ -5,4 +5,5 @@
 #include "../pipe/nbd_ends.cc"
 #include "../pipe/pipe.cc"
 #include "../pipe/qemu_ends.cc"
+#include "../pipe/stored_files.cc"
 #include "../binding/addon_pipe.cc"

@@ -7,7 +7,8 @@ import { descriptorOf } from '../stream/socket-options.js'
 import type { SinkHandle, SourceHandle } from './pipe-addon.js'
 
 const PAGE_BYTES = 4096
-const MAX_DESCRIPTOR = 2 ** 31 - 1
+/** Descriptors are signed numbers of 32 bits. */
+export const MAX_DESCRIPTOR: number = 2 ** 31 - 1
 
 /** Makes the error of a source or a sink that has failed for a reason of its own, such as a full disk. */
 export type Refusal = (reason: string) => Error
@@ -74,25 +75,25 @@ export interface FilePart {
   readonly lengthBytes: number
   /** @defaultValue 0 */
   readonly firstPage?: number
+  /** For a part that has gaps, where its later pages lie. @defaultValue each lies behind the one before it */
+  readonly extents?: readonly FileExtent[]
   /** Whether the part has only zeros, and gets each page once. Pages of zeros are then left out, so holes stay. @defaultValue false */
   readonly isBlank?: boolean
 }
 
 /** Reads an open file. @param layout - The offset of page 0 in bytes, or the extents of the pages. @public */
 export function fileSource(descriptor: number, layout: number | readonly FileExtent[], refusal?: Refusal): PageSource {
-  const extents = typeof layout === 'number' ? [{ firstPage: 0, offsetBytes: layout }] : layout
-  for (const extent of extents) checkFile(descriptor, extent)
-  const pairs = Float64Array.from(extents.flatMap(({ firstPage, offsetBytes }) => [firstPage, offsetBytes]))
+  const pairs = pairsOf(descriptor, typeof layout === 'number' ? [{ firstPage: 0, offsetBytes: layout }] : layout)
   return new NativeSource((addon, pages) => addon.fileSource(descriptor, pairs, pages), refusal)
 }
 
 /** Writes to a part of an open file. It syncs nothing. @public */
 export function fileSink(descriptor: number, part: FilePart, refusal?: Refusal): PageSink {
-  const { firstPage = 0, isBlank = false, lengthBytes, offsetBytes } = part
-  checkFile(descriptor, { firstPage, offsetBytes })
+  const { extents = [], firstPage = 0, isBlank = false, lengthBytes, offsetBytes } = part
+  const pairs = pairsOf(descriptor, [{ firstPage, offsetBytes }, ...extents])
   if (typeof isBlank !== 'boolean') throw new TypeError('isBlank must be a boolean')
   const endPage = firstPage + endPageOf(lengthBytes)
-  return new NativeSink((addon) => addon.fileSink(descriptor, offsetBytes, endPage, firstPage, isBlank), refusal)
+  return new NativeSink((addon) => addon.fileSink(descriptor, pairs, endPage, isBlank), refusal)
 }
 
 /** Writes to the first region of a native image with pages of 4 KiB, which nobody else may use meanwhile. @public */
@@ -134,6 +135,11 @@ export function imageOf(image: BaselineImage): ReturnType<typeof ownImage> {
 function endPageOf(lengthBytes: number): number {
   checkInteger('lengthBytes', lengthBytes, 0, Number.MAX_SAFE_INTEGER)
   return Math.floor(lengthBytes / PAGE_BYTES)
+}
+
+function pairsOf(descriptor: number, extents: readonly FileExtent[]): Float64Array {
+  for (const extent of extents) checkFile(descriptor, extent)
+  return Float64Array.from(extents.flatMap(({ firstPage, offsetBytes }) => [firstPage, offsetBytes]))
 }
 
 function checkFile(descriptor: number, { firstPage, offsetBytes }: FileExtent): void {

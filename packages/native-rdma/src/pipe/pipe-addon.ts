@@ -24,7 +24,20 @@ export interface PipeAddon {
   processSource(pid: number, address: number, pages: Uint32Array): SourceHandle
   /** `extents` has pairs of a page and its offset. */
   fileSource(descriptor: number, extents: Float64Array, pages: Uint32Array): SourceHandle
-  fileSink(descriptor: number, offsetBytes: number, endPage: number, firstPage: number, isBlank: boolean): SinkHandle
+  fileSink(descriptor: number, extents: Float64Array, endPage: number, isBlank: boolean): SinkHandle
+  /** Empty if `fileHashCreate` can be used. */
+  fileDigestProblem(): string
+  fileHashCreate(kind: number, crc: number): NativeHandle<'file hash'>
+  fileHashUpdate(
+    hash: NativeHandle<'file hash'>,
+    descriptor: number,
+    offsetBytes: number,
+    lengthBytes: number,
+    stop?: Int32Array,
+  ): Promise<unknown>
+  /** Empty if a step has failed. */
+  fileHashFinish(hash: NativeHandle<'file hash'>): Uint8Array
+  recordSink(descriptor: number, entry: number, keepsZeros: boolean): SinkHandle
   imageSink(image: Image): SinkHandle
   nbdSource(descriptors: Int32Array, pages: Uint32Array): SourceHandle
   nbdSink(descriptors: Int32Array, endPage: number): SinkHandle

@@ -188,7 +188,8 @@ function ownSink(sink: PageSink): NativeSink {
   throw new TypeError('the sink must be one that this package has made')
 }
 
-function errorOf(error: unknown, refusal: Refusal): unknown {
+/** Turns a fault of the addon into an error with its code. */
+export function errorOf(error: unknown, refusal: Refusal): unknown {
   if (!isNativeError(error) || !('fault' in error)) return error
   switch (error.fault) {
     case FAULT.corrupt:

@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { readdir, rm, stat } from 'node:fs/promises'
+import { readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
@@ -9,8 +9,7 @@ import { checkRun } from '../../wasm/driver/wasm-driver.js'
 import type { WasmDriverOptions } from '../../wasm/driver/wasm-options.js'
 import { wasmError } from '../../wasm/errors.js'
 import { wasmLimits } from '../../wasm/worker/worker-limits.js'
-import { reborn, summaryOf } from '../checkpoint-copies.js'
-import { partsOfFile } from '../checkpoint-file.js'
+import { summaryOf } from '../checkpoint-copies.js'
 import { decodeParts } from '../checkpoint-format.js'
 import { DiskHealth } from '../disk-health.js'
 import { DiskTarget } from '../disk-target.js'
@@ -19,8 +18,8 @@ import type { CheckpointSummary, DurableStore, DurableTarget, DurableWorkload, S
 import { Instance, type Runtime } from '../instance.js'
 import { LocalDisk } from '../local-disk.js'
 import { MemoryDigest } from '../memory-digest.js'
-import { isWorthPiping } from '../piped-pages.js'
 import { recover } from '../recovery.js'
+import { restore } from '../restore.js'
 import { Sleeper } from '../sleeper.js'
 import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from '../state-disk.js'
 import { KeptWorkload } from './kept-workload.js'
@@ -242,11 +241,8 @@ class FileStore implements DurableStore {
       isFromBackup = false,
     }: Omit<Parameters<DurableStore['restore']>[1], 'epoch' | 'id'> & { readonly isFromBackup?: boolean } = {},
   ): Promise<Instance> {
-    const { limits } = this.#runtime
-    const file = path === undefined ? undefined : await stat(path).catch(() => undefined)
-    const parts = path !== undefined && isWorthPiping(file?.size ?? 0) ? partsOfFile(path, limits) : decodeParts(bytes, limits)
-    await disk.write(reborn(this.#runtime, parts, { term, life, settings: durableSettings(settings) }), this.#closed.signal)
-    return recover(this.#runtime, disk, [], { isFromBackup })
+    const options = { term, life, settings: durableSettings(settings), path, isFromBackup, signal: this.#closed.signal }
+    return restore(this.#runtime, disk, bytes, options)
   }
 
   #load(

@@ -240,7 +240,7 @@ export class KeptWorkload implements DurableWorkload {
     return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
   }
 
-  async revert(checkpoint: () => AsyncIterable<Uint8Array>, options?: { readonly isFromBackup?: boolean }): Promise<void> {
+  async revert(...[checkpoint, options]: Parameters<DurableWorkload['revert']>): Promise<void> {
     await this.#replace((present, change) => predecessorOf(present, checkpoint, { ...change, ...options }))
   }
 

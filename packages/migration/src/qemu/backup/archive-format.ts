@@ -1,22 +1,44 @@
 // The archive of a machine, as a backup keeps it. docs/wire/backup.md describes the bytes.
-import { DwcpError } from '@dwcp/interface'
+import { open } from 'node:fs/promises'
+import { withoutUndefined, writeAll } from '@dwcp/base'
+import type { ArchiveBytes, ArchiveReport, PageSource, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { copyRuns, createFileHash, type FileExtent, hasFileHashes, recordSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import type { DurableSettings } from '../../durable/durable-types.js'
-import type { DiskRange } from '../stream/nbd-client.js'
-
-type Bytes = AsyncIterable<Uint8Array>
-type HashStream = ReturnType<Awaited<ReturnType<typeof loadHash>>['stream']>
+import { PIPED_PAGES } from '../../durable/piped-pages.js'
+import { fileRefusal } from '../../live/file-refusal.js'
+import { PAGE_BYTES } from '../../wasm/page-lists.js'
+import { type DiskRange, diskRefusal } from '../stream/nbd-client.js'
+import { type ArchiveInput, FileInput, invalid, openInput } from './archive-input.js'
 
 /** A part of a file or a disk. One without bytes holds zeros. */
 export interface Piece extends DiskRange {
   readonly bytes?: Uint8Array
 }
 
+/** Pages of a file or a disk that are left to a pipe. They are valid until the next pieces are asked for. */
+export interface PipedPieces {
+  readonly source: PageSource
+  readonly pages: Uint32Array
+  /** Whether something lies below them, so that zeros must be said too. */
+  readonly keepsZeros?: boolean
+}
+
+/** What is read of a file or a disk in one step. */
+export type Pieces = readonly Piece[] | PipedPieces
+
+/** Tells those who read for an archive what they may give it. */
+export interface ArchiveWriting {
+  /** Is set before the first piece is asked for if the archive goes to a file, and so takes {@link PipedPieces}. */
+  isPiped: boolean
+  readonly signal?: AbortSignal
+}
+
 /** Pieces of one disk, which is counted from 0. */
 export interface Batch {
   readonly disk: number
-  readonly pieces: readonly Piece[]
+  readonly pieces: Pieces
 }
 
 /** A file that a definition names. Its path is relative to the folder of definitions if it lies in there. */
@@ -53,6 +75,8 @@ export interface ArchiveHead {
 
 /** The length of the longest piece. */
 export const PIECE_BYTES: number = 1 << 20
+/** The threads of a pipe to or from an archive. One uses the disk while the other uses the file. */
+export const ARCHIVE_THREADS = 2
 const MAGIC = 'DWCPmac1'
 const MAX_HEAD_BYTES = 1 << 20
 const RECORD = { end: 0, bytes: 1, zeros: 2 } as const
@@ -87,32 +111,76 @@ const Head = v.pipe(
   }),
 )
 
+/** Adds the numbers of a range's pages to a list. @returns false, and adds none, unless it has whole pages that a pipe can number */
+export function addPages(pages: number[], { lengthBytes, offsetBytes }: DiskRange): boolean {
+  const [firstPage, endPage] = [offsetBytes / PAGE_BYTES, (offsetBytes + lengthBytes) / PAGE_BYTES]
+  if (!Number.isInteger(firstPage) || !Number.isInteger(endPage) || endPage === firstPage || endPage >= 2 ** 32) return false
+  for (let page = firstPage; page < endPage; page++) pages.push(page)
+  return true
+}
+
+/** What a backup has to know of a head. */
+export function reportOf({ isOff, leftOut, since, state }: ArchiveHead): ArchiveReport {
+  return { isOff, leftOut, ...withoutUndefined({ since, state }) }
+}
+
 /**
  * Writes an archive: the files, and then the disks. A later piece of a disk overwrites an earlier one. Each buffer that it yields is new,
  * so the reader may keep it.
  */
-export async function* writeArchive(
+export function writeArchive(
   head: ArchiveHead,
-  piecesOfFile: (file: ArchivedFile) => AsyncIterable<readonly Piece[]>,
+  piecesOfFile: (file: ArchivedFile) => AsyncIterable<Pieces>,
   batches: AsyncIterable<Batch>,
-): Bytes {
-  const hash = (await loadHash()).stream()
-  const hashed = (parts: readonly Uint8Array[]): Buffer => {
-    const bytes = Buffer.concat(parts)
-    hash.update(bytes)
-    return bytes
+  writing: ArchiveWriting = { isPiped: false },
+): ArchiveBytes {
+  async function* steps(): AsyncGenerator<Buffer | (PipedPieces & { readonly entry: number })> {
+    const text = Buffer.from(JSON.stringify(head))
+    const length = Buffer.alloc(4)
+    length.writeUInt32BE(text.length)
+    yield Buffer.concat([Buffer.from(MAGIC), length, text])
+    for (const [entry, file] of head.files.entries()) for await (const pieces of piecesOfFile(file)) yield* recordsOf(entry, pieces)
+    for await (const { disk, pieces } of batches) yield* recordsOf(head.files.length + disk, pieces)
+    yield Buffer.alloc(RECORD_BYTES)
   }
-  const text = Buffer.from(JSON.stringify(head))
-  const length = Buffer.alloc(4)
-  length.writeUInt32BE(text.length)
-  yield hashed([Buffer.from(MAGIC), length, text])
-  const records = (entry: number, pieces: readonly Piece[]): Buffer =>
-    hashed(pieces.flatMap((piece) => [recordOf(entry, piece), ...(piece.bytes ? [piece.bytes] : [])]))
-  for (const [entry, file] of head.files.entries())
-    for await (const pieces of piecesOfFile(file)) if (pieces.length > 0) yield records(entry, pieces)
-  for await (const { disk, pieces } of batches) if (pieces.length > 0) yield records(head.files.length + disk, pieces)
-  yield hashed([Buffer.alloc(RECORD_BYTES)])
-  yield Buffer.from(hash.digest())
+  async function* stream(): AsyncGenerator<Uint8Array> {
+    const hash = (await loadHash()).stream()
+    for await (const step of steps()) {
+      if ('source' in step) throw new TypeError('pages that were left to a pipe need a file')
+      hash.update(step)
+      yield step
+    }
+    yield Buffer.from(hash.digest())
+  }
+  async function* writeTo(path: string): AsyncGenerator<number> {
+    const { signal } = writing
+    writing.isPiped = true
+    await using file = await open(path, 'r+')
+    const hash = createFileHash(file.fd, { algorithm: 'xxh3', refusal: fileRefusal, signal })
+    let endBytes = 0
+    for await (const step of steps()) {
+      if ('source' in step) {
+        const sink = recordSink(file.fd, { entry: step.entry, keepsZeros: step.keepsZeros ?? false }, pipeRefusal)
+        for await (const _ of copyRuns(step.source, sink, { pages: step.pages, threads: ARCHIVE_THREADS, signal })) continue
+      } else await writeAll(file, step, endBytes)
+      endBytes = (await file.stat()).size
+      await hash.readTo(endBytes)
+      yield endBytes
+    }
+    await writeAll(file, hash.digest(), endBytes)
+    yield endBytes + DIGEST_BYTES
+  }
+  const bytes = stream()
+  return { [Symbol.asyncIterator]: () => bytes, writeTo: hasFileHashes() ? writeTo : undefined, report: reportOf(head) }
+}
+
+/** Makes the error of a pipe between a file and a disk, either of which may have failed. */
+export const pipeRefusal = (reason: string): Error => (reason.startsWith('the file') ? fileRefusal(reason) : diskRefusal(reason))
+
+function* recordsOf(entry: number, pieces: Pieces): Generator<Buffer | (PipedPieces & { readonly entry: number })> {
+  if ('source' in pieces) yield { ...pieces, entry }
+  else if (pieces.length > 0)
+    yield Buffer.concat(pieces.flatMap((piece) => [recordOf(entry, piece), ...(piece.bytes ? [piece.bytes] : [])]))
 }
 
 function recordOf(entry: number, { bytes, lengthBytes, offsetBytes }: Piece): Buffer {
@@ -124,20 +192,23 @@ function recordOf(entry: number, { bytes, lengthBytes, offsetBytes }: Piece): Bu
   return record
 }
 
+/** Writes pages in the place of their pieces. It is called in the order of the archive, between the pieces that are yielded. */
+type Carry = (index: number, pieces: PipedPieces) => Promise<void>
+
 /** Reads an archive once, from its beginning to its end. All its methods throw `ERR_MIGRATION_STATE_INVALID`. */
 export class ArchiveReader implements AsyncDisposable {
   readonly head: ArchiveHead
-  readonly #input: ExactReader
+  readonly #input: ArchiveInput
   /** The record that was read too far. */
   #next: Buffer | undefined
 
-  private constructor(head: ArchiveHead, input: ExactReader) {
+  private constructor(head: ArchiveHead, input: ArchiveInput) {
     this.head = head
     this.#input = input
   }
 
-  static async open(bytes: Bytes): Promise<ArchiveReader> {
-    const input = new ExactReader(bytes, (await loadHash()).stream())
+  static async open(bytes: StoredBytes): Promise<ArchiveReader> {
+    const input = await openInput(bytes)
     try {
       const start = await input.read(MAGIC.length + 4)
       const length = start.readUInt32BE(MAGIC.length)
@@ -152,25 +223,34 @@ export class ArchiveReader implements AsyncDisposable {
   }
 
   /** Yields the pieces of a file of the head, and passes over those before it. A piece is valid until the next one. */
-  async *piecesOf(file: ArchivedFile): AsyncGenerator<Piece, void, undefined> {
+  async *piecesOf(file: ArchivedFile, carry?: Carry): AsyncGenerator<Piece, void, undefined> {
     const wanted = this.head.files.indexOf(file)
-    for await (const { entry, piece } of this.#upTo(wanted)) if (entry === wanted) yield piece
+    for await (const { piece } of this.#between(wanted, wanted, carry)) yield piece
   }
 
-  /** Yields the pieces of all disks. */
-  async *diskPieces(): AsyncGenerator<{ readonly disk: number; readonly piece: Piece }, void, undefined> {
-    const first = this.head.files.length
-    for await (const { entry, piece } of this.#upTo(Number.POSITIVE_INFINITY)) if (entry >= first) yield { disk: entry - first, piece }
+  /** Yields the pieces of all disks. If the archive is in a file, `carry` gets those that have whole pages. */
+  async *diskPieces(carry?: Carry): AsyncGenerator<{ readonly disk: number; readonly piece: Piece }, void, undefined> {
+    for await (const { index, piece } of this.#between(this.head.files.length, Number.POSITIVE_INFINITY, carry))
+      yield { disk: index, piece }
   }
 
-  async *#upTo(last: number): AsyncGenerator<{ readonly entry: number; readonly piece: Piece }, void, undefined> {
+  /** Reads the records up to those of the entry `last`. Indexes count from the entry `first`, and earlier ones are passed over. */
+  async *#between(first: number, last: number, carry?: Carry): AsyncGenerator<{ readonly index: number; readonly piece: Piece }> {
     const entries = [...this.head.files, ...this.head.disks]
+    const file = this.#input instanceof FileInput ? this.#input : undefined
+    const [extents, pages]: [FileExtent[], number[]] = [[], []]
+    let gatheredEntry = 0
+    const flush = async (): Promise<void> => {
+      if (file === undefined || pages.length === 0) return
+      await carry?.(gatheredEntry - first, { source: file.sourceOf(extents.splice(0)), pages: Uint32Array.from(pages.splice(0)) })
+      await file.catchUp()
+    }
     // It ends with the archive at the latest.
     for (;;) {
       const record = this.#next ?? Buffer.from(await this.#input.read(RECORD_BYTES))
       const [kind, entry] = [record.readUInt8(), record.readUInt16BE(1)]
       this.#next = kind === RECORD.end || entry > last ? record : undefined
-      if (this.#next !== undefined) return
+      if (this.#next !== undefined) return await flush()
       const range = { offsetBytes: Number(record.readBigUInt64BE(3)), lengthBytes: record.readUInt32BE(11) }
       if (
         kind > RECORD.zeros ||
@@ -178,15 +258,26 @@ export class ArchiveReader implements AsyncDisposable {
         range.offsetBytes + range.lengthBytes > (entries[entry]?.sizeBytes ?? -1)
       )
         throw invalid('a piece lies outside its file')
-      const piece = kind === RECORD.bytes ? { ...range, bytes: await this.#input.read(range.lengthBytes) } : range
-      yield { entry, piece }
+      if (entry < first) {
+        if (kind === RECORD.bytes) await (file?.skip(range.lengthBytes) ?? this.#input.read(range.lengthBytes))
+        continue
+      }
+      const firstPage = range.offsetBytes / PAGE_BYTES
+      if (entry !== gatheredEntry || firstPage <= (pages.at(-1) ?? -1) || pages.length >= PIPED_PAGES) await flush()
+      gatheredEntry = entry
+      if (file !== undefined && carry !== undefined && kind === RECORD.bytes && addPages(pages, range)) {
+        extents.push({ firstPage, offsetBytes: file.skip(range.lengthBytes) })
+        continue
+      }
+      await flush()
+      yield { index: entry - first, piece: kind === RECORD.bytes ? { ...range, bytes: await this.#input.read(range.lengthBytes) } : range }
     }
   }
 
   /** Reads the rest, and verifies all that was read. */
   async finish(): Promise<void> {
-    for await (const _ of this.diskPieces()) continue
-    const digest = Buffer.from(this.#input.hash.digest())
+    for await (const _ of this.#between(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)) continue
+    const digest = Buffer.from(await this.#input.digest())
     if (!digest.equals(await this.#input.read(DIGEST_BYTES))) throw invalid('it does not have the digest that its end names')
     if (await this.#input.hasMore()) throw invalid('bytes follow its end')
   }
@@ -194,49 +285,4 @@ export class ArchiveReader implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.#input.close()
   }
-}
-
-/** Cuts a stream into the lengths that are asked for, and hashes them. */
-class ExactReader {
-  readonly hash: HashStream
-  readonly #source: AsyncIterator<Uint8Array>
-  #rest: Buffer = Buffer.alloc(0)
-
-  constructor(bytes: Bytes, hash: HashStream) {
-    this.#source = bytes[Symbol.asyncIterator]()
-    this.hash = hash
-  }
-
-  async hasMore(): Promise<boolean> {
-    while (this.#rest.length === 0) {
-      const { done, value } = await this.#source.next()
-      if (done) return false
-      this.#rest = Buffer.from(value.buffer, value.byteOffset, value.length)
-    }
-    return true
-  }
-
-  /** The bytes are valid until the next call. */
-  async read(length: number): Promise<Buffer> {
-    const isWhole = (await this.hasMore()) && this.#rest.length >= length
-    const bytes = isWhole ? this.#take(length) : Buffer.allocUnsafe(length)
-    for (let filled = isWhole ? length : 0; filled < length; filled += this.#take(length - filled).copy(bytes, filled))
-      if (!(await this.hasMore())) throw invalid('it is cut short')
-    this.hash.update(bytes)
-    return bytes
-  }
-
-  async close(): Promise<void> {
-    await this.#source.return?.()
-  }
-
-  #take(maxBytes: number): Buffer {
-    const bytes = this.#rest.subarray(0, maxBytes)
-    this.#rest = this.#rest.subarray(bytes.length)
-    return bytes
-  }
-}
-
-function invalid(why: string): DwcpError {
-  return new DwcpError('ERR_MIGRATION_STATE_INVALID', `the archive of a machine is refused: ${why}`)
 }

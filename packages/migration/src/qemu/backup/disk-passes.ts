@@ -1,6 +1,6 @@
 import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeAll } from '@dwcp/base'
+import { disposable, writeAll } from '@dwcp/base'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disk-bitmaps.js'
 import { machineError } from '../errors.js'
@@ -8,7 +8,7 @@ import type { MachineFiles } from '../machine-files.js'
 import { DISK_SOCKET, exportDisk } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { NbdClient } from '../stream/nbd-client.js'
-import type { Batch, Piece } from './archive-format.js'
+import { ARCHIVE_THREADS, type ArchiveWriting, type Batch, type Piece } from './archive-format.js'
 import { DEPTH, readPieces } from './disk-pieces.js'
 
 /** A running machine. */
@@ -24,6 +24,7 @@ interface PassOptions {
   readonly since: string | undefined
   /** Does the work while the guest stands still. */
   readonly whileStopped: (work: () => Promise<void>) => Promise<void>
+  readonly writing: ArchiveWriting
   readonly signal: AbortSignal
 }
 
@@ -54,7 +55,7 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   }
   await addBitmap(qemu.qmp, definition, LIVE)
   await addBitmap(qemu.qmp, definition, PASS, true)
-  yield* pass(machine, options, since)
+  yield* pass(machine, options, since, options.writing.isPiped)
 
   // The file needs no name, so it takes no room after a crash.
   const path = join(files.directory, '.dwcp-backup.part')
@@ -62,7 +63,8 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   await rm(path)
   const spooled: { readonly disk: number; readonly pieces: readonly (Omit<Piece, 'bytes'> & { readonly hasBytes: boolean })[] }[] = []
   const spoolPass = async (): Promise<void> => {
-    for await (const { disk, pieces } of pass(machine, options, LIVE)) {
+    for await (const { disk, pieces } of pass(machine, options, LIVE, false)) {
+      if ('source' in pieces) throw new TypeError('only the first pass may leave pages to a pipe')
       await writeAll(spool, Buffer.concat(pieces.flatMap(({ bytes }) => (bytes ? [bytes] : []))))
       spooled.push({ disk, pieces: pieces.map(({ bytes, ...range }) => ({ ...range, hasBytes: bytes !== undefined })) })
     }
@@ -93,7 +95,12 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
 }
 
 /** Reads what a bitmap has marked, or else all that the disks have above their bases. */
-async function* pass({ qemu }: Running, { disks, signal }: PassOptions, bitmap: string | undefined): AsyncGenerator<Batch> {
+async function* pass(
+  { qemu }: Running,
+  { disks, signal }: PassOptions,
+  bitmap: string | undefined,
+  isPiped: boolean,
+): AsyncGenerator<Batch> {
   for (const [disk, { base, node, sizeBytes }] of disks.entries()) {
     const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
     const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: PASS, bitmaps: [bitmap] } }
@@ -107,7 +114,11 @@ async function* pass({ qemu }: Running, { disks, signal }: PassOptions, bitmap: 
     })
     const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
     using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), id, context)
-    for await (const pieces of readPieces(client, { sizeBytes, keepsZeros: bitmap !== undefined || base !== undefined }))
+    const sockets = isPiped ? await NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, signal), id, ARCHIVE_THREADS) : undefined
+    using _sockets = disposable(() => {
+      for (const socket of sockets ?? []) socket.destroy()
+    })
+    for await (const pieces of readPieces(client, { sizeBytes, sockets, keepsZeros: bitmap !== undefined || base !== undefined }))
       yield { disk, pieces }
   }
 }

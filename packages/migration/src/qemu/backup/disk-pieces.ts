@@ -1,10 +1,15 @@
+import type { Socket } from 'node:net'
+import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { PIPED_PAGES } from '../../durable/piped-pages.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
-import { PIECE_BYTES, type Piece } from './archive-format.js'
+import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
 
 interface ReadOptions {
   readonly sizeBytes: number
   /** Whether something lies below the pieces, so that zeros must be said too. */
   readonly keepsZeros: boolean
+  /** The connections of a pipe. If they are given, whole pages are left to that. */
+  readonly sockets?: readonly Socket[] | undefined
 }
 
 /** The context that says in which image of a chain a part lies, counted from 1. */
@@ -16,10 +21,12 @@ const ZEROS = Buffer.alloc(64 << 10)
  * Reads in batches the parts of a disk for which the client's context says 1: those that a bitmap marks, or with `DEPTH` those of the top
  * image. A batch is valid until the next one is asked for.
  */
-export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes }: ReadOptions): AsyncGenerator<readonly Piece[]> {
+export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes, sockets }: ReadOptions): AsyncGenerator<Pieces> {
   const buffer = Buffer.allocUnsafeSlow(PIECE_BYTES)
   let ranges: DiskRange[] = []
   let filledBytes = 0
+  const pages: number[] = []
+  const pipedBatch = (): Pieces => ({ source: nbdSource(sockets ?? []), pages: Uint32Array.from(pages.splice(0)), keepsZeros })
   const readBatch = async (): Promise<readonly Piece[]> => {
     await client.read(ranges, buffer)
     let at = 0
@@ -37,14 +44,18 @@ export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes }: 
       while (extent.flags === 1 && position < end) {
         // Pieces end at the same places in each archive, so that a delta finds them again.
         const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
-        if (filledBytes + lengthBytes > PIECE_BYTES) yield await readBatch()
-        ranges.push({ offsetBytes: position, lengthBytes })
-        filledBytes += lengthBytes
+        const range = { offsetBytes: position, lengthBytes }
         position += lengthBytes
+        if (pages.length >= PIPED_PAGES) yield pipedBatch()
+        if (sockets !== undefined && addPages(pages, range)) continue
+        if (filledBytes + lengthBytes > PIECE_BYTES) yield await readBatch()
+        ranges.push(range)
+        filledBytes += lengthBytes
       }
       position = end
     }
   }
+  if (pages.length > 0) yield pipedBatch()
   if (ranges.length > 0) yield await readBatch()
 }
 

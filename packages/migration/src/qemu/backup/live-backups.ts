@@ -77,12 +77,13 @@ export class LiveBackups {
         await pause.close()
       }
     }
-    const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, signal })
+    const writing = { isPiped: false, signal }
+    const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
     const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))
     let unused = state === undefined ? [] : [bitmapOf(state)]
     try {
       await sink(
-        writeArchive(head, (file) => readNamedFile(dirname(definition.file), file), batches),
+        writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), batches, writing),
         signal,
       )
       if (state !== undefined) unused = former.slice(MAX_STATES - 1)

@@ -1,6 +1,5 @@
 import { dirname, resolve } from 'node:path'
 import { isDeepStrictEqual } from 'node:util'
-import { withoutUndefined } from '@dwcp/base'
 import type {
   ArchiveChain,
   ArchiveOptions,
@@ -8,6 +7,7 @@ import type {
   ArchiveRestoreOptions,
   ArchiveSink,
   ArchiveStore,
+  StoredBytes,
   WorkloadId,
 } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -17,7 +17,7 @@ import { stampOf } from '../file-content.js'
 import { runTool } from '../host.js'
 import type { MachineSite } from '../machine-site.js'
 import { livingPid } from '../qemu-process.js'
-import { ArchiveReader, type Batch, writeArchive } from './archive-format.js'
+import { ArchiveReader, type Batch, reportOf, writeArchive } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
 import { serveImage } from './image-server.js'
 import { describeMachine, readNamedFile } from './named-files.js'
@@ -49,17 +49,19 @@ export class MachineArchives implements ArchiveStore {
     }
     const stamps = await look()
     const head = { ...(await describeMachine(files, { id, definition }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
+    const writing = { isPiped: false, signal }
     async function* batches(): AsyncGenerator<Batch> {
       for (const [disk, { base, sizeBytes }] of head.disks.entries()) {
-        await using image = await serveImage(paths[disk] ?? '', 'read', signal)
-        for await (const pieces of readPieces(image.client, { sizeBytes, keepsZeros: base !== undefined })) yield { disk, pieces }
+        await using image = await serveImage(paths[disk] ?? '', 'read', { isPiped: writing.isPiped, signal })
+        for await (const pieces of readPieces(image.client, { sizeBytes, sockets: image.sockets, keepsZeros: base !== undefined }))
+          yield { disk, pieces }
       }
       if (!isDeepStrictEqual(stamps, await look())) throw machineError('ERR_MACHINE_STATE', 'its disks have changed while they were read')
     }
     const read = batches()
     await using _read = { [Symbol.asyncDispose]: async () => void (await read.return(undefined)) }
     await sink(
-      writeArchive(head, (file) => readNamedFile(dirname(definition.file), file), read),
+      writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), read, writing),
       signal,
     )
   }
@@ -75,9 +77,8 @@ async function inspectDisk(path: string): Promise<Pick<DiskStatus, 'base' | 'siz
 }
 
 /** Verifies the archive of a machine, which needs no QEMU. @throws `ERR_MIGRATION_STATE_INVALID` */
-export async function inspectArchive(bytes: AsyncIterable<Uint8Array>): Promise<ArchiveReport> {
+export async function inspectArchive(bytes: StoredBytes): Promise<ArchiveReport> {
   await using archive = await ArchiveReader.open(bytes)
   await archive.finish()
-  const { isOff, leftOut, since, state } = archive.head
-  return { isOff, leftOut, ...withoutUndefined({ since, state }) }
+  return reportOf(archive.head)
 }

@@ -3,6 +3,9 @@ import { existsSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, relative, resolve, sep } from 'node:path'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { createFileHash, fileSource } from '@dwcp/native-rdma/pipe'
+import { PIPED_PAGES } from '../../durable/piped-pages.js'
+import { PAGE_BYTES, pageRange } from '../../wasm/page-lists.js'
 import type { MachineDefinition } from '../definition.js'
 import type { DiskStatus } from '../disk-bitmaps.js'
 import { digestOfBase, filesOfBase, requireSameBases } from '../drives/disk-images.js'
@@ -10,7 +13,7 @@ import { machineError } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { readLineage } from '../lineage.js'
 import type { MachineFiles } from '../machine-files.js'
-import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, PIECE_BYTES, type Piece } from './archive-format.js'
+import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, type ArchiveWriting, PIECE_BYTES, type Pieces } from './archive-format.js'
 import { splitAtZeros } from './disk-pieces.js'
 
 /** The options of QEMU whose value is a file that the guest only reads, or a flash chip. */
@@ -65,15 +68,27 @@ export async function describeMachine(
 }
 
 /** Reads a file in batches without its zeros. @throws `ERR_MACHINE_DISKS` if it is no longer the one that was described */
-export async function* readNamedFile(folder: string, { digest, path, sizeBytes }: ArchivedFile): AsyncGenerator<readonly Piece[]> {
-  const hash = (await loadHash()).stream()
+export async function* readNamedFile(
+  folder: string,
+  { digest, path, sizeBytes }: ArchivedFile,
+  { isPiped, signal }: ArchiveWriting,
+): AsyncGenerator<Pieces> {
+  const refusal = (): Error => machineError('ERR_MACHINE_DISKS', `${path} has changed while it was read`)
   await using file = await open(resolve(folder, path), 'r')
+  const native = isPiped ? createFileHash(file.fd, { algorithm: 'xxh3', refusal, signal }) : undefined
+  const hash = (await loadHash()).stream()
+  const pipedBytes = native === undefined ? 0 : sizeBytes - (sizeBytes % PIECE_BYTES)
+  for (let position = 0; position < pipedBytes; position += PIPED_PAGES * PAGE_BYTES) {
+    const pages = pageRange(position / PAGE_BYTES, Math.min(PIPED_PAGES, (pipedBytes - position) / PAGE_BYTES))
+    yield { source: fileSource(file.fd, 0), pages }
+    await native?.readTo(position + pages.length * PAGE_BYTES)
+  }
   const buffer = Buffer.allocUnsafeSlow(Math.min(PIECE_BYTES, sizeBytes))
-  for (let position = 0; position < sizeBytes; position += PIECE_BYTES) {
+  for (let position = pipedBytes; position < sizeBytes; position += PIECE_BYTES) {
     const { bytesRead } = await file.read(buffer, 0, Math.min(PIECE_BYTES, sizeBytes - position), position)
     hash.update(buffer.subarray(0, bytesRead))
     yield splitAtZeros(position, buffer.subarray(0, bytesRead)).filter(({ bytes }) => bytes !== undefined)
   }
-  if (`xxh3-128:${Buffer.from(hash.digest()).toString('hex')}` !== digest)
-    throw machineError('ERR_MACHINE_DISKS', `${path} has changed while it was read`)
+  await native?.readTo(sizeBytes)
+  if (`xxh3-128:${Buffer.from((native ?? hash).digest()).toString('hex')}` !== digest) throw refusal()
 }

@@ -3,7 +3,8 @@ import { existsSync } from 'node:fs'
 import { mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
-import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
+import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type PageSink, type WorkloadId } from '@dwcp/interface'
+import { copyRuns, fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { durableSettings } from '../../durable/durable-settings.js'
 import { type MachineDefinition } from '../definition.js'
@@ -16,7 +17,16 @@ import { withSizes } from '../kept-settings.js'
 import { nextGeneration, writeLineage } from '../lineage.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
-import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader, PIECE_BYTES } from './archive-format.js'
+import {
+  ARCHIVE_THREADS,
+  type ArchivedDisk,
+  type ArchivedFile,
+  type ArchiveHead,
+  ArchiveReader,
+  PIECE_BYTES,
+  type PipedPieces,
+  pipeRefusal,
+} from './archive-format.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { type ServedImage, serveImage } from './image-server.js'
 import { within } from './named-files.js'
@@ -46,7 +56,7 @@ export async function restoreMachine(
   if (whole === undefined) throw new RangeError('a restore needs an archive')
   await using archive = await ArchiveReader.open(whole)
   if (archive.head.since !== undefined) throw mismatch()
-  const aside = await placeFiles(archive, folder)
+  const aside = await placeFiles(archive, folder, options.signal)
   const notes = [...aside].map(
     ([path, copy]) => `${path} ${existsSync(path) ? 'differs and stays as it is' : 'is missing'}, so that of the backup is in ${copy}`,
   )
@@ -95,7 +105,7 @@ async function definitionFor({ durable, isFlat, machine }: ArchiveHead, site: Ma
 }
 
 /** @returns for each file that could not take its place, where it is instead */
-async function placeFiles(archive: ArchiveReader, folder: string): Promise<ReadonlyMap<string, string>> {
+async function placeFiles(archive: ArchiveReader, folder: string, signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
   const aside = new Map<string, string>()
   const holds = async (path: string, { digest }: ArchivedFile): Promise<boolean> =>
     existsSync(path) && (await digestOfFile(path)) === digest
@@ -109,7 +119,9 @@ async function placeFiles(archive: ArchiveReader, folder: string): Promise<Reado
     await mkdir(dirname(path), { recursive: true })
     await replaceFile(path, async (handle) => {
       await handle.truncate(file.sizeBytes)
-      for await (const { bytes, offsetBytes } of archive.piecesOf(file)) if (bytes) await writeAll(handle, bytes, offsetBytes)
+      const sink = fileSink(handle.fd, { offsetBytes: 0, lengthBytes: file.sizeBytes }, pipeRefusal)
+      for await (const { bytes, offsetBytes } of archive.piecesOf(file, (_, pieces) => carry(pieces, sink, signal)))
+        if (bytes) await writeAll(handle, bytes, offsetBytes)
     })
     if (await holds(path, file)) continue
     await rm(path)
@@ -138,9 +150,12 @@ async function writeDisks(
   const { isTrial, signal } = options
   const images: ServedImage[] = []
   const [found, zeros] = [Buffer.allocUnsafeSlow(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
+  const isPiped = !isTrial && hasFileHashes()
+  const writePiped = (disk: number, pieces: PipedPieces): Promise<void> =>
+    carry(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
   try {
-    for (const disk of archive.head.disks) images.push(await serveImage(pathOf(disk), 'write', signal))
-    for await (const { disk, piece } of archive.diskPieces()) {
+    for (const disk of archive.head.disks) images.push(await serveImage(pathOf(disk), 'write', { isPiped, signal }))
+    for await (const { disk, piece } of archive.diskPieces(isPiped ? writePiped : undefined)) {
       await images[disk]?.client.write([piece])
       if (!isTrial) continue
       await images[disk]?.client.read([piece], found)
@@ -153,6 +168,10 @@ async function writeDisks(
   } finally {
     for (const image of images) await image[Symbol.asyncDispose]()
   }
+}
+
+async function carry({ pages, source }: PipedPieces, sink: PageSink, signal: AbortSignal): Promise<void> {
+  for await (const _ of copyRuns(source, sink, { pages, threads: ARCHIVE_THREADS, signal })) continue
 }
 
 /** Makes the disks the machine's own, under a new identity. */

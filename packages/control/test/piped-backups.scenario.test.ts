@@ -3,7 +3,7 @@ import { createReadStream, readdirSync, readFileSync, rmSync, writeFileSync } fr
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { kv, loadWorkload } from '@dwcp/core'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import { call, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { eventually, Members, type TestMember } from './members.ts'
 
@@ -36,10 +36,18 @@ test('a large program comes back in place and in an empty cluster, and a wrong b
   for (const _ of [1, 2]) await a.node.backups.copy('ledger', async () => undefined)
   const [to, remote] = [join(old.home, 'backups'), join(old.home, 'remote')]
   const path = fileOfWorkload(join(to, (await eventually(() => call(a, 'run', { to }))).id))
+  const copies = vi.spyOn(b.node.backups, 'inspect')
   await call(b, 'run', { to: remote })
+  // Only bytes that native threads have written are inspected in their file.
+  expect(copies.mock.calls.map(([{ filePath }]) => filePath !== undefined)).toEqual([HAS_ADDON])
   expect(readFileSync(join(path, '../manifest.json'), 'utf8')).toContain(hash('sha256', readFileSync(path)))
   // A drill reads the stream, and checks the CRC of each part.
   for (const from of [to, remote]) await call(a, 'drill', { from })
+
+  // If the first try fails, the second one goes through the session.
+  copies.mockClear().mockRejectedValueOnce(new Error('the first try'))
+  await call(b, 'run', { to: join(old.home, 'again') })
+  expect(copies.mock.calls.map(([{ filePath }]) => filePath !== undefined)).toEqual([HAS_ADDON, false])
 
   await a.node.request('ledger', kv.put('3', Buffer.from('later')))
   await a.node.operations.call('backup.restore-in-place', { from: to, workload: 'ledger' })
@@ -56,8 +64,8 @@ test('the file and the stream of an archive are the same, and each way restores 
   ...OPTIONS,
   skip: OPTIONS.skip || !HAS_ADDON,
 }, async () => {
-  const members = new Members('a')
-  const a = await startHost(members, 'a')
+  const members = new Members('a', 'b')
+  const [a, b] = [await startHost(members, 'a'), await members.start('b')]
   writeFileSync(join(a.folder, 'base.raw'), randomBytes(2 * MIB + 512))
   writeFileSync(join(a.folder, 'data.raw'), randomBytes(10 * MIB))
   const disks = [
@@ -75,10 +83,13 @@ test('the file and the stream of an archive are the same, and each way restores 
 
   // The second backup has only the changes, which overwrite the whole archive.
   const to = join(members.home, 'backups')
-  await eventually(() => call(a, 'run', { to }))
+  const copies = vi.spyOn(b.node.backups.machines, 'inspect')
+  await eventually(() => call(b, 'run', { to }))
   for (const write of ['-z 64k 128k', '-P 4 5M 4k', '-P 5 12M 2M']) await onDisk(1, `write ${write}`)
   for (const disk of [0, 1]) await onDisk(disk, 'flush')
-  expect(await call(a, 'run', { to })).toMatchObject({ isDelta: true })
+  expect(await call(b, 'run', { to })).toMatchObject({ isDelta: true })
+  expect(copies.mock.calls.map(([{ filePath }]) => filePath !== undefined)).toEqual([true, true])
+  await call(a, 'run', { to: join(members.home, 'local') })
   await call(a, 'drill', { from: to })
   await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
   const expected = contentOf('db')
@@ -98,6 +109,8 @@ test('the file and the stream of an archive are the same, and each way restores 
   expect(contentOf('by-file')).toEqual(expected)
   await call(a, 'restore', { from: to, workload: 'db', as: 'changed' })
   expect(contentOf('changed')).toEqual(expected)
+  await call(a, 'restore', { from: join(members.home, 'local'), workload: 'db', as: 'local' })
+  expect(contentOf('local')).toEqual(expected)
 
   flip(piped)
   await expect(machines.restore('bad', [{ ...unread, filePath: piped }], signal)).rejects.toThrow('does not have the digest')

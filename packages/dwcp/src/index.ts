@@ -162,6 +162,7 @@ export type {
   Principal,
   Quantiles,
   Region,
+  RunSender,
   SignedItem,
   SigningDomain,
   StateChunk,

@@ -60,7 +60,7 @@ export type { DurableOwnership, Grant, GrantChange, Ownership, OwnershipLedger, 
 export type { BaselineImage, Lanes, LeftMemory, PagePipe, PageSink, PageSource, PipedPages } from './page-pipe.js'
 export type { LinkForecast, LinkId, LinkSample, Quantiles, RateAdvisor } from './rate.js'
 export type { MemberState, Roster, RosterEntry, Signer } from './roster.js'
-export type { FileHash, StoredBytes } from './stored-bytes.js'
+export type { FileHash, RunSender, StoredBytes } from './stored-bytes.js'
 export {
   type Address,
   type ByteSource,

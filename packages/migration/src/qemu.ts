@@ -6,6 +6,7 @@ export {
   type LibvirtReport,
   type LibvirtSockets,
 } from './libvirt/libvirt-relay.js'
+export { writeReceivedArchive } from './qemu/backup/archive-file.js'
 export { inspectArchive } from './qemu/backup/machine-archives.js'
 export { createQemuDriver, type QemuDriverOptions } from './qemu/driver/qemu-driver.js'
 export type { MachineErrorCode } from './qemu/errors.js'

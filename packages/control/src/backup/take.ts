@@ -155,6 +155,8 @@ class Taking {
   readonly #draft: Draft
   readonly #options: TakeOptions
   readonly #seen = new Set<string>()
+  /** The workloads whose copy was tried. A second try goes through the session, which survives the loss of a connection. */
+  readonly #tried = new Set<string>()
 
   constructor(control: Parts, draft: Draft, options: TakeOptions) {
     this.#control = control
@@ -288,6 +290,12 @@ class Taking {
     }
   }
 
+  #isFirstTry(workload: string): boolean {
+    const isFirst = !this.#tried.has(workload)
+    this.#tried.add(workload)
+    return isFirst
+  }
+
   async #copy(workload: string): Promise<void> {
     const { contents, node } = this.#control
     let part: Part | undefined
@@ -303,6 +311,7 @@ class Taking {
         part = { ...written, ...found, jurisdictions: contents.rules.jurisdictionsOf(workload) }
       },
       this.#options.signal,
+      { isForFile: this.#isFirstTry(workload) },
     )
     if (isThere && part !== undefined) this.parts.push(part)
     else this.leftOut.push(`the workload ${workload}, which has ended`)
@@ -318,7 +327,7 @@ class Taking {
     if (home === undefined) return void this.leftOut.push(`the machine ${workload}, which has ended and has no disks`)
     const base = await this.#draft.baseOf(name)
     let taken: (Part & Pick<ArchiveReport, 'leftOut' | 'since'>) | undefined
-    await machines.copy(workload, { node: home, since: base?.state, signal }, async (bytes) => {
+    await machines.copy(workload, { node: home, since: base?.state, isForFile: this.#isFirstTry(workload), signal }, async (bytes) => {
       let report: ArchiveReport = { isOff: false, leftOut: [] }
       const written = await this.#draft.add(name, bytes, async (passing) => {
         // An archive that this process has written to a file got its digest from that file, so reading it again would prove nothing.

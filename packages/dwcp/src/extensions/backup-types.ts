@@ -28,6 +28,11 @@ export interface CheckpointReport {
   }
 }
 
+interface CopyOptions {
+  /** Whether the sink uses `writeTo` whenever the bytes have it. Only then do those of another node come through a pipe. @defaultValue false */
+  readonly isForFile?: boolean
+}
+
 /** What a backup needs of the virtual machines of a fleet. */
 export interface MachineBackups {
   /** The machines that have disks or were stopped, each with the node that has the newest. */
@@ -35,11 +40,11 @@ export interface MachineBackups {
   /** Has a node take the archive of a machine, on or off, and gives it to `sink`. @returns false if that node is too old for this */
   copy(
     workload: WorkloadId,
-    options: ArchiveOptions & { readonly node: NodeId },
+    options: ArchiveOptions & CopyOptions & { readonly node: NodeId },
     sink: (bytes: ArchiveBytes) => Promise<void>,
   ): Promise<boolean>
   /** Verifies an archive. @throws `ERR_MIGRATION_STATE_INVALID` */
-  inspect(archive: AsyncIterable<Uint8Array>): Promise<ArchiveReport>
+  inspect(archive: StoredBytes): Promise<ArchiveReport>
   /** Restores a machine into `directory`, and reads it back. @returns false if this host cannot run machines */
   rehearse(archives: ArchiveChain, directory: string, signal: AbortSignal): Promise<boolean>
   /** Asks which nodes have disks of a machine, or know that it was stopped. Silent nodes are left out. */
@@ -79,7 +84,7 @@ export interface BackupAccess {
    * Has the owner of a durable workload take a checkpoint, and gives it whole to `sink`. The workload runs on meanwhile.
    * @returns false if it has ended or finished.
    */
-  copy(workload: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<boolean>
+  copy(workload: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal, options?: CopyOptions): Promise<boolean>
   /** The owner of a durable program, or undefined if it does not run. @throws `ERR_CORE_NO_ANSWER`, `ERR_CORE_OLDER_NODE` if `replace` would */
   replaceableOn?(workload: WorkloadId): Promise<NodeId | undefined>
   /**

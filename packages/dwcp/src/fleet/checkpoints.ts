@@ -5,6 +5,7 @@ import {
   type ArchiveSink,
   type Clock,
   DwcpError,
+  type Logger,
   type MessageTransport,
   type NodeId,
   type StoredBytes,
@@ -19,17 +20,40 @@ type CheckpointSink = (bytes: StoredBytes) => Promise<void>
 /** Asks for the archive of a workload with disks in the place of a checkpoint. */
 type Archive = { readonly since?: string }
 
+interface FetchOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly archive?: Archive
+  /** Whether the sink takes bytes that offer nothing but `writeTo`. */
+  readonly isForFile?: boolean | undefined
+}
+
+interface CheckpointOrder {
+  readonly workload: WorkloadId
+  readonly ticket: string
+  /** Offers lanes of this name. It takes the place of the ticket if they are used. */
+  readonly lanes?: string | undefined
+  readonly archive?: Archive | undefined
+}
+
 interface CheckpointParts {
   readonly transport: MessageTransport
   readonly calls: FleetCalls
   readonly durable: { copy(workload: WorkloadId, sink: CheckpointSink, signal?: AbortSignal): Promise<boolean> }
   readonly disks: { archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> }
+  /** Whether the link to a peer is fast enough for a pipe. */
+  readonly usesPipe: (peer: NodeId) => boolean
   readonly clock: Clock
+  readonly logger: Logger
 }
 
 const CHANNEL = 'checkpoints'
 const TICKET_BYTES = 36
 const SILENCE_MS = 30_000
+const ONLY_FOR_FILES: StoredBytes = {
+  [Symbol.asyncIterator]() {
+    throw new TypeError('these bytes come through a pipe, so use writeTo')
+  },
+}
 
 /** Brings the checkpoint of a durable workload from its owner to the node that writes a backup. Its stream begins with that node's ticket. */
 export class Checkpoints implements Disposable {
@@ -50,36 +74,43 @@ export class Checkpoints implements Disposable {
   }
 
   /** @returns false if the program has finished, so that there is nothing to copy. */
-  async fetch(
-    owner: NodeId,
-    workload: WorkloadId,
-    sink: CheckpointSink,
-    signal: AbortSignal | undefined,
-    archive?: Archive,
-  ): Promise<boolean> {
+  async fetch(owner: NodeId, workload: WorkloadId, sink: CheckpointSink, { archive, isForFile, signal }: FetchOptions): Promise<boolean> {
     const { calls, transport } = this.#parts
     if (owner === transport.self) return this.#copy(workload, sink, signal, archive)
-    const ticket = randomUUID()
+    const [ticket, name] = [randomUUID(), randomUUID()]
+    const piped = isForFile ? await import('@dwcp/migration/durable') : undefined
+    const write = piped && archive ? (await import('@dwcp/migration/qemu')).writeReceivedArchive : piped?.writeReceivedCheckpoint
+    const lanes = piped?.hasFileHashes() ? new piped.CopyLanes(transport, owner, name) : undefined
     let taking: Promise<void> | undefined
     this.#awaited.set(`${ticket} ${owner}`, (bytes) => (taking = sink(bytes)))
+    if (lanes !== undefined && write !== undefined)
+      this.#awaited.set(
+        `${name} ${owner}`,
+        (bytes) => (taking = sink({ ...ONLY_FOR_FILES, writeTo: (path) => write(path, bytes, lanes.receive) })),
+      )
     try {
-      await calls.call(owner, { kind: 'checkpoint', workload, ticket, ...(archive && { archive }) }, signal)
+      await calls.call(owner, { kind: 'checkpoint', workload, ticket, ...(archive && { archive }), ...(lanes && { lanes: name }) }, signal)
       return taking !== undefined
     } finally {
-      this.#awaited.delete(`${ticket} ${owner}`)
+      for (const key of [ticket, name]) this.#awaited.delete(`${key} ${owner}`)
+      lanes?.[Symbol.dispose]()
       // The sink must be done before its caller tries again, and its own error says more than the owner's.
       await taking
     }
   }
 
-  async send(to: NodeId, workload: WorkloadId, ticket: string, signal: AbortSignal, archive?: Archive): Promise<void> {
+  async send(to: NodeId, { archive, lanes, ticket, workload }: CheckpointOrder, signal: AbortSignal): Promise<void> {
     const { clock, transport } = this.#parts
     using ending = new LinkedAbort(signal)
-    const sink = async (bytes: AsyncIterable<Uint8Array>, interrupted?: AbortSignal): Promise<void> => {
+    const sink = async (bytes: StoredBytes, interrupted?: AbortSignal): Promise<void> => {
       using _listener = onAbort(interrupted, () => ending.abort(interrupted?.reason))
+      const { sendThrough } = bytes
+      const opening = lanes && sendThrough && ({ name: lanes, class: 'migration', workload, level: 'warn' } as const)
+      using pipe = opening ? await (await import('@dwcp/migration/durable')).openPeerPipe(this.#parts, to, opening) : undefined
+      using _stop = onAbort(ending.signal, () => pipe?.[Symbol.dispose]())
       // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
       const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
-      const stream = withHead(Buffer.from(ticket), bytes)
+      const stream = pipe && lanes && sendThrough ? withHead(Buffer.from(lanes), sendThrough(pipe)) : withHead(Buffer.from(ticket), bytes)
       await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
     }
     await this.#copy(workload, sink, ending.signal, archive)

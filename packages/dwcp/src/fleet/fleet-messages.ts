@@ -86,7 +86,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
-    | { readonly kind: 'checkpoint'; readonly ticket: string; readonly archive?: { readonly since?: string } }
+    | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: { readonly since?: string } }
     /** Has the owner of a durable program go on from the checkpoint of a backup. */
     | { readonly kind: 'restore'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
     /** Gives the target of a migration the context of its trace. */

@@ -1,9 +1,9 @@
 import { mkdir } from 'node:fs/promises'
 import { join } from 'node:path'
-import type { ArchiveChain, ArchiveReport } from '@dwcp/interface'
+import type { ArchiveChain, ArchiveReport, StoredBytes } from '@dwcp/interface'
 
 /** Verifies the archive of a machine, also on a node that runs none. */
-export async function inspectArchive(archive: AsyncIterable<Uint8Array>): Promise<ArchiveReport> {
+export async function inspectArchive(archive: StoredBytes): Promise<ArchiveReport> {
   return (await import('@dwcp/migration/qemu')).inspectArchive(archive)
 }
 

@@ -40,11 +40,11 @@ export function backupAccess(
     restoringKey: RESTORING_KEY,
     machines: machineBackups(context, fleet),
     credentials: () => tls && credentialsOf(tls),
-    async copy(workload, sink, signal) {
+    async copy(workload, sink, signal, { isForFile } = {}) {
       checkString('workload', workload)
       checkFunction('sink', sink)
       const grant = await reachableGrant(workload, 'checkpoints', signal)
-      return grant !== undefined && fleet.checkpoints.fetch(grant.owner, workload, sink, signal)
+      return grant !== undefined && fleet.checkpoints.fetch(grant.owner, workload, sink, { signal, isForFile })
     },
     replaceableOn: async (workload) => (await reachableGrant(workload, 'restores-in-place'))?.owner,
     async replace(workload, checkpoint, signal) {
@@ -67,10 +67,11 @@ export function backupAccess(
 function machineBackups({ kinds, options: { id: self } }: NodeContext, { checkpoints, disks, view }: FleetParts): MachineBackups {
   return {
     list: () => disks.newest().flatMap(({ id, kind, node }) => (kind === MACHINE_KIND ? [{ id, node }] : [])),
-    async copy(workload, { node, signal, since }, sink) {
+    async copy(workload, { isForFile, node, signal, since }, sink) {
       if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
       return (
-        (node === self || view.supports(node, 'archives')) && checkpoints.fetch(node, workload, sink, signal, withoutUndefined({ since }))
+        (node === self || view.supports(node, 'archives')) &&
+        checkpoints.fetch(node, workload, sink, { signal, isForFile, archive: withoutUndefined({ since }) })
       )
     },
     inspect: inspectArchive,

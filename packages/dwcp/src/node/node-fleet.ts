@@ -164,7 +164,17 @@ export function openFleet(
     disks,
     flagExchange,
     restores: new StateRestores({ self: transport.self, calls, launches, durable: runtime.durable }),
-    checkpoints: own(new Checkpoints({ transport, calls, durable: runtime.durable, disks: local, clock })),
+    checkpoints: own(
+      new Checkpoints({
+        transport,
+        calls,
+        durable: runtime.durable,
+        disks: local,
+        usesPipe: runtime.usesPipe,
+        clock,
+        logger: context.logger,
+      }),
+    ),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
       const holder = await names.find(workload)

@@ -81,6 +81,8 @@ export interface Runtime extends AsyncDisposable {
   readonly durable: LazyDurable
   readonly migrator: Migrator
   readonly codec: Pick<PageCodec, 'forget'>
+  /** Whether the link to a peer is fast enough for a pipe. */
+  readonly usesPipe: (peer: NodeId) => boolean
   /** Present with the option `libvirtSockets`. */
   readonly relay: Relay | undefined
   /** Each phase of each migration to another node, and its end, which has no phase. */
@@ -161,7 +163,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     ...withoutUndefined({ limits: options.limits }),
   })
   room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
-  const parts = { ownership, table, durable, migrator, codec, relay, phases, crashRecovery, sources, progress: new WeakMap() }
+  const parts = { ownership, table, durable, migrator, codec, usesPipe, relay, phases, crashRecovery, sources, progress: new WeakMap() }
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 

@@ -77,11 +77,11 @@ export const PEER_OPERATIONS: Operations = {
     args: v.object({
       workload: Name,
       ticket: v.pipe(v.string(), v.uuid()),
+      lanes: v.optional(v.pipe(v.string(), v.uuid())),
       archive: v.optional(v.object({ since: v.exactOptional(Name) })),
     }),
     result: v.void(),
-    handle: ({ archive, workload, ticket }, context) =>
-      context.fleet.checkpoints.send(peerOf(context), workload, ticket, context.signal, archive),
+    handle: (order, context) => context.fleet.checkpoints.send(peerOf(context), order, context.signal),
   }),
 
   restore: operation({

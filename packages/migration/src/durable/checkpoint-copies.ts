@@ -1,6 +1,6 @@
 // Whole checkpoints outside a node's disk, as a backup holds them.
 import { checkIterable, LinkedAbort, untilAborted } from '@dwcp/base'
-import type { StoredBytes } from '@dwcp/interface'
+import type { RunSender, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { hasFileHashes } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../wasm/errors.js'
@@ -55,10 +55,14 @@ export async function lendCheckpoint(disk: LocalDisk, sink: CheckpointSink, sign
       yield finalBytes
     }
   }
+  const sendThrough = (pipe: RunSender): AsyncIterable<Uint8Array> => {
+    isPiped = true
+    return untilAborted(encodeParts(parts, pipe), ending.signal)
+  }
   const bytes = untilAborted(encodeParts(parts), ending.signal)
   const mayPipe = isWorthPiping(disk.imageFile.memoryBytes) && hasFileHashes()
   try {
-    await sink({ [Symbol.asyncIterator]: () => bytes[Symbol.asyncIterator](), writeTo: mayPipe ? writeTo : undefined })
+    await sink({ [Symbol.asyncIterator]: () => bytes[Symbol.asyncIterator](), ...(mayPipe && { writeTo, sendThrough }) })
   } finally {
     await parts.return(undefined)
   }

@@ -1,8 +1,9 @@
 import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter } from '@dwcp/base'
+import type { RunSender } from '@dwcp/interface'
 import * as v from 'valibot'
-import { announcedRuns, type PeerPipe, type ReceiveRun } from '../live/peer-pipe.js'
+import { announcedRuns, type ReceiveRun } from '../live/peer-pipe.js'
 import { frameHeader, readFrames } from '../live/state-framing.js'
 import { Count, Name, Reason } from '../parser.js'
 import { maxHostStateBytes } from '../wasm/driver/wasm-target.js'
@@ -184,7 +185,7 @@ function readPageNumbers(reader: ByteReader, limit: number): Uint32Array {
 /** @param pipe - Carries the pages of `piped` parts. Such a part is repeated before each of its runs. */
 export async function* encodeParts(
   parts: AsyncIterable<CheckpointPart> | Iterable<CheckpointPart>,
-  pipe?: PeerPipe,
+  pipe?: RunSender,
 ): AsyncGenerator<Uint8Array> {
   for await (const part of parts) {
     const frame = encodePart(part)

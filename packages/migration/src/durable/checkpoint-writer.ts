@@ -2,10 +2,11 @@ import { type FileHandle, open } from 'node:fs/promises'
 import { crc32 } from 'node:zlib'
 import { writeAll } from '@dwcp/base'
 import { createFileHash, type FileExtent, fileSink } from '@dwcp/native-rdma/pipe'
+import type { ReceiveRun } from '../live/peer-pipe.js'
 import { frameHeader } from '../live/state-framing.js'
 import { invalidState } from '../wasm/errors.js'
 import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../wasm/page-lists.js'
-import { type CheckpointPart, CRC_BYTES, encodePart } from './checkpoint-format.js'
+import { type CheckpointPart, CRC_BYTES, decodeParts, encodePart } from './checkpoint-format.js'
 import { checkpointRefusal, PIPED_PAGES } from './piped-pages.js'
 
 /** A `pages` part whose content a pipe writes, at `offsetBytes`. */
@@ -53,6 +54,11 @@ export async function* writeCheckpoint(path: string, parts: AsyncIterable<Checkp
     opened = undefined
     yield finalBytes
   }
+}
+
+/** Does the same with what `sendThrough` of another node gives. */
+export function writeReceivedCheckpoint(path: string, stream: AsyncIterable<Uint8Array>, receive: ReceiveRun): AsyncGenerator<number> {
+  return writeCheckpoint(path, decodeParts(stream, undefined, receive))
 }
 
 /** Returns no parts unless the pages are as many as a piped part may have. */

@@ -6,15 +6,15 @@ import { protocolError } from './messages.js'
 /** The name of the lanes of a link. Only its owner knows the token. */
 export const lanesOf = (token: number): string => `keeper ${token}`
 
-/** The keeper's end of the pipes of one link. The owner opens new lanes for each checkpoint that needs them. */
+/** The end of the pipes of one name on a keeper, or on a node that writes a backup. The owner opens new lanes for each checkpoint that needs them. */
 export class CopyLanes implements Disposable {
   #waiting: Disposable | undefined
   #lanes: Lanes | undefined
   #pipe: Pipe | undefined
 
-  constructor(transport: MessageTransport, owner: NodeId, token: number) {
+  constructor(transport: MessageTransport, owner: NodeId, name: string) {
     const wait = (): void => {
-      this.#waiting = transport.receiveLanes?.(owner, lanesOf(token), (lanes) => {
+      this.#waiting = transport.receiveLanes?.(owner, name, (lanes) => {
         this[Symbol.dispose]()
         this.#lanes = lanes
         wait()

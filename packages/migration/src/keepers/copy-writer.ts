@@ -2,7 +2,7 @@ import { randomInt } from 'node:crypto'
 import { messageOf, untilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { KeepersContext } from './context.js'
-import { CopyLanes } from './copy-lanes.js'
+import { CopyLanes, lanesOf } from './copy-lanes.js'
 import { type Body, type LinkId, type Message, post, protocolError } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
@@ -34,7 +34,7 @@ export class CopyWriter {
     this.id = id
     this.#options = options
     this.#owner = owner
-    this.#lanes = new CopyLanes(options.transport, owner, this.#token)
+    this.#lanes = new CopyLanes(options.transport, owner, lanesOf(this.#token))
     this.#opening = this.#open(earlier).catch((error: unknown) => void this.close(messageOf(error)))
   }
 

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import type { Lanes, Logger, MessageTransport, NodeId, PageSink, PageSource, TrafficClass } from '@dwcp/interface'
+import type { Lanes, Logger, MessageTransport, NodeId, PageSink, PageSource, RunSender, TrafficClass } from '@dwcp/interface'
 import { openPipe, type Pipe, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
 
 /** The sender's end of a pipe to another node. Disposing closes its lanes, and makes a run fail that is under way. */
@@ -62,7 +62,7 @@ export async function openPeerPipe(
 
 /** Sends all of these pages, and yields `announcement` before each run. The peer must get it while the run waits. */
 export async function* announcedRuns(
-  pipe: PeerPipe,
+  pipe: RunSender,
   { pages, source }: { readonly source: PageSource; readonly pages: Uint32Array },
   announcement: readonly Uint8Array[],
 ): AsyncGenerator<Uint8Array> {

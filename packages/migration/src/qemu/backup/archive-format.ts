@@ -1,15 +1,14 @@
 // The archive of a machine, as a backup keeps it. docs/wire/backup.md describes the bytes.
-import { open } from 'node:fs/promises'
-import { withoutUndefined, writeAll } from '@dwcp/base'
-import type { ArchiveBytes, ArchiveReport, PageSource, StoredBytes } from '@dwcp/interface'
+import { withoutUndefined } from '@dwcp/base'
+import type { ArchiveBytes, ArchiveReport, RunSender, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { copyRuns, createFileHash, type FileExtent, hasFileHashes, recordSink } from '@dwcp/native-rdma/pipe'
+import { type FileExtent, hasFileHashes } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import type { DurableSettings } from '../../durable/durable-types.js'
 import { PIPED_PAGES } from '../../durable/piped-pages.js'
-import { fileRefusal } from '../../live/file-refusal.js'
 import { PAGE_BYTES } from '../../wasm/page-lists.js'
-import { type DiskRange, diskRefusal } from '../stream/nbd-client.js'
+import type { DiskRange } from '../stream/nbd-client.js'
+import { ARCHIVE_THREADS, type ArchiveStep, type PipedPieces, sendSteps, writeSteps } from './archive-file.js'
 import { type ArchiveInput, FileInput, invalid, openInput } from './archive-input.js'
 
 /** A part of a file or a disk. One without bytes holds zeros. */
@@ -17,21 +16,13 @@ export interface Piece extends DiskRange {
   readonly bytes?: Uint8Array
 }
 
-/** Pages of a file or a disk that are left to a pipe. They are valid until the next pieces are asked for. */
-export interface PipedPieces {
-  readonly source: PageSource
-  readonly pages: Uint32Array
-  /** Whether something lies below them, so that zeros must be said too. */
-  readonly keepsZeros?: boolean
-}
-
 /** What is read of a file or a disk in one step. */
 export type Pieces = readonly Piece[] | PipedPieces
 
 /** Tells those who read for an archive what they may give it. */
 export interface ArchiveWriting {
-  /** Is set before the first piece is asked for if the archive goes to a file, and so takes {@link PipedPieces}. */
-  isPiped: boolean
+  /** The threads of the pipe that takes {@link PipedPieces}, or 0 if there is none. It is set before the first piece is asked for. */
+  threads: number
   readonly signal?: AbortSignal
 }
 
@@ -75,8 +66,6 @@ export interface ArchiveHead {
 
 /** The length of the longest piece. */
 export const PIECE_BYTES: number = 1 << 20
-/** The threads of a pipe to or from an archive. One uses the disk while the other uses the file. */
-export const ARCHIVE_THREADS = 2
 const MAGIC = 'DWCPmac1'
 const MAX_HEAD_BYTES = 1 << 20
 const RECORD = { end: 0, bytes: 1, zeros: 2 } as const
@@ -132,9 +121,9 @@ export function writeArchive(
   head: ArchiveHead,
   piecesOfFile: (file: ArchivedFile) => AsyncIterable<Pieces>,
   batches: AsyncIterable<Batch>,
-  writing: ArchiveWriting = { isPiped: false },
+  writing: ArchiveWriting = { threads: 0 },
 ): ArchiveBytes {
-  async function* steps(): AsyncGenerator<Buffer | (PipedPieces & { readonly entry: number })> {
+  async function* steps(): AsyncGenerator<ArchiveStep> {
     const text = Buffer.from(JSON.stringify(head))
     const length = Buffer.alloc(4)
     length.writeUInt32BE(text.length)
@@ -146,38 +135,25 @@ export function writeArchive(
   async function* stream(): AsyncGenerator<Uint8Array> {
     const hash = (await loadHash()).stream()
     for await (const step of steps()) {
-      if ('source' in step) throw new TypeError('pages that were left to a pipe need a file')
+      if ('source' in step) throw new TypeError('pages that were left to a pipe need one')
       hash.update(step)
       yield step
     }
     yield Buffer.from(hash.digest())
   }
-  async function* writeTo(path: string): AsyncGenerator<number> {
-    const { signal } = writing
-    writing.isPiped = true
-    await using file = await open(path, 'r+')
-    const hash = createFileHash(file.fd, { algorithm: 'xxh3', refusal: fileRefusal, signal })
-    let endBytes = 0
-    for await (const step of steps()) {
-      if ('source' in step) {
-        const sink = recordSink(file.fd, { entry: step.entry, keepsZeros: step.keepsZeros ?? false }, pipeRefusal)
-        for await (const _ of copyRuns(step.source, sink, { pages: step.pages, threads: ARCHIVE_THREADS, signal })) continue
-      } else await writeAll(file, step, endBytes)
-      endBytes = (await file.stat()).size
-      await hash.readTo(endBytes)
-      yield endBytes
-    }
-    await writeAll(file, hash.digest(), endBytes)
-    yield endBytes + DIGEST_BYTES
+  const writeTo = (path: string): AsyncIterable<number> => {
+    writing.threads = ARCHIVE_THREADS
+    return writeSteps(path, steps(), writing.signal)
+  }
+  const sendThrough = (pipe: RunSender): AsyncIterable<Uint8Array> => {
+    writing.threads = pipe.threads
+    return sendSteps(steps(), pipe)
   }
   const bytes = stream()
-  return { [Symbol.asyncIterator]: () => bytes, writeTo: hasFileHashes() ? writeTo : undefined, report: reportOf(head) }
+  return { [Symbol.asyncIterator]: () => bytes, report: reportOf(head), ...(hasFileHashes() && { writeTo, sendThrough }) }
 }
 
-/** Makes the error of a pipe between a file and a disk, either of which may have failed. */
-export const pipeRefusal = (reason: string): Error => (reason.startsWith('the file') ? fileRefusal(reason) : diskRefusal(reason))
-
-function* recordsOf(entry: number, pieces: Pieces): Generator<Buffer | (PipedPieces & { readonly entry: number })> {
+function* recordsOf(entry: number, pieces: Pieces): Generator<ArchiveStep> {
   if ('source' in pieces) yield { ...pieces, entry }
   else if (pieces.length > 0)
     yield Buffer.concat(pieces.flatMap((piece) => [recordOf(entry, piece), ...(piece.bytes ? [piece.bytes] : [])]))

@@ -1,6 +1,6 @@
 import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { disposable, writeAll } from '@dwcp/base'
+import { disposable, LinkedAbort, writeAll } from '@dwcp/base'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disk-bitmaps.js'
 import { machineError } from '../errors.js'
@@ -8,7 +8,7 @@ import type { MachineFiles } from '../machine-files.js'
 import { DISK_SOCKET, exportDisk } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { NbdClient } from '../stream/nbd-client.js'
-import { ARCHIVE_THREADS, type ArchiveWriting, type Batch, type Piece } from './archive-format.js'
+import type { ArchiveWriting, Batch, Piece } from './archive-format.js'
 import { DEPTH, readPieces } from './disk-pieces.js'
 
 /** A running machine. */
@@ -55,7 +55,7 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   }
   await addBitmap(qemu.qmp, definition, LIVE)
   await addBitmap(qemu.qmp, definition, PASS, true)
-  yield* pass(machine, options, since, options.writing.isPiped)
+  yield* pass(machine, options, since, options.writing.threads)
 
   // The file needs no name, so it takes no room after a crash.
   const path = join(files.directory, '.dwcp-backup.part')
@@ -63,7 +63,7 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   await rm(path)
   const spooled: { readonly disk: number; readonly pieces: readonly (Omit<Piece, 'bytes'> & { readonly hasBytes: boolean })[] }[] = []
   const spoolPass = async (): Promise<void> => {
-    for await (const { disk, pieces } of pass(machine, options, LIVE, false)) {
+    for await (const { disk, pieces } of pass(machine, options, LIVE, 0)) {
       if ('source' in pieces) throw new TypeError('only the first pass may leave pages to a pipe')
       await writeAll(spool, Buffer.concat(pieces.flatMap(({ bytes }) => (bytes ? [bytes] : []))))
       spooled.push({ disk, pieces: pieces.map(({ bytes, ...range }) => ({ ...range, hasBytes: bytes !== undefined })) })
@@ -99,7 +99,7 @@ async function* pass(
   { qemu }: Running,
   { disks, signal }: PassOptions,
   bitmap: string | undefined,
-  isPiped: boolean,
+  threads: number,
 ): AsyncGenerator<Batch> {
   for (const [disk, { base, node, sizeBytes }] of disks.entries()) {
     const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
@@ -114,7 +114,9 @@ async function* pass(
     })
     const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
     using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), id, context)
-    const sockets = isPiped ? await NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, signal), id, ARCHIVE_THREADS) : undefined
+    // A signal of their own keeps the listeners of many sockets off the caller's.
+    using piping = new LinkedAbort(signal)
+    const sockets = threads > 0 ? await NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, piping.signal), id, threads) : undefined
     using _sockets = disposable(() => {
       for (const socket of sockets ?? []) socket.destroy()
     })

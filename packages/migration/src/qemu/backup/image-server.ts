@@ -9,7 +9,6 @@ import { onAbort } from '@dwcp/base'
 import { machineError } from '../errors.js'
 import { NbdClient } from '../stream/nbd-client.js'
 import { reusedBuffers } from '../stream/socket-reader.js'
-import { ARCHIVE_THREADS } from './archive-format.js'
 import { DEPTH } from './disk-pieces.js'
 
 /** A connection to an image that no QEMU has open. Disposal waits until the image is closed. */
@@ -28,7 +27,7 @@ const POLL_MS = 4
 export async function serveImage(
   filename: string,
   access: 'read' | 'write',
-  { isPiped, signal }: { readonly isPiped: boolean; readonly signal: AbortSignal },
+  { signal, threads }: { readonly threads: number; readonly signal: AbortSignal },
 ): Promise<ServedImage> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-nbd-'))
   // The path of a socket may have only 107 bytes, so both sides reach the folder through a descriptor.
@@ -38,7 +37,7 @@ export async function serveImage(
   const mode = access === 'read' ? ['--read-only', '--allocation-depth'] : ['--discard=unmap']
   const child = spawn(
     'qemu-nbd',
-    [...mode, `--shared=${1 + ARCHIVE_THREADS}`, '--socket=/proc/self/fd/3/nbd.sock', `json:${JSON.stringify(image)}`],
+    [...mode, `--shared=${1 + threads}`, '--socket=/proc/self/fd/3/nbd.sock', `json:${JSON.stringify(image)}`],
     {
       stdio: ['ignore', 'ignore', 'pipe', directory.fd],
     },
@@ -56,8 +55,8 @@ export async function serveImage(
     const socket: Socket = connect({ path: `/proc/self/fd/${directory.fd}/nbd.sock`, onread: reusedBuffers(() => socket) })
     socket.on('error', () => undefined)
     await once(socket, 'connect')
-    const listener = onAbort(signal, () => socket.destroy())
-    dialed.push(socket.on('close', () => listener[Symbol.dispose]()))
+    dialed.push(socket)
+    if (signal.aborted) socket.destroy()
     // Its reader comes a moment later, and resumes it.
     return socket.pause()
   }
@@ -65,6 +64,8 @@ export async function serveImage(
     for (const socket of dialed) socket.destroy()
     return ended
   }
+  const listener = onAbort(signal, () => void close())
+  void ended.then(() => listener[Symbol.dispose]())
   try {
     while (!hasEnded) {
       const socket = await dial().catch(() => undefined)
@@ -73,7 +74,7 @@ export async function serveImage(
         continue
       }
       const client = await NbdClient.open(socket, '', access === 'read' ? DEPTH : undefined)
-      const sockets = isPiped ? await NbdClient.openForPipe(dial, '', ARCHIVE_THREADS) : undefined
+      const sockets = threads > 0 ? await NbdClient.openForPipe(dial, '', threads) : undefined
       return { client, sockets, [Symbol.asyncDispose]: close }
     }
     throw new Error('qemu-nbd has ended')

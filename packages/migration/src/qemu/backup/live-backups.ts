@@ -77,7 +77,7 @@ export class LiveBackups {
         await pause.close()
       }
     }
-    const writing = { isPiped: false, signal }
+    const writing = { threads: 0, signal }
     const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
     const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))
     let unused = state === undefined ? [] : [bitmapOf(state)]

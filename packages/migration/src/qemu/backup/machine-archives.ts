@@ -49,10 +49,10 @@ export class MachineArchives implements ArchiveStore {
     }
     const stamps = await look()
     const head = { ...(await describeMachine(files, { id, definition }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
-    const writing = { isPiped: false, signal }
+    const writing = { threads: 0, signal }
     async function* batches(): AsyncGenerator<Batch> {
       for (const [disk, { base, sizeBytes }] of head.disks.entries()) {
-        await using image = await serveImage(paths[disk] ?? '', 'read', { isPiped: writing.isPiped, signal })
+        await using image = await serveImage(paths[disk] ?? '', 'read', writing)
         for await (const pieces of readPieces(image.client, { sizeBytes, sockets: image.sockets, keepsZeros: base !== undefined }))
           yield { disk, pieces }
       }

@@ -71,11 +71,11 @@ export async function describeMachine(
 export async function* readNamedFile(
   folder: string,
   { digest, path, sizeBytes }: ArchivedFile,
-  { isPiped, signal }: ArchiveWriting,
+  { signal, threads }: ArchiveWriting,
 ): AsyncGenerator<Pieces> {
   const refusal = (): Error => machineError('ERR_MACHINE_DISKS', `${path} has changed while it was read`)
   await using file = await open(resolve(folder, path), 'r')
-  const native = isPiped ? createFileHash(file.fd, { algorithm: 'xxh3', refusal, signal }) : undefined
+  const native = threads > 0 ? createFileHash(file.fd, { algorithm: 'xxh3', refusal, signal }) : undefined
   const hash = (await loadHash()).stream()
   const pipedBytes = native === undefined ? 0 : sizeBytes - (sizeBytes % PIECE_BYTES)
   for (let position = 0; position < pipedBytes; position += PIPED_PAGES * PAGE_BYTES) {

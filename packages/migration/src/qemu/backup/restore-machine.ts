@@ -3,8 +3,8 @@ import { existsSync } from 'node:fs'
 import { mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
-import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type PageSink, type WorkloadId } from '@dwcp/interface'
-import { copyRuns, fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
+import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
+import { fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
 import { durableSettings } from '../../durable/durable-settings.js'
 import { type MachineDefinition } from '../definition.js'
@@ -17,16 +17,8 @@ import { withSizes } from '../kept-settings.js'
 import { nextGeneration, writeLineage } from '../lineage.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
-import {
-  ARCHIVE_THREADS,
-  type ArchivedDisk,
-  type ArchivedFile,
-  type ArchiveHead,
-  ArchiveReader,
-  PIECE_BYTES,
-  type PipedPieces,
-  pipeRefusal,
-} from './archive-format.js'
+import { ARCHIVE_THREADS, copyPieces, type PipedPieces, pipeRefusal } from './archive-file.js'
+import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader, PIECE_BYTES } from './archive-format.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { type ServedImage, serveImage } from './image-server.js'
 import { within } from './named-files.js'
@@ -120,7 +112,7 @@ async function placeFiles(archive: ArchiveReader, folder: string, signal: AbortS
     await replaceFile(path, async (handle) => {
       await handle.truncate(file.sizeBytes)
       const sink = fileSink(handle.fd, { offsetBytes: 0, lengthBytes: file.sizeBytes }, pipeRefusal)
-      for await (const { bytes, offsetBytes } of archive.piecesOf(file, (_, pieces) => carry(pieces, sink, signal)))
+      for await (const { bytes, offsetBytes } of archive.piecesOf(file, (_, pieces) => copyPieces(pieces, sink, signal)))
         if (bytes) await writeAll(handle, bytes, offsetBytes)
     })
     if (await holds(path, file)) continue
@@ -152,9 +144,10 @@ async function writeDisks(
   const [found, zeros] = [Buffer.allocUnsafeSlow(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
   const isPiped = !isTrial && hasFileHashes()
   const writePiped = (disk: number, pieces: PipedPieces): Promise<void> =>
-    carry(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
+    copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
   try {
-    for (const disk of archive.head.disks) images.push(await serveImage(pathOf(disk), 'write', { isPiped, signal }))
+    for (const disk of archive.head.disks)
+      images.push(await serveImage(pathOf(disk), 'write', { threads: isPiped ? ARCHIVE_THREADS : 0, signal }))
     for await (const { disk, piece } of archive.diskPieces(isPiped ? writePiped : undefined)) {
       await images[disk]?.client.write([piece])
       if (!isTrial) continue
@@ -168,10 +161,6 @@ async function writeDisks(
   } finally {
     for (const image of images) await image[Symbol.asyncDispose]()
   }
-}
-
-async function carry({ pages, source }: PipedPieces, sink: PageSink, signal: AbortSignal): Promise<void> {
-  for await (const _ of copyRuns(source, sink, { pages, threads: ARCHIVE_THREADS, signal })) continue
 }
 
 /** Makes the disks the machine's own, under a new identity. */

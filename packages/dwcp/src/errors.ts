@@ -49,6 +49,9 @@ type CallErrorCode =
   | 'ERR_PROGRAM_STOPPED'
   | 'ERR_PROGRAM_THREW'
 
+/** The codes of the addon with which a pipe fails. */
+type PipeErrorCode = 'ERR_NATIVE_CORRUPT' | 'ERR_NATIVE_PEER_LOST' | 'ERR_NATIVE_UNAVAILABLE'
+
 /**
  * The `code` of every error that this package and what it is made of may throw.
  *
@@ -72,6 +75,7 @@ export type DwcpErrorCode =
   | MachineErrorCode
   | MigrationErrorCode
   | PbaErrorCode
+  | PipeErrorCode
   | SecurityErrorCode
   | WalErrorCode
   | WasmErrorCode

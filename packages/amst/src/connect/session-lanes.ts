@@ -10,6 +10,7 @@ import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { amstError } from '../errors.js'
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { TICKET_BYTES } from '../protocol/relay-messages.js'
+import type { LaneOpener } from '../session/lane-opener.js'
 import type { Session } from '../session/session-types.js'
 import { answerLimit, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
@@ -30,8 +31,8 @@ export const LANES_MAX = 16
 const CHANNEL = 'amst.lanes'
 const TIMEOUT_MS = 5_000
 
-/** Opens further connections between the ends of a session, and hands them out. Only the end that has dialled the session dials them. */
-export class SessionLanes {
+/** The lanes of a session. Only the end that has dialled the session dials them. */
+export class SessionLanes implements LaneOpener {
   readonly #session: LaneSession
   readonly #parts: LaneParts
   readonly #isLocal: boolean
@@ -48,7 +49,6 @@ export class SessionLanes {
     this.#isLocal = first.localAddress === first.remoteAddress
   }
 
-  /** The kernel's counters of the open lanes. */
   totals(): readonly (readonly [serial: number, info: TcpInfo])[] {
     return [...this.#serials].flatMap(([descriptor, serial]) => {
       const info = tcpInfo(descriptor)
@@ -56,7 +56,6 @@ export class SessionLanes {
     })
   }
 
-  /** Answers the peer's requests from now on. @param takerOf - Returns who takes the lanes of a name, if anybody waits for them. */
   listen(takerOf: (name: string) => ((lanes: Lanes) => void) | undefined): void {
     this.#session.handle(CHANNEL, async (request) => {
       const from = new ByteReader(request, (reason) => amstError('ERR_AMST_PROTOCOL', `a request for lanes cannot be read: ${reason}`))
@@ -75,7 +74,6 @@ export class SessionLanes {
     })
   }
 
-  /** Resolves when the peer's taker has its ends. */
   async open(name: string, count: number): Promise<Lanes> {
     const request = new ByteWriter().text16(name).u8(count)
     const ask = (): Promise<Uint8Array> => this.#session.request(CHANNEL, request.finish(), { timeoutMs: TIMEOUT_MS })
@@ -94,7 +92,6 @@ export class SessionLanes {
     }
   }
 
-  /** Takes a connection that the peer has dialled. @throws `ERR_AMST_REFUSED` */
   join(socket: Socket, { index, ticket }: HelloOf<'lane'>): void {
     const take = this.#awaited.get(Buffer.from(ticket).toString('hex'))
     if (take === undefined) throw amstError('ERR_AMST_REFUSED', 'no such session')

@@ -1,7 +1,6 @@
 import { asError, checkFunction, checkNumber, checkOneOf, checkSignal, checkString, Deferred, Notifier, registerOnce } from '@dwcp/base'
 import { type Address, checkRate, type ObjectReceipt, type Principal } from '@dwcp/interface'
 import { checkMessage, checkOptions } from '../check-options.js'
-import type { SessionLanes } from '../connect/session-lanes.js'
 import { type DatagramPath, MESSAGE_BODY_MAX } from '../datagram/datagram-path.js'
 import { amstError, messageTooLong } from '../errors.js'
 import { IncomingObjects } from '../objects/incoming-objects.js'
@@ -14,6 +13,7 @@ import { AgreedMode, type SessionMode } from '../streams/path-mode.js'
 import { type SessionStats, sumStreams } from '../streams/stats.js'
 import type { Stream } from '../streams/stream.js'
 import { ControlQueue } from './control-queue.js'
+import type { LaneOpener } from './lane-opener.js'
 import { type ChannelHandler, type RequestOptions, Requests } from './requests.js'
 import { SendLoop } from './send-loop.js'
 import type { SessionEnvironment, SessionOrigin } from './session-environment.js'
@@ -41,7 +41,7 @@ export class TcpSession implements Session {
   readonly #objectBegan = new Notifier()
   carrierProblems: NonNullable<SessionStats['carrierProblems']> = {}
   /** Undefined if the session is relayed. */
-  lanes: SessionLanes | undefined
+  lanes: LaneOpener | undefined
   #datagrams: DatagramPath | undefined
   #state: 'open' | 'closing' | 'over' = 'open'
   #closing: Promise<void> | undefined

@@ -1,4 +1,3 @@
-import { asError } from '@dwcp/base'
 import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
 import { openPeerLanes } from './peer-pipe.js'
@@ -18,7 +17,7 @@ const LEAST_BYTES = 8 << 20
 export class OutgoingLanes implements Disposable {
   readonly #context: MigrationContext
   readonly #wanted: WantedLanes
-  #opening: Promise<Lanes | Error | undefined> | undefined
+  #opening: Promise<Lanes | undefined> | undefined
   #isOver = false
 
   /** Call this when the target has been asked to prepare. @param classified - Resolves when the link has been measured. */
@@ -26,27 +25,32 @@ export class OutgoingLanes implements Disposable {
     this.#context = context
     this.#wanted = wanted
     void classified.then(() => {
-      if (!this.#isOver) void this.#open()
+      // `take` tells of a failure, since a target that takes no lanes refuses them too.
+      if (!this.#isOver) this.#open().catch(() => undefined)
     })
   }
 
   /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
   async take(extensions: readonly string[]): Promise<Lanes | undefined> {
     if (!extensions.includes(PIPE_EXTENSION)) return undefined
-    const opened = await this.#open()
-    if (!(opened instanceof Error)) return opened
-    const { to, workload } = this.#wanted
-    const message = 'no lanes could be opened; the pages go through the session, which is slower'
-    this.#context.logger.warn({ workload: workload.id, to, error: opened }, message)
-    return undefined
+    try {
+      return await this.#open()
+    } catch (error) {
+      const { to, workload } = this.#wanted
+      this.#context.logger.warn(
+        { workload: workload.id, to, error },
+        'no lanes could be opened; the pages go through the session, which is slower',
+      )
+      return undefined
+    }
   }
 
   [Symbol.dispose](): void {
     this.#isOver = true
-    void this.#opening?.then((opened) => opened instanceof Error || opened?.[Symbol.dispose]())
+    this.#opening?.then((lanes) => lanes?.[Symbol.dispose]()).catch(() => undefined)
   }
 
-  #open(): Promise<Lanes | Error | undefined> {
+  #open(): Promise<Lanes | undefined> {
     const { manifest, migration, to, workload } = this.#wanted
     const open = async (): Promise<Lanes | undefined> => {
       const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
@@ -54,7 +58,7 @@ export class OutgoingLanes implements Disposable {
         ? openPeerLanes(this.#context, to, { name: migration, class: 'migration' })
         : undefined
     }
-    this.#opening ??= open().catch(asError)
+    this.#opening ??= open()
     return this.#opening
   }
 }

@@ -25,7 +25,7 @@ import { TargetLink } from './target-link.js'
 /** A target that has received this much, or a whole round, has started what the workload will run in. */
 const STARTED_BYTES = 1024 * 1024
 /** The failures of a pipe that the session does not share: a lane has broken or damaged a frame, or the target cannot use it. */
-const PIPE_FAILURES: readonly string[] = ['ERR_NATIVE_PEER_LOST', 'ERR_NATIVE_CORRUPT', 'ERR_NATIVE_UNAVAILABLE']
+const PIPE_FAILURES: readonly string[] = ['ERR_MIGRATION_PIPE', 'ERR_NATIVE_PEER_LOST', 'ERR_NATIVE_CORRUPT', 'ERR_NATIVE_UNAVAILABLE']
 
 export interface OutgoingMigrationParts {
   readonly workload: Workload

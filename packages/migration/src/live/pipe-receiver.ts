@@ -48,7 +48,7 @@ export class PipeReceiver implements Disposable {
       throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a run of the pipe has no lanes, or lies outside of region ${region}`)
     this.isUsed = true
     const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length })
-    if (sink === undefined) throw new DwcpError('ERR_NATIVE_UNAVAILABLE', `region ${region} cannot be written through a pipe here`)
+    if (sink === undefined) throw new DwcpError('ERR_MIGRATION_PIPE', `region ${region} cannot be written through a pipe here`)
     // After an abort this may have been disposed of, and nobody would close a baseline.
     signal.throwIfAborted()
     const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline(manifest)) : undefined

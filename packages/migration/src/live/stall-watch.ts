@@ -46,10 +46,7 @@ export function watchForStall(context: MigrationContext, { abort, migration, pip
       ackedBefore = ackedBytes
       const patience = sender.stopped ? 1 : (workload.timing?.patience ?? 1)
       if (pipe?.isSending && openQuestions === 0 && idleLooks > LOOKS * Math.min(patience, PIPE_PATIENCE))
-        throw new DwcpError(
-          'ERR_NATIVE_PEER_LOST',
-          `${to} answers, but has taken no pages from its lanes for ${(idleLooks - 1) * lookMs} ms`,
-        )
+        throw new DwcpError('ERR_MIGRATION_PIPE', `${to} answers, but has taken no pages from its lanes for ${(idleLooks - 1) * lookMs} ms`)
       // Older versions do not know the question.
       if (idleLooks > 0) askTarget().catch(() => undefined)
       if (idleLooks <= LOOKS * patience) continue

@@ -1,8 +1,8 @@
 import { createRequire } from 'node:module'
 import { constants } from 'node:os'
 import { messageOf, packageFolder } from '@dwcp/base'
-import type { PipeAddon } from '../pipe/pipe-addon.js'
 import type { NativeHandle } from './native-handle.js'
+import type { PipeAddon } from './pipe-addon.js'
 
 export type { NativeHandle }
 

@@ -2,9 +2,9 @@ import type { Socket } from 'node:net'
 import type { BaselineImage, LentMemory, PageSink, PageSource } from '@dwcp/interface'
 import type { Addon } from '../addon/addon.js'
 import { checkInteger } from '../addon/check-arguments.js'
+import type { SinkHandle, SourceHandle } from '../addon/pipe-addon.js'
 import { ownImage } from '../pages/page-image-native.js'
 import { descriptorOf } from '../stream/socket-options.js'
-import type { SinkHandle, SourceHandle } from './pipe-addon.js'
 
 const PAGE_BYTES = 4096
 /** Descriptors are signed numbers of 32 bits. */

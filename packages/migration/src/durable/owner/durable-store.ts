@@ -19,10 +19,10 @@ import { Instance, type Runtime } from '../instance.js'
 import { LocalDisk } from '../local-disk.js'
 import { MemoryDigest } from '../memory-digest.js'
 import { recover } from '../recovery.js'
-import { restore } from '../restore.js'
 import { Sleeper } from '../sleeper.js'
 import type { LogRecord, StateDisk, WorkloadLog, WriteAheadLog } from '../state-disk.js'
 import { KeptWorkload } from './kept-workload.js'
+import { restore } from './restore.js'
 
 /** Options of {@link openDurableStore}. */
 export interface DurableStoreOptions extends WasmDriverOptions {

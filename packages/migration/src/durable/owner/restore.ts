@@ -1,13 +1,13 @@
 import { isDeepStrictEqual } from 'node:util'
-import { checkModule } from '../wasm/module/module-check.js'
-import { whole } from './checkpoint-copies.js'
-import { partsOfFile, pipedPath, stateOfFile } from './checkpoint-file.js'
-import { type CheckpointPart, type CheckpointState, decodeParts } from './checkpoint-format.js'
-import type { DurableSettings } from './durable-types.js'
-import type { Instance, Runtime } from './instance.js'
-import type { LocalDisk } from './local-disk.js'
-import { MemoryDigest } from './memory-digest.js'
-import { recover } from './recovery.js'
+import { checkModule } from '../../wasm/module/module-check.js'
+import { whole } from '../checkpoint-copies.js'
+import { partsOfFile, pipedPath, stateOfFile } from '../checkpoint-file.js'
+import { type CheckpointPart, type CheckpointState, decodeParts } from '../checkpoint-format.js'
+import type { DurableSettings } from '../durable-types.js'
+import type { Instance, Runtime } from '../instance.js'
+import type { LocalDisk } from '../local-disk.js'
+import { MemoryDigest } from '../memory-digest.js'
+import { recover } from '../recovery.js'
 
 interface RestoreOptions {
   readonly term: number

@@ -1,4 +1,4 @@
-import type { NativeHandle } from '../addon/native-handle.js'
+import type { NativeHandle } from './native-handle.js'
 
 type Pipe = NativeHandle<'pipe'>
 type Reader = NativeHandle<'qemu reader'>

@@ -1,13 +1,16 @@
 import { randomBytes } from 'node:crypto'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import { reservePort } from '@dwcp/sim'
-import { describe, expect, test, vi } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import { connectClient, type DwcpNode, formatAddress } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { pipes } from '../counted-pipes.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
+// Test files share their modules, and these must see the counted pipes.
+vi.hoisted(() => vi.resetModules())
+afterAll(() => void vi.resetModules())
 vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 const program = await loadWorkload('kv')

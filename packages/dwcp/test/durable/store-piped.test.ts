@@ -5,10 +5,13 @@ import { Readable } from 'node:stream'
 import { kv } from '@dwcp/migration'
 import { inspectCheckpoint } from '@dwcp/migration/durable'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
-import { describe, expect, test, vi } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
 import { newDirectory, openStore, run, started } from './store-lab.ts'
 
+// Test files share their modules, and these must see the counted pipes.
+vi.hoisted(() => vi.resetModules())
+afterAll(() => void vi.resetModules())
 vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 const VALUES = Array.from({ length: 12 }, () => randomBytes(900_000))

@@ -2,12 +2,15 @@ import { randomBytes } from 'node:crypto'
 import { appendFile, readFile, stat, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
-import { describe, expect, test, vi } from 'vitest'
+import { afterAll, describe, expect, test, vi } from 'vitest'
 import { pipes } from '../counted-pipes.ts'
 import { answer, durableOn, expectSameDisks, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { runAndWrite, stop, twoSites } from './off-sites.ts'
 import { host } from './tiny-machines.ts'
 
+// Test files share their modules, and these must see the counted pipes.
+vi.hoisted(() => vi.resetModules())
+afterAll(() => void vi.resetModules())
 vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('a pipe', { timeout: 90_000 }, () => {

@@ -49,6 +49,7 @@ export class PipeSender implements Disposable {
       try {
         const run = await this.#pipe.send(source, { ...options, baselinePages: usesBaseline ? shape.maxLengthBytes / PIPE_PAGE_BYTES : 0 })
         this.totals.add(run)
+        if (run.outcomes.unchanged > 0) this.totals.baseline = baselines[0]
         return { kind: 'pages', region, pages: run.pages, bytes: NOTHING, placed: run.hashes }
       } catch (error) {
         if (isDwcpError(error, 'ERR_NATIVE_PEER_LOST')) await sleep(this.#context.clock, REASON_WAIT_MS, signal)

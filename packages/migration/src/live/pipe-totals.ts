@@ -1,4 +1,4 @@
-import type { EncoderStats } from '@dwcp/interface'
+import type { Digest, EncoderStats } from '@dwcp/interface'
 import type { RunResult } from '@dwcp/native-rdma/pipe'
 import { PIPE_PAGE_BYTES } from './pipe-frame.js'
 
@@ -6,6 +6,8 @@ import { PIPE_PAGE_BYTES } from './pipe-frame.js'
 export class PipeTotals {
   rawBytes = 0
   wireBytes = 0
+  /** The newest baseline that the target has named, once a run has built on it. */
+  baseline: Digest | undefined
   readonly outcomes: Record<keyof RunResult['outcomes'], number> = { zero: 0, unchanged: 0, full: 0 }
   readonly payloadBytes: Record<keyof RunResult['payloadBytes'], number> = { raw: 0, lz4: 0, zstd: 0 }
   readonly stageMs: Record<keyof RunResult['stageMs'], number> = { serialEnd: 0, end: 0, hash: 0, pack: 0, seal: 0, lane: 0 }
@@ -22,6 +24,7 @@ export class PipeTotals {
   with(stats: EncoderStats): EncoderStats {
     return {
       ...stats,
+      ...(this.baseline && { baseline: this.baseline }),
       rawBytes: stats.rawBytes + this.rawBytes,
       wireBytes: stats.wireBytes + this.wireBytes,
       pages: addTo({ ...stats.pages }, this.outcomes),

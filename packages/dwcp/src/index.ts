@@ -144,6 +144,8 @@ export type {
   HostingTarget,
   IncomingObject,
   KeyId,
+  Lanes,
+  LeftMemory,
   LentMemory,
   LinkForecast,
   LinkId,
@@ -156,8 +158,12 @@ export type {
   ObjectProgress,
   ObjectReceipt,
   PageCopy,
+  PagePipe,
+  PageSink,
+  PageSource,
   PeerChange,
   PeerTrust,
+  PipedPages,
   PlacedGuest,
   Principal,
   Quantiles,
@@ -303,7 +309,7 @@ export {
   type WorkloadClient,
 } from './connect-client.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
-export type { BackupAccess, CheckpointReport, MachineBackups } from './extensions/backup-types.js'
+export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'
 export type { NodeExtensions } from './extensions/node-extensions.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'

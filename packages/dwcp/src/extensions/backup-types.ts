@@ -28,7 +28,8 @@ export interface CheckpointReport {
   }
 }
 
-interface CopyOptions {
+/** How the bytes of a backup are asked for. */
+export interface CopyOptions {
   /** Whether the sink uses `writeTo` whenever the bytes have it. Only then do those of another node come through a pipe. @defaultValue false */
   readonly isForFile?: boolean
 }

@@ -1,10 +1,15 @@
 import { availableParallelism } from 'node:os'
-import type { LeftMemory, NodeId, Region, Workload } from '@dwcp/interface'
+import type { LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
 import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
-import type { MigrationContext } from './migration-context.js'
 import { PIPE_PAGE_BYTES } from './pipe-frame.js'
 
 const MAX_THREADS = 4
+
+interface BaselineContext {
+  readonly closing: AbortSignal
+  readonly codec: StateCodec
+  readonly logger: Logger
+}
 
 interface Departure {
   readonly workload: Workload
@@ -17,10 +22,10 @@ interface Departure {
 
 /** The baselines that are being made of workloads that have left through a pipe. No migration waits for its own. */
 export class LeftBaselines {
-  readonly #context: Pick<MigrationContext, 'closing' | 'codec' | 'logger'>
+  readonly #context: BaselineContext
   readonly #making = new Map<string, Promise<unknown>>()
 
-  constructor(context: Pick<MigrationContext, 'closing' | 'codec' | 'logger'>) {
+  constructor(context: BaselineContext) {
     this.#context = context
   }
 

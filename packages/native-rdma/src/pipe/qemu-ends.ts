@@ -35,6 +35,8 @@ const MAX_NAME_BYTES = 255
 const MAX_PAGES = 2 ** 32 - 1
 
 /**
+ * Reads the pages of QEMU's migration stream.
+ *
  * @param socket - It must be paused from `enter` until `leave` has given the stream back. It needs the option `onread`, because
  * Node reads ahead from other sockets even while they are paused.
  * @param refusal - Gets the description of what the stream has and this version does not know.

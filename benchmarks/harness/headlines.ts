@@ -1,3 +1,4 @@
+import { STAGE_METRICS } from '../suites/machines/pipe-stages.js'
 import type { SuiteResult } from './run-suite.js'
 
 /** A figure that people ask for first, beside the strongest program or baseline that does the same. */
@@ -17,6 +18,10 @@ const MACHINE_LAN = { suite: 'machines', case: '512 MiB there and back, 1 Gbit/s
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
+const MACHINE_BACK = { suite: 'machines', metric: "way back, against QEMU's first move: time" } as const
+const MACHINE_FILES = { suite: 'machines', case: '1.5 GiB by TCP over loopback' } as const
+const MACHINE_BUSY = { suite: 'machines', case: 'a guest that outruns 1 Gbit/s' } as const
+const MACHINE_TLS = { suite: 'machines', case: '1.5 GiB by TLS over loopback' } as const
 const HOST_DEATH = { suite: 'keepers', case: "the host's death, with the keeper 40 ms away" } as const
 const PORT = { suite: 'ports', case: 'a client beside the source, 100 Mbit/s and 40 ms' } as const
 const MACHINE_BACKUP = { suite: 'backup', case: 'a machine with 4 GiB on its disk, 1 % changed' } as const
@@ -52,11 +57,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A virtual machine of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
     { what: 'The same machine moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
+    { what: 'A machine that holds 1.5 GiB moves over loopback', ...MACHINE_FILES, metric: 'time' },
   ],
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
     { what: '… and back', ...COPY, metric: 'back' },
-    { what: '… the first way back between nodes that have just started', ...COPY, case: 'between new nodes', metric: 'back' },
+    { what: 'The first move between nodes that have just started', ...COPY, case: 'between new nodes', metric: 'there' },
+    { what: '… and the first way back', ...COPY, case: 'between new nodes', metric: 'back' },
     { what: '1 GiB moves through shared memory', suite: 'migration', case: '1 GiB on one host', metric: 'total' },
     { what: '256 MiB move: a client waits for', ...BUSY, metric: 'downtime p50' },
     {
@@ -133,15 +140,24 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     },
     { what: "512 MiB and a disk with 1 GiB of a Debian system's files, on that link", ...MACHINE_DISK },
     { what: '512 MiB over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: 'The way back, 10 s later', ...MACHINE_LAN, metric: 'way back: time' },
+    { what: "… the client's longest wait", ...MACHINE_LAN, metric: 'first move: longest wait' },
+    { what: "The way back, 10 s later, beside QEMU's first move", ...MACHINE_LAN, ...MACHINE_BACK },
     { what: "… of the first move's time", ...MACHINE_LAN, metric: 'way back, of the first move: time' },
     { what: '… and of its bytes', ...MACHINE_LAN, metric: 'way back, of the first move: bytes' },
     { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
     { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
+    { what: "… the way back, beside QEMU's first move", ...MACHINE_BACK, case: '512 MiB, loopback, TCP only' },
+    { what: '1.5 GiB of program files, by TCP over loopback', ...MACHINE_FILES, metric: 'time' },
+    { what: '… processor time of both nodes, beside that of both QEMUs', ...MACHINE_FILES, metric: 'processor time' },
+    { what: "… the main loops' share of that", ...MACHINE_FILES, metric: "main loops' share" },
+    { what: '… time with TLS', ...MACHINE_TLS, metric: 'time' },
+    { what: 'A guest that rewrites its memory twice as fast as 1 Gbit/s carries it', ...MACHINE_BUSY, metric: 'time' },
+    { what: '… the work that it loses', ...MACHINE_BUSY, metric: 'lost work' },
     { what: 'The pause of 128 MiB with a thin disk of 8 TiB', suite: 'machines', case: 'thin disk of 8 TiB', metric: 'first move: pause' },
     { what: 'The most memory that a node holds for the 512 MiB on the slow link', ...MACHINE, metric: 'memory of a node' },
     { what: 'The same for 128 MiB and a disk with 10 GiB of data, over loopback', ...LARGE_DISK, metric: 'memory of a node' },
   ],
+  stages: STAGE_METRICS.map(({ name }) => ({ what: name, ...(/packing/.test(name) ? MACHINE_LAN : MACHINE_TLS), metric: name })),
   ports: [
     { what: "The client's longest wait in a move", ...PORT, metric: 'longest wait in the move' },
     { what: 'One connection to the guest', ...PORT, metric: 'one connection to the guest' },

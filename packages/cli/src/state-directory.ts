@@ -4,7 +4,7 @@ import { homedir } from 'node:os'
 import { join } from 'node:path'
 import { foldName, system, unlessAborted, whyNoFileName } from '@dwcp/base'
 import type { ControlCaller } from './control/call.js'
-import { callNode } from './control/control-socket.js'
+import { callNode, callStartingNode } from './control/control-socket.js'
 import { cliError, usageError } from './errors.js'
 
 /** How many folders are searched for nodes. The state directory belongs to the user, but may contain anything. */
@@ -42,14 +42,14 @@ export interface ReachedNode extends Disposable {
   readonly caller: ControlCaller
 }
 
-export async function reachNode(directory: string): Promise<ReachedNode> {
-  const caller = await callNode(directory)
-  return { directory, caller, [Symbol.dispose]: () => caller.close() }
-}
+const reached = (directory: string, caller: ControlCaller): ReachedNode => ({ directory, caller, [Symbol.dispose]: () => caller.close() })
+
+export const reachNode = async (directory: string): Promise<ReachedNode> => reached(directory, await callNode(directory))
 
 /** Connects to the nodes in `directories`, or to all running nodes of this user. Close each afterwards. */
 export async function reachNodes(directories: readonly string[]): Promise<readonly ReachedNode[]> {
-  if (directories.length > 0) return Promise.all(directories.map(reachNode))
+  if (directories.length > 0)
+    return Promise.all(directories.map(async (directory) => reached(directory, await callStartingNode(directory))))
   const root = stateRoot()
   const names = await readdir(root).catch(() => [])
   const found: ReachedNode[] = []

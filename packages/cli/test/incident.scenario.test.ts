@@ -1,7 +1,7 @@
 // What each command and the log say while a group loses its members one by one.
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, rmSync } from 'node:fs'
-import { createServer } from 'node:net'
+import { existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
@@ -91,6 +91,17 @@ test('the node of an application that cannot be asked is not taken for none', as
   expect((await on('a', 'ps')).stderr).toMatch(new RegExp(`process ${process.pid} has a node in .* without "control: true"`))
   await node.close()
   expect((await on('a', 'ps')).stderr).toContain('no node runs in')
+})
+
+test('a command waits for a node that is still looking for its fleet', async () => {
+  const { home, start, on } = openHome()
+  const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1')
+  await once(silent, 'listening')
+  onTestFinished(() => void silent.close())
+  const starting = start('a', { join: [`127.0.0.1:${(silent.address() as AddressInfo).port}`] })
+  await expect.poll(() => existsSync(join(home, 'a', 'ownership', 'lock')), WAIT).toBe(true)
+  expect(await on('a', 'ps')).toMatchObject({ status: 0, stdout: expect.stringContaining('no workloads') })
+  await starting
 })
 
 test('a node that stands still is named, and does not hide the others', async () => {

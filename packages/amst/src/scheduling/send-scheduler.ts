@@ -78,7 +78,7 @@ export class SendScheduler {
     const nowMs = this.#clock.monotonicMs()
     this.#scheduler.advise(caps, nowMs)
     this.#scheduler.guarantee(floors, nowMs)
-    this.#wakeLater(0)
+    if (this.#heldSinceMs !== undefined) this.#wakeLater(0)
   }
 
   /** Whether messages and control frames may be sent now. If not, `ready` is called when they may. */

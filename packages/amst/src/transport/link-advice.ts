@@ -24,7 +24,7 @@ export class LinkAdvice implements Disposable {
   readonly #clock: Clock
   readonly #links = new Map<NodeId, { readonly session: TcpSession; readonly sampler: LinkSampler }>()
   readonly #sampling: Disposable
-  readonly #advising: Disposable | undefined
+  #advising: Disposable | undefined
 
   constructor(advisor: LinkAdvisor, clock: Clock) {
     this.#advisor = advisor
@@ -34,12 +34,9 @@ export class LinkAdvice implements Disposable {
         if (!this.#isAdvised(link)) continue
         sampler.sample()
         for (const [name, backlogBytes] of session.sender.chunks.backlogBytes) advisor.demand?.(link, { class: name, backlogBytes })
+        this.#advise(link, session)
       }
     })
-    const adviseAll = (): void => {
-      for (const [link, { session }] of this.#links) if (this.#isAdvised(link)) this.#advise(link, session)
-    }
-    if (advisor.rates || advisor.floors) this.#advising = every(clock, ADVICE_MS, adviseAll)
     advisor.onRates?.((link) => {
       const session = this.#links.get(link)?.session
       if (session) this.#advise(link, session)
@@ -71,6 +68,15 @@ export class LinkAdvice implements Disposable {
   }
 
   #advise(link: NodeId, session: TcpSession): void {
-    session.sender.scheduler.advise(this.#advisor.rates?.(link) ?? NONE, this.#advisor.floors?.(link) ?? NONE)
+    const { floors, onRates, rates } = this.#advisor
+    if (!rates && !floors) return
+    const advice = [this.#advisor.rates?.(link) ?? NONE, this.#advisor.floors?.(link) ?? NONE] as const
+    session.sender.scheduler.advise(...advice)
+    // An advisor that limits nothing, and that tells of its changes, need not wake an idle node.
+    if (onRates && advice.every(({ size }) => size === 0)) return
+    this.#advising ??= this.#clock.after(ADVICE_MS, () => {
+      this.#advising = undefined
+      for (const [each, { session }] of this.#links) if (this.#isAdvised(each)) this.#advise(each, session)
+    })
   }
 }

@@ -1,8 +1,14 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { connectPrivately, isSystemError } from '@dwcp/base'
+import { isDwcpError } from '@dwcp/interface'
 import { cliError } from '../errors.js'
 import { type ControlCaller, createCaller } from './call.js'
+
+/** A node opens its socket when it has found its fleet, or has tried that for three seconds. */
+const START_WAIT_MS = 5_000
+const START_POLL_MS = 50
 
 /** Commands take the URL of `--api` wherever they take a node's directory, which is always absolute. */
 export const isApi = (directory: string): boolean => /^https?:\/\//i.test(directory)
@@ -18,10 +24,26 @@ export async function callNode(directory: string): Promise<ControlCaller> {
   return createCaller({ input: socket, output: socket }, `the node in ${directory}`)
 }
 
+/** Calls a node that may still be starting, as one does that has just logged its first lines. @throws `ERR_CLI_NO_NODE` */
+export async function callStartingNode(directory: string): Promise<ControlCaller> {
+  for (const endMs = performance.now() + START_WAIT_MS; ; await delay(START_POLL_MS)) {
+    try {
+      return await callNode(directory)
+    } catch (error) {
+      const isAbsent = isDwcpError(error) && isSystemError(error.cause, 'ENOENT', 'ECONNREFUSED')
+      if (!isAbsent || performance.now() > endMs || (await holderOf(directory)) === undefined) throw error
+    }
+  }
+}
+
+async function holderOf(directory: string): Promise<number | undefined> {
+  const journal = join(directory, 'ownership')
+  return existsSync(join(journal, 'lock')) ? (await import('@dwcp/native-rdma')).lockOwner(journal) : undefined
+}
+
 async function whyNoSocket(directory: string, cause: unknown): Promise<string> {
   if (isSystemError(cause, 'EACCES', 'EPERM')) return `this user may not ask the node in ${directory}: type the command as the node's user`
-  const journal = join(directory, 'ownership')
-  const pid = existsSync(join(journal, 'lock')) ? await (await import('@dwcp/native-rdma')).lockOwner(journal) : undefined
+  const pid = await holderOf(directory)
   if (pid === undefined) return `no node runs in ${directory}: start one with dwcp node, or give the --dir of one that runs`
   return `process ${pid} has a node in ${directory} that cannot be asked: it is starting or closing, or an application has started it without "control: true"`
 }

@@ -119,14 +119,14 @@ export function createLinks(parts: {
   // A workload waits for these probes, and its encoder needs only a first rate. On a far link a probe would end within TCP's slow start,
   // and the encoder would plan with that rate.
   const needsProbe = (peer: NodeId): boolean =>
-    isUncertain(peer) && (used.get(peer) !== 'state' || (!isInMemory(peer) && !isFar(peer) && estimates.get(peer)?.mayBeFast !== false))
+    isUncertain(peer) && (used.get(peer) !== 'state' || (estimates.get(peer)?.mayBeFast !== false && !isInMemory(peer) && !isFar(peer)))
   const isInMemory = (peer: NodeId): boolean => watched?.carrier(peer) === 'shared-memory'
   // A slow probe through shared memory shows a busy host, and no slow link.
   const mode = (peer: NodeId): NetworkMode => forced ?? (isInMemory(peer) ? 'datacenter' : (classifiers.get(peer)?.mode ?? 'hybrid'))
   const transportMode = (peer: NodeId): NetworkMode => {
     if (isV1()) return 'datacenter'
-    const isLan = forced === undefined && (estimates.get(peer)?.bytesPerSecond ?? 0) >= LAN_BYTES_PER_SECOND && !isFar(peer)
-    return isLan && mode(peer) === 'internet' ? 'hybrid' : mode(peer)
+    if (forced !== undefined || mode(peer) !== 'internet') return mode(peer)
+    return (estimates.get(peer)?.bytesPerSecond ?? 0) >= LAN_BYTES_PER_SECOND && !isFar(peer) ? 'hybrid' : 'internet'
   }
   const applyMode = (peer: NodeId): void => {
     setBounded(applied, peer, mode(peer))

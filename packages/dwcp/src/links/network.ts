@@ -152,7 +152,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const advertised = new OwnAddress(told, { contacts: resolved.flat(), listensOnIPv6: isIPv6(bound.host) })
   const homes = own(new Homes({ transport, peers, advertised, isMember, dial: (peer) => greetings.dial(peer), clock, logger }))
   greetings.follow((peer) => homes.meet(peer))
-  const isConnected = (peer: NodeId): boolean => transport.sessionStats(peer) !== undefined
+  const isConnected = (peer: NodeId): boolean => transport.carrier(peer) !== undefined
   const others = (): readonly Pick<Address, 'host'>[] => [
     ...resolved.flat().filter((contact) => !isLoopback(contact)),
     ...[...greetings.fleets.keys()].flatMap((peer) => peers.lookup(peer)).filter((address) => !contacts.includes(address)),

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished } from 'vitest'
-import type { DurableStatus } from '../../src/index.ts'
+import type { DurableStatus, NodeOptions } from '../../src/index.ts'
 import { openRelay, type Relay } from '../group/relay.ts'
 import { openSite, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -18,7 +18,7 @@ export interface Trio {
   passedBytes(): number
 }
 
-export async function openTrio(definition: Record<string, unknown> = {}): Promise<Trio> {
+export async function openTrio(definition: Record<string, unknown> = {}, options: Partial<NodeOptions> = {}): Promise<Trio> {
   const ports = await Promise.all(NAMES.map(() => reservePort()))
   const relays: { readonly ends: readonly string[]; readonly relay: Relay }[] = []
   const open = async (id: string, index: number): Promise<Site> => {
@@ -34,6 +34,7 @@ export async function openTrio(definition: Record<string, unknown> = {}): Promis
       listen: { host: '127.0.0.1', port: ports[index] as number },
       peers,
       group: { cluster: 'kept', members: NAMES, electionTimeoutMs: 500, heartbeatMs: 50 },
+      ...options,
     }
     return openSite(id, { definition: { disks: [{ size: '64MiB' }], ports: [], ...definition }, node })
   }

@@ -32,7 +32,8 @@ describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('
   })
 
   test.each([false, true])('carries the disk of a durable machine to a new keeper, unless it fails: %s', async (failsToReceive) => {
-    const { named, sites } = await openTrio({ disks: [{ size: '64MiB', base: 'base.raw' }] })
+    // A busy host makes the relays slow, and a link that is measured as slow gets no pipe.
+    const { named, sites } = await openTrio({ disks: [{ size: '64MiB', base: 'base.raw' }] }, { mode: 'datacenter' })
     const [a] = sites
     await writeFile(join(a.definitions, 'base.raw'), randomBytes(48 << 20))
     pipes.failsToReceive = failsToReceive

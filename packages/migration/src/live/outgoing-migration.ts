@@ -123,11 +123,11 @@ export class OutgoingMigration {
   async #sendState(grant: Grant, signal: AbortSignal): Promise<CompletedTransfer> {
     const { linkNamed, logger } = this.#context
     const { workload } = this.#parts
-    // The link is measured while the target prepares. If it has no session yet, the second call measures it.
-    const classified = Promise.resolve(linkNamed?.(this.to)).catch(() => undefined)
     const manifest = await this.#describe()
     const migration = crypto.randomUUID()
     const preparing = this.#prepare(grant, manifest, migration, signal)
+    // The link is measured while the target prepares. If it has no session yet, the second call measures it.
+    const classified = Promise.resolve(linkNamed?.(this.to)).catch(() => undefined)
     using lanes = new OutgoingLanes(this.#context, { workload, manifest, to: this.to, migration }, classified)
     const first = await preparing
     await linkNamed?.(this.to)

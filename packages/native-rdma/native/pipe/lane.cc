@@ -2,6 +2,7 @@
 
 #include <netinet/in.h>
 #include <netinet/tcp.h>
+#include <poll.h>
 #include <sys/ioctl.h>
 #include <sys/socket.h>
 
@@ -24,9 +25,8 @@ constexpr size_t kMaxBodyBytes = kBatchPages * kListedBytes + kBatchBytes;
 constexpr size_t kOwnCheckedBytes = 12;
 constexpr size_t kCheckedHeadBytes = 16;
 
-// While less than this waits in the socket, the link would run dry during packing. With more there is time for LZ4, and then for zstd.
+// While less than this waits in the socket, the link would run dry during packing.
 constexpr uint32_t kLz4BacklogBytes = 16 << 10;
-constexpr uint32_t kZstdBacklogBytes = 128 << 10;
 constexpr int kZstdLevel = 1;
 // A receiver whose window is full and this small has stopped reading.
 constexpr uint32_t kClosedWindowBytes = 64 << 10;
@@ -99,7 +99,9 @@ PackMethod Lane::ChooseMethod() const {
   const bool is_window_full = length == sizeof(info) && (uint64_t{info[kSegmentsUnderWay]} + 1) * info[kSegmentBytes] > info[kWindowBytes];
   const bool is_receiver_behind = is_window_full && info[kWindowBytes] < kClosedWindowBytes;
   if (info[kUnsentBytes] < kLz4BacklogBytes || is_receiver_behind) return PackMethod::kRaw;
-  return info[kUnsentBytes] < kZstdBacklogBytes ? PackMethod::kLz4 : PackMethod::kZstd;
+  // Only a full socket has enough work for the link while zstd runs.
+  pollfd polled = {socket_.fd(), POLLOUT, 0};
+  return poll(&polled, 1, 0) == 0 ? PackMethod::kZstd : PackMethod::kLz4;
 #else
   return may_pack_ ? PackMethod::kLz4 : PackMethod::kRaw;
 #endif

@@ -181,7 +181,7 @@ export interface WorkloadTarget {
   sink?(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink | undefined>
   /** Up to 8 words of up to 16 small letters for what it takes beyond the version of its format. The export of a migration learns them. */
   readonly extensions?: readonly string[]
-  /** @deprecated since 3.2 — it has no effect; use {@link WorkloadTarget.sink}. */
+  /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */
   readonly borrowsPages?: boolean
   /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */
   sync?(): Promise<void>

@@ -1,4 +1,4 @@
-import { sleep } from '@dwcp/base'
+import { sleep, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type Workload, type WorkloadTarget } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import type { DurableParts } from './durable-parts.js'
@@ -43,7 +43,7 @@ export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arr
     get former() {
       return target.former
     },
-    ...(target.extensions && { extensions: target.extensions }),
+    ...withoutUndefined({ borrowsPages: target.borrowsPages, extensions: target.extensions }),
     async prepare(manifest) {
       try {
         requireSource()

@@ -12,6 +12,7 @@ import {
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'
+import { releaseBody } from '@dwcp/native-rdma/memory'
 import { type MigrationContext, untilAnswered } from './migration-context.js'
 import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
 import { decodePipeRun, PIPE_EXTENSION } from './pipe-frame.js'
@@ -133,7 +134,8 @@ export class IncomingMigration {
     const target = this.#target
     const place = decoder.place?.bind(decoder)
     const memoryOf = target.memory?.bind(target)
-    const decode = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : decoder.decode.bind(decoder)
+    const read = (target.borrowsPages && decoder.view?.bind(decoder)) || decoder.decode.bind(decoder)
+    const decode = place && memoryOf ? (frame: Uint8Array) => place(frame, memoryOf) : read
     const { signal } = this.#abort
     const pipe = this.#pipe
     for await (const frame of untilAborted(frames, signal)) {
@@ -143,6 +145,9 @@ export class IncomingMigration {
         if (chunk.kind === 'final') expected.push(chunk.digest)
         yield chunk
       }
+      // V8 would collect all garbage for each 64 MiB of these.
+      const borrowed = target.borrowsPages ? chunks.flatMap((chunk) => (chunk.kind === 'pages' ? [chunk.bytes, frame] : [])) : []
+      for (const bytes of borrowed) if (bytes.length > 0) releaseBody(bytes)
       this.#takenFrames++
       this.heard()
       this.#progress.notify()
@@ -265,7 +270,7 @@ export async function openStateStream(
 ): Promise<void> {
   const found: StateReceiver[] = []
   const pieces = withCallback(object.stream, () => found[0]?.heard())
-  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES)
+  const frames = readFrames(pieces, maxFrameBytes, MAX_HEADER_BYTES, releaseBody)
   const first = await frames.next()
   if (first.done) throw new DwcpError('ERR_MIGRATION_PROTOCOL', 'the state stream ended before its header')
   const migration = find(new TextDecoder().decode(first.value))

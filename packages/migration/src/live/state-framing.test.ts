@@ -1,3 +1,4 @@
+import { Readable } from 'node:stream'
 import fc from 'fast-check'
 import { describe, expect, test } from 'vitest'
 import { frameHeader, readFrames } from './state-framing.ts'
@@ -20,6 +21,15 @@ async function collect(stream: AsyncIterable<Uint8Array>): Promise<Uint8Array[]>
 }
 
 describe('the state stream', () => {
+  test('needs a piece no more once it has said that it is copied', async () => {
+    const frame = Uint8Array.from({ length: 30 }, (_, index) => index)
+    const parts = [frameHeader(frame), frame.slice(0, 20), frame.slice(20), frameHeader(frame), frame.slice()]
+    const detach = ({ buffer }: Uint8Array): void => void structuredClone(buffer, { transfer: [buffer as ArrayBuffer] })
+    const frames = await collect(readFrames(Readable.from(parts), 50, 50, detach))
+    expect(frames.map((each) => [...each])).toEqual([[...frame], [...frame]])
+    expect(parts.map(({ length }) => length)).toEqual([4, 0, 0, 4, 30])
+  })
+
   test('gives back the frames, however the stream was cut', () =>
     fc.assert(
       fc.asyncProperty(fc.array(fc.uint8Array({ maxLength: 50 })), fc.array(fc.nat(20)), async (frames, cuts) => {

@@ -11,6 +11,7 @@ export function frameHeader(frame: Uint8Array): Uint8Array {
 
 /**
  * Splits a byte stream into its frames, in whatever pieces it arrives.
+ * @param onCopied - Gets each piece that was wholly copied into a longer frame, and is no longer read.
  * @throws `ERR_MIGRATION_PROTOCOL` if a frame is longer than `maxFrameBytes`, or the first one longer than `maxFirstBytes` (before
  * memory is taken for it), or if the stream ends inside a frame.
  */
@@ -18,6 +19,7 @@ export async function* readFrames(
   stream: AsyncIterable<Uint8Array>,
   maxFrameBytes: number,
   maxFirstBytes: number = maxFrameBytes,
+  onCopied?: (piece: Uint8Array) => void,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   let limitBytes = maxFirstBytes
   const header = new Uint8Array(LENGTH_BYTES)
@@ -47,6 +49,7 @@ export async function* readFrames(
         const part = piece.subarray(at, at + left)
         frame.set(part, frameFilled)
         frameFilled += part.length
+        if (part.length === piece.length) onCopied?.(piece)
         if (frameFilled < length) break
         yield frame
         frame = undefined

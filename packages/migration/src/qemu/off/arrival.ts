@@ -8,6 +8,7 @@ import { OffTarget } from './off-target.js'
 
 /** Receives a machine, whether it is on or off, and gives its disks their next generation. */
 export class Arrival implements HostingTarget {
+  readonly borrowsPages = true
   readonly #site: MachineSite
   readonly #running: MachineTarget
   #target: MachineTarget | OffTarget

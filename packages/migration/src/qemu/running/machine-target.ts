@@ -50,6 +50,7 @@ const LAST_WORDS_MS = 1_000
 export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
   former: Digest | undefined
+  readonly borrowsPages = true
   readonly extensions: readonly string[] = [CONSOLE_EXTENSION]
   readonly #site: MachineSite
   readonly #connections = new AbortController()

@@ -21,6 +21,8 @@ import {
 const MAX_DEVICE_BYTES = 60 << 20
 const FOOTER_BYTES = 5
 const ADDRESS_BYTES = 8
+const SAME_BLOCK_ZERO = PAGE_FLAG.sameBlock | PAGE_FLAG.zero
+const SAME_BLOCK_FULL = PAGE_FLAG.sameBlock | PAGE_FLAG.full
 
 /**
  * Turns QEMU's migration stream into chunks: `head` first, then `section` or `run` until `isAtDevices`, then `flush` and `devices`. It reads
@@ -150,17 +152,35 @@ export class StreamReader {
         const name = bytes.toString('latin1', input.at + ADDRESS_BYTES + 1, input.at + contentAt)
         this.#block = this.head.blocks.find((block) => block.name === name)
       }
-      const address = bytes.readUIntBE(input.at + 1, ADDRESS_BYTES - 2)
-      const index = bytes.readUInt8(input.at) === 0 ? Math.floor(address / (PAGE_BYTES >> 8)) : Number.POSITIVE_INFINITY
-      if (this.#block === undefined || index >= this.#block.pages) throw unknownInStream('a page outside of its blocks')
-      const content = bytes.subarray(input.at + contentAt, input.at + length)
-      if (kind === PAGE_FLAG.full) {
-        batch.add(this.#block.firstPage + index, content)
-        this.#readPages++
-      } else if (content[0] === 0) batch.addZeros(this.#block.firstPage + index)
-      else throw unknownInStream('a page that is filled with another byte than zero')
-      input.at += length
+      if (this.#block === undefined) throw unknownInStream('a page outside of its blocks')
+      input.at = this.#takeRun(new DataView(bytes.buffer, bytes.byteOffset, bytes.length), input.at, contentAt, this.#block, batch)
     }
     return 'full'
+  }
+
+  /**
+   * Takes the page at `start`, and those of the same block that follow whole in `view`. Each move begins with cold code, so this
+   * loop is kept free of rare cases: V8 would compile it again for each of them.
+   *
+   * @returns where the pages end
+   */
+  #takeRun(view: DataView, start: number, firstContentAt: number, { firstPage, pages }: RamBlock, batch: PageBatch): number {
+    const lastStart = view.byteLength - ADDRESS_BYTES - PAGE_BYTES
+    // Bounded by the length of the view.
+    for (let at = start, contentAt = start + firstContentAt; ; contentAt = at + ADDRESS_BYTES) {
+      const index = view.getUint32(at) * 2 ** 20 + view.getUint16(at + 4) * 16 + (view.getUint8(at + 6) >> 4)
+      if (index >= pages) throw unknownInStream('a page outside of its blocks')
+      if (view.getUint8(at + 7) & PAGE_FLAG.full) {
+        batch.add(firstPage + index, new Uint8Array(view.buffer, view.byteOffset + contentAt, PAGE_BYTES))
+        this.#readPages++
+        at = contentAt + PAGE_BYTES
+      } else {
+        if (view.getUint8(contentAt) !== 0) throw unknownInStream('a page that is filled with another byte than zero')
+        batch.addZeros(firstPage + index)
+        at = contentAt + 1
+      }
+      const flags = at > lastStart || batch.isFull ? 0 : view.getUint16(at + 6) & (PAGE_BYTES - 1)
+      if (flags !== SAME_BLOCK_ZERO && flags !== SAME_BLOCK_FULL) return at
+    }
   }
 }

@@ -74,9 +74,11 @@ export class LinkAdvice implements Disposable {
     session.sender.scheduler.advise(...advice)
     // An advisor that limits nothing, and that tells of its changes, need not wake an idle node.
     if (onRates && advice.every(({ size }) => size === 0)) return
-    this.#advising ??= this.#clock.after(ADVICE_MS, () => {
-      this.#advising = undefined
-      for (const [each, { session }] of this.#links) if (this.#isAdvised(each)) this.#advise(each, session)
-    })
+    this.#advising ??= this.#clock.after(ADVICE_MS, () => this.#adviseAll())
+  }
+
+  #adviseAll(): void {
+    this.#advising = undefined
+    for (const [link, { session }] of this.#links) if (this.#isAdvised(link)) this.#advise(link, session)
   }
 }

@@ -26,6 +26,7 @@ export async function callNode(directory: string): Promise<ControlCaller> {
 
 /** Calls a node that may still be starting, as one does that has just logged its first lines. @throws `ERR_CLI_NO_NODE` */
 export async function callStartingNode(directory: string): Promise<ControlCaller> {
+  // Bounded by START_WAIT_MS.
   for (const endMs = performance.now() + START_WAIT_MS; ; await delay(START_POLL_MS)) {
     try {
       return await callNode(directory)

@@ -44,19 +44,18 @@ export interface ReachedNode extends Disposable {
 
 const reached = (directory: string, caller: ControlCaller): ReachedNode => ({ directory, caller, [Symbol.dispose]: () => caller.close() })
 
-export const reachNode = async (directory: string): Promise<ReachedNode> => reached(directory, await callNode(directory))
+export const reachNode = async (directory: string): Promise<ReachedNode> => reached(directory, await callStartingNode(directory))
 
 /** Connects to the nodes in `directories`, or to all running nodes of this user. Close each afterwards. */
 export async function reachNodes(directories: readonly string[]): Promise<readonly ReachedNode[]> {
-  if (directories.length > 0)
-    return Promise.all(directories.map(async (directory) => reached(directory, await callStartingNode(directory))))
+  if (directories.length > 0) return Promise.all(directories.map(reachNode))
   const root = stateRoot()
   const names = await readdir(root).catch(() => [])
   const found: ReachedNode[] = []
   for (const name of names.slice(0, MAX_FOLDERS)) {
     // The socket of a dead node refuses the connection. Such a node is skipped.
-    const node = await reachNode(join(root, name)).catch(() => undefined)
-    if (node !== undefined) found.push(node)
+    const caller = await callNode(join(root, name)).catch(() => undefined)
+    if (caller !== undefined) found.push(reached(join(root, name), caller))
   }
   return found
 }

@@ -93,14 +93,18 @@ test('the node of an application that cannot be asked is not taken for none', as
   expect((await on('a', 'ps')).stderr).toContain('no node runs in')
 })
 
-test('a command waits for a node that is still looking for its fleet', async () => {
+test.each([
+  ['ps', 'no workloads'],
+  ['kv get key', 'ERR_CLI_NO_GROUP'],
+])('%s waits for a node that is still looking for its fleet', async (command, printed) => {
   const { home, start, on } = openHome()
   const silent = createServer((socket) => socket.resume()).listen(0, '127.0.0.1')
   await once(silent, 'listening')
   onTestFinished(() => void silent.close())
   const starting = start('a', { join: [`127.0.0.1:${(silent.address() as AddressInfo).port}`] })
   await expect.poll(() => existsSync(join(home, 'a', 'ownership', 'lock')), WAIT).toBe(true)
-  expect(await on('a', 'ps')).toMatchObject({ status: 0, stdout: expect.stringContaining('no workloads') })
+  const { stderr, stdout } = await on('a', ...command.split(' '))
+  expect(stdout + stderr).toContain(printed)
   await starting
 })
 

@@ -177,7 +177,7 @@ test('each damage to a backup is refused before anything changes, and the author
     for (const damage of [rmSync, flip, (path: string) => truncateSync(path, statSync(path).size >> 1)]) {
       cpSync(to, from, { recursive: true })
       damage(join(from, name))
-      await fails(call(empty, 'restore', { from }), id, 'ERR_CONTROL_BACKUP_DAMAGED')
+      await fails(call(empty, 'restore', { from }), name.endsWith('manifest.json') ? id : name, 'ERR_CONTROL_BACKUP_DAMAGED')
     }
   await fails(call(a, 'drill', { from }), 'workload/cart', 'ERR_CONTROL_BACKUP_DAMAGED')
   expect(a.control.stats().backups).toContainEqual({ kind: 'drill', tenant: '', hasFailed: true, succeededMs: 0 })

@@ -6,7 +6,7 @@ import { dirname, join } from 'node:path'
 import { asError, codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import type { BackupAccess } from '@dwcp/core'
 import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/delta'
-import type { StoredBytes } from '@dwcp/interface'
+import { isDwcpError, type StoredBytes } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
 
@@ -79,23 +79,27 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   const { signal } = hashing
   const file = fileOf(part.name)
   const path = join(part.base === undefined ? join(root, id) : scratch, file)
+  const [whole, changes] = [join(part.base ?? id, file), join(id, `${file}.delta`)]
+  let reading = whole
   try {
-    if (part.base !== undefined && part.baseDigest !== undefined) {
-      const [whole, changes] = [join(root, part.base, file), join(root, id, `${file}.delta`)]
-      await verify(digestOfFile(whole, hashing), part.baseDigest)
-      await verify(digestOfFile(changes, hashing), part.digest)
-      return [whole, changes]
-    }
     if (part.base === undefined) await verify(digestOfFile(path, hashing), part.digest)
-    else {
-      await using base = await fileBase(join(root, part.base, file))
-      const pieces = createDeltaDecoder().decode(readPieces(join(root, id, `${file}.delta`)), { base, signal })
+    else if (part.baseDigest !== undefined) {
+      await verify(digestOfFile(join(root, whole), hashing), part.baseDigest)
+      reading = changes
+      await verify(digestOfFile(join(root, changes), hashing), part.digest)
+      return [join(root, whole), join(root, changes)]
+    } else {
+      await using base = await fileBase(join(root, whole))
+      reading = changes
+      const pieces = createDeltaDecoder().decode(readPieces(join(root, changes)), { base, signal })
       await verify(digestOf(written(path, pieces), signal), part.digest)
     }
     return [path]
   } catch (error) {
     if (signal.aborted || isSystemError(error, 'ENOSPC', 'EDQUOT', 'EACCES')) throw error
-    throw damaged(id, `${part.name}: ${messageOf(error)}`)
+    // The decoder's own words speak of streams and baselines.
+    if (isDwcpError(error, 'ERR_HDE_BASELINE_MISSING')) throw damaged(id, `${part.name}: ${changes} does not fit ${whole}: one has changed`)
+    throw damaged(id, `${part.name}: ${reading}: ${isDwcpError(error, 'ERR_HDE_CORRUPT') ? 'it is no sound delta' : messageOf(error)}`)
   }
 }
 

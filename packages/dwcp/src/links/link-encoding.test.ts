@@ -36,3 +36,18 @@ test.each<[string, Link, string, number | undefined]>([
   })
   expect([encoding.profile('b', imageBytes), encoding.shareBytesPerSecond('b')]).toEqual([profile, bytesPerSecond])
 })
+
+test.each<[string, number, boolean, boolean]>([
+  ['a gigabit LAN that a busy host has measured', 40e6, true, true],
+  ['a LAN of 100 Mbit/s', 12e6, true, false],
+  ['a far gigabit', GIGABIT, false, false],
+])('whether a pipe is used: %s', (_, probed, isNear, isPiped) => {
+  const { outrunsDeltas } = linkEncoding({
+    links: { isNear: () => isNear, mode: () => 'internet', isInMemory: () => false, estimatedBytesPerSecond: () => probed },
+    advisor: { forecast: () => ({ shareBytesPerSecond: { p50: 0 } }) } as unknown as RateAdvisor,
+    clock: { monotonicMs: () => 0 },
+    forced: undefined,
+    keepableBytes: 4 * GIB,
+  })
+  expect(outrunsDeltas('b')).toBe(isPiped)
+})

@@ -18,6 +18,8 @@ export interface LinkEncoding extends Required<Pick<CodecOptions, 'profile' | 's
   readonly outrunsDeltas: (link: LinkId) => boolean
 }
 
+/** An encoder needs the whole processor to keep up with this rate. A busy host also measures a gigabit as less than 50 MB/s. */
+const PIPE_BYTES_PER_SECOND = 20e6
 /** Encoders ask several times for each batch, and links are sampled once a second. */
 const FORECAST_REUSE_MS = 100
 
@@ -52,7 +54,7 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
     outrunsDeltas: (link) =>
       forced !== undefined || rateOf(link) === 0
         ? links.mode(link) === 'datacenter'
-        : rateOf(link) >= LAN_BYTES_PER_SECOND && links.isNear(link),
+        : rateOf(link) >= PIPE_BYTES_PER_SECOND && links.isNear(link),
     // The profile `datacenter` packs nothing without a rate.
     shareBytesPerSecond: (link) => [rateOf(link)].find((rate) => rate > 0 && Number.isFinite(rate)),
   }

@@ -151,6 +151,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… processor time of both nodes, beside that of both QEMUs', ...MACHINE_FILES, metric: 'processor time' },
     { what: "… the main loops' share of that", ...MACHINE_FILES, metric: "main loops' share" },
     { what: '… time with TLS', ...MACHINE_TLS, metric: 'time' },
+    { what: 'A disk with 4 GiB over loopback', suite: 'machines', case: 'disk with 4 GiB', metric: 'time' },
     { what: 'A guest that rewrites its memory twice as fast as 1 Gbit/s carries it', ...MACHINE_BUSY, metric: 'time' },
     { what: '… the work that it loses', ...MACHINE_BUSY, metric: 'lost work' },
     { what: 'The pause of 128 MiB with a thin disk of 8 TiB', suite: 'machines', case: 'thin disk of 8 TiB', metric: 'first move: pause' },

@@ -1,3 +1,4 @@
+import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
 import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
@@ -32,6 +33,11 @@ export const STACK_MB = 32
 /** A worker's objects die young. With V8's default, the garbage from checking a large module would keep 4 MiB more for a long time. */
 const YOUNG_HEAP_MB = 3
 const LIMIT_POLL_MS = 1000
+/**
+ * Node 20 aborts the whole process if a worker ends while V8 still optimises its code, and its memory has just grown past what starts a
+ * collection. A worker that has only been filled is in that state, so it first gets time to finish.
+ */
+const FILLED = { leastBytes: 8 << 20, settleMs: 200 } as const
 
 /**
  * The options of one request to a program.
@@ -75,6 +81,8 @@ export class WorkerThread {
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
+  /** Whether a large memory has been loaded, and its program has not been let run. */
+  #isOnlyFilled = false
   /** The requests of this turn of the event loop. */
   #requests = new ByteWriter()
   readonly #hatch = new Hatch()
@@ -112,6 +120,7 @@ export class WorkerThread {
   load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
     const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
     const paging = { directory, image }
+    this.#isOnlyFilled = setup.memoryBytes >= FILLED.leastBytes
     return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking, paging })
   }
 
@@ -125,6 +134,7 @@ export class WorkerThread {
       signal?.throwIfAborted()
       if (this.#dead !== undefined) throw this.#dead
       const id = ++this.#lastId
+      if (name === 'run') this.#isOnlyFilled = false
       const command: Command<Name> = { id, name, value }
       this.#postRequests()
       this.#post(command, transfer)
@@ -178,6 +188,7 @@ export class WorkerThread {
   async terminate(end: WorkloadEnd): Promise<void> {
     if (end.kind === 'failed') this.#logFailure(end.error.message)
     this.#end(end)
+    if (this.#isOnlyFilled && this.#calls.size === 0 && this.#dead === undefined) await delay(FILLED.settleMs)
     await this.#worker.terminate()
     await this.#exited
   }

@@ -23,7 +23,7 @@ const fillWith = (seed: number) => async (image: BaselineImage) => {
 
 /** How many pages of this content the lent baseline has. It is undefined if there is none. */
 async function lentPages(codec: PageCodec, seed: number, of: { workload: string; regions: Region[] } = job): Promise<number | undefined> {
-  const image = (await codec.lendBaseline?.(of)) as PageImage | undefined
+  const image = (await codec.takeBaseline?.(of)) as PageImage | undefined
   const pages = await image?.countKnown(contentOf(seed), PAGE_BYTES)
   image?.close()
   return pages
@@ -34,7 +34,7 @@ describe.runIf(pipeBackend().kind === 'native')('a baseline that a pipe has made
     await using codec = createCodec()
     expect(await lentPages(codec, 1)).toBeUndefined()
     await codec.makeBaseline?.(wanted, fillWith(1))
-    const copy = (await codec.lendBaseline?.(job)) as BaselineImage
+    const copy = (await codec.takeBaseline?.(job)) as BaselineImage
     await fillWith(2)(copy)
     copy.close()
     expect([await lentPages(codec, 1), await lentPages(codec, 2)]).toEqual([PAGES, 0])

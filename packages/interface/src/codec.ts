@@ -71,8 +71,8 @@ export interface StateCodec {
     readonly keepsImage?: boolean
   }): Encoder
   decoder(options: { readonly workload: string; readonly regions: readonly Region[]; readonly limits?: DecodeLimits }): Decoder
-  /** Returns a copy of the newest baseline of this workload that fits the regions, for a pipe. The caller closes it. */
-  lendBaseline?(options: { readonly workload: string; readonly regions: readonly Region[] }): Promise<BaselineImage | undefined>
+  /** Hands the newest baseline of this workload that fits the regions to a pipe. The caller closes it. Only a store still has it then. */
+  takeBaseline?(options: { readonly workload: string; readonly regions: readonly Region[] }): Promise<BaselineImage | undefined>
   /**
    * Lets `fill` write to an empty image, and keeps that as a baseline which only this node has. It does nothing if `lengthBytes` of content
    * are more than can be kept, or than is worth keeping for this link. `link` is undefined within one host.

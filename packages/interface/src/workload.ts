@@ -163,8 +163,13 @@ export type StateChunk =
 
 /** Receives one workload. Nothing of it runs before `start`; `discard` frees what has arrived. */
 export interface WorkloadTarget {
-  /** Reserves what the manifest asks for, or throws `ERR_MIGRATION_UNSUPPORTED` with the reason. */
-  prepare(manifest: WorkloadManifest): Promise<void>
+  /**
+   * Reserves what the manifest asks for, or throws `ERR_MIGRATION_UNSUPPORTED` with the reason.
+   *
+   * @param onLikely - A target that takes long may call this when `former` is known and a refusal has become unlikely. The source then
+   * begins its export, and what that sends waits until this resolves.
+   */
+  prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void>
   /** Receives the whole state. Resolves to its digest, computed from the bytes that arrived. */
   import(chunks: AsyncIterable<StateChunk>): Promise<Digest>
   /** The digest of a state in which the workload has left this node before, if that state is still here. It is known after `prepare`. */

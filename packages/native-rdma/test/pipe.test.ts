@@ -174,12 +174,16 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
     for (const page of [0, 150, PAGES - 1]) pageOf(from.bytes, page).fill(1)
     pageOf(from.bytes, 7).fill(0)
     const ends = await pipes({ lanes: 2, isSealed })
-    // Only the first transfer begins with the offer, which has 20 bytes for a page.
-    for (const mostBytes of [40_000, 20_000]) {
+    // The offer has 20 bytes for a page. The first transfer uses the baseline up.
+    for (const [unchanged, mostBytes] of [
+      [PAGES - 103, 40_000],
+      [0, PAGES * PAGE_BYTES],
+    ] as const) {
       const sums = await carry(ends, memorySource(from), memorySink(to), { baseline: { image } })
       expect(to.bytes.equals(from.bytes)).toBe(true)
-      expect(sums).toMatchObject({ zero: 100, unchanged: PAGES - 103, full: 3 })
+      expect(sums).toMatchObject({ zero: 100, unchanged, full: PAGES - 100 - unchanged })
       expect(sums.wireBytes).toBeLessThan(mostBytes)
+      expect(image.lengthBytes).toBeLessThan((PAGES * PAGE_BYTES) / 10)
       to.bytes.fill(9)
     }
     const sums = await carry(await pipes({ isSealed }), memorySource(from), memorySink(to), { baseline: { image: undefined } })

@@ -1,3 +1,4 @@
+import { endianness } from 'node:os'
 import type { NetworkMode } from '@dwcp/interface'
 import { DISTRIBUTION_OUTPUTS, HORIZONS } from './forecast-distribution.js'
 import { INPUTS } from './link-history.js'
@@ -20,7 +21,7 @@ export interface Model {
 /** @throws `RangeError` if the weights belong to another version of the network */
 function loadModel({ stretches, weights }: TrainedWeights): Model {
   const bytes = Buffer.from(weights, 'base64')
-  const values = new Float32Array(bytes.length / 4).map((_, at) => bytes.readFloatLE(4 * at))
+  const values = new Float32Array(new Uint8Array(endianness() === 'LE' ? bytes : bytes.swap32()).buffer)
   return { lstm: new Lstm(SHAPE, values), stretches }
 }
 

@@ -7,17 +7,26 @@ import type { FleetRecord, NodeMetadata, Warning } from './fleet-messages.js'
 import type { FleetWorkload } from './fleet-types.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
 
-/** How long changes are collected. Most migrations over fast links are over by then, and don't share the disk with their own news. */
+/** How long changes are collected. */
 const COLLECT_MS = 200
+/** News waits this long for a migration. Most over fast links end by then, and don't share the processor with their own news. */
+const MIGRATION_WAIT_MS = 1_500
 /** Rates change without an event, so they are compared this often. */
 const COMPARE_MS = 2_000
 /** A rate is published again when it differs by this factor. */
 const RATE_CHANGE_RATIO = 1.25
 const FORECAST_MS = 10_000
 
+interface PublisherParts extends FleetViewParts {
+  readonly view: FleetView
+  readonly logger: Logger
+  /** Whether a workload is migrating from or to this node. */
+  readonly isMigrating: () => boolean
+}
+
 /** Tells the fleet of this node's room, workloads and links. It writes and sends nothing while they stay the same, or nobody listens. */
 export class Publisher implements Disposable {
-  readonly #parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }
+  readonly #parts: PublisherParts
   /** Undefined at first, since the metadata may have changed after gossip began. */
   #metadata: NodeMetadata | undefined
   #records: FleetRecords = new Map()
@@ -27,8 +36,10 @@ export class Publisher implements Disposable {
   #timer: Disposable | undefined
   #isCollecting = false
   #isClosed = false
+  /** Since when each due publication has found a migration in progress. */
+  #migratingSinceMs: number | undefined
 
-  constructor(parts: FleetViewParts & { readonly view: FleetView; readonly logger: Logger }) {
+  constructor(parts: PublisherParts) {
     this.#parts = parts
     const { self } = parts.network.transport
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
@@ -49,6 +60,12 @@ export class Publisher implements Disposable {
     if (this.#isCollecting) return
     this.#isCollecting = true
     this.#schedule(COLLECT_MS)
+  }
+
+  /** Publishes when the work at hand is done, such as telling a source that its workload runs here. */
+  publishNext(): void {
+    this.#isCollecting = true
+    this.#schedule(0, () => this.publish())
   }
 
   publish(): void {
@@ -79,9 +96,16 @@ export class Publisher implements Disposable {
     for (const each of [this.#timer, ...this.#listeners]) each?.[Symbol.dispose]()
   }
 
-  #schedule(delayMs: number): void {
+  #schedule(delayMs: number, task = (): void => this.#publishWhenDue()): void {
     this.#timer?.[Symbol.dispose]()
-    if (!this.#isClosed) this.#timer = this.#parts.clock.after(delayMs, () => this.publish())
+    if (!this.#isClosed) this.#timer = this.#parts.clock.after(delayMs, task)
+  }
+
+  #publishWhenDue(): void {
+    const nowMs = this.#parts.clock.monotonicMs()
+    this.#migratingSinceMs = this.#parts.isMigrating() ? (this.#migratingSinceMs ?? nowMs) : undefined
+    if (nowMs - (this.#migratingSinceMs ?? Number.NEGATIVE_INFINITY) < MIGRATION_WAIT_MS) this.#schedule(COLLECT_MS)
+    else this.publish()
   }
 
   #write(): void {

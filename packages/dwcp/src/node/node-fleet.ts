@@ -98,12 +98,12 @@ export function openFleet(
     },
   }
   const view = own(new FleetView(viewParts))
-  const publisher = own(new Publisher({ ...viewParts, view, logger }))
+  const publisher = own(new Publisher({ ...viewParts, view, logger, isMigrating: () => migrator.isBusy() }))
   changes.follow((change) => {
     const workload = change.kind === 'workload' ? change.workload : ''
     // Other nodes keep such a name in use while this one is gone, so they must hear at once when it comes or goes.
     if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
-    else publisher.publish()
+    else publisher.publishNext()
   })
   network.homes.changes.follow(() => publisher.publish())
   local.changes.follow(() => publisher.publish())

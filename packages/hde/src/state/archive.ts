@@ -85,11 +85,10 @@ export class BaselineArchive {
   save(workload: string, digest: Digest, image: PageImage): void {
     const isSaved = this.#parts.store.latest(nameOf(workload, digest)).length > 0
     if (this.#isClosed || isSaved || this.#parts.perWorkload === 0) return
-    this.#drop(workload)
+    this.abandon(workload)
     const [oldest] = this.#waiting.keys()
     if (oldest !== undefined && this.#waiting.size >= MAX_WAITING) this.#drop(oldest)
     this.#waiting.set(workload, { workload, digest, image: image.fork(image.regions) })
-    if (this.#writing?.workload === workload) this.#writing.stop.abort(new Error('a newer one is here'))
     this.#work ??= this.#writeAll().finally(() => {
       this.#work = undefined
     })
@@ -111,11 +110,16 @@ export class BaselineArchive {
     }
   }
 
+  /** Gives up the baseline of this workload that is not written yet, and frees its memory. */
+  abandon(workload: string): void {
+    this.#drop(workload)
+    if (this.#writing?.workload === workload) this.#writing.stop.abort(new Error('it is no longer needed'))
+  }
+
   /** Deletes the baselines of these workloads, also those that are not written yet. */
   async forget(workloads: readonly string[]): Promise<void> {
     const { store } = this.#parts
-    for (const workload of workloads) this.#drop(workload)
-    if (this.#writing && workloads.includes(this.#writing.workload)) this.#writing.stop.abort(new Error('it is forgotten'))
+    for (const workload of workloads) this.abandon(workload)
     const stored = store.latest()
     const begins = new Set(stored.length === 0 ? [] : workloads.map((workload) => nameOf(workload, '')))
     for (const { digest, name } of stored) if (begins.has(name.slice(0, name.lastIndexOf(' ') + 1))) await store.delete(digest)

@@ -77,6 +77,10 @@ export class Baselines {
     return [...new Set([...this.own(workload), ...this.#siblingsOf(workload).map((kept) => kept.digest)])]
   }
 
+  delete(workload: string, digest: Digest): void {
+    this.#drop(keyOf(workload, digest))
+  }
+
   forget(workloads: ReadonlySet<string>): void {
     for (const [key, { workload }] of this.#kept) if (workloads.has(workload)) this.#drop(key)
   }

@@ -221,9 +221,13 @@ export function createCodecOn(load: () => Promise<Kernels>, options: CodecOption
         keep: keeper(workload),
       })
     },
-    async lendBaseline(wanted) {
+    async takeBaseline(wanted) {
       checkFields('options', wanted, TRANSFER)
-      return (await firstThatFits(wanted.workload, ownOf(wanted.workload), numberPages(wanted.regions)))?.image
+      const found = await firstThatFits(wanted.workload, ownOf(wanted.workload), numberPages(wanted.regions))
+      if (found === undefined) return undefined
+      baselines.delete(wanted.workload, found.digest)
+      archive?.abandon(wanted.workload)
+      return found.image
     },
     async makeBaseline(wanted, fill) {
       checkFields('options', wanted, { ...TRANSFER, lengthBytes: numberIn({ min: 0 }) }, { link: checkString })

@@ -76,14 +76,8 @@ export class IncomingMigration {
     this.finished = this.outcome.then(() => undefined)
   }
 
-  /** The states of the workload that this node has already. Sources that do not know the entry for a former state ignore it. */
   get baselines(): readonly string[] {
-    const { extensions = [], former } = this.#target
-    return statesHeld(
-      this.#context.codec.baselines(this.workload),
-      former,
-      this.#pipe && this.#target.sink ? [...extensions, PIPE_EXTENSION] : extensions,
-    )
+    return heldBy(this.#context, { manifest: this.#manifest, target: this.#target, pipe: this.#pipe })
   }
 
   get takenFrames(): number {
@@ -250,6 +244,15 @@ export class IncomingMigration {
       )
     })
   }
+}
+
+/** The states of a workload that this node has already. Sources that do not know the entry for a former state ignore it. */
+export function heldBy(
+  { codec }: MigrationContext,
+  { manifest, pipe, target }: Omit<IncomingParts, 'from' | 'migration'>,
+): readonly string[] {
+  const { extensions = [], former } = target
+  return statesHeld(codec.baselines(manifest.workload), former, pipe && target.sink ? [...extensions, PIPE_EXTENSION] : extensions)
 }
 
 function reasonOf(error: unknown): string {

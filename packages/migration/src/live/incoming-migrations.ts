@@ -1,4 +1,4 @@
-import { LinkedAbort, onAbort } from '@dwcp/base'
+import { Deferred, LinkedAbort, onAbort } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -9,7 +9,7 @@ import {
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'
-import { IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
+import { heldBy, IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
 import { IncomingPrefetch } from './incoming-prefetch.js'
 import type { MigrationContext } from './migration-context.js'
 import {
@@ -49,6 +49,8 @@ export interface IncomingMigrationsOptions {
 interface Preparing {
   readonly migration: string
   readonly from: NodeId
+  /** What the target will probably answer. It resolves to undefined if the target does not say so ahead of time. */
+  readonly preview: Deferred<{ readonly have: readonly string[] } | undefined>
   cancel(reason: unknown): void
 }
 
@@ -71,6 +73,10 @@ export class IncomingMigrations {
     return [...this.#incoming.keys()]
   }
 
+  get isBusy(): boolean {
+    return this.#incoming.size + this.#preparing.size > 0
+  }
+
   /** Settles when the incoming migration of `workload` is over. Undefined if there is none. */
   finished(workload: WorkloadId): Promise<void> | undefined {
     return this.#incoming.get(workload)?.finished
@@ -91,6 +97,8 @@ export class IncomingMigrations {
       case 'prefetch':
         this.#context.closing.throwIfAborted()
         return this.#prefetch(principal, question)
+      case 'preview':
+        return (await findIn(this.#preparing.values(), from, question.migration).preview.promise) ?? {}
       case 'taken':
         return findIn(this.#incoming.values(), from, question.migration).takenFrames
       case 'sync':
@@ -152,7 +160,9 @@ export class IncomingMigrations {
         durableTarget && isDurable(manifest)
           ? await durableTarget({ workload, epoch, owner: from, active: true }, manifest.kind)
           : driver.target()
-      await prepareTarget(target, manifest, signal)
+      const onLikely = (): void =>
+        this.#preparing.get(workload)?.preview.resolve({ have: heldBy(this.#context, { manifest, target, pipe }) })
+      await prepareTarget(target, manifest, signal, onLikely)
       const incoming = new IncomingMigration(this.#context, { migration, from, manifest, target, pipe }, epoch, this.#options.onIncoming)
       onAbort(target.abandoned, () => incoming.cancel(target.abandoned?.reason))
       this.#incoming.set(workload, incoming)
@@ -193,7 +203,8 @@ export class IncomingMigrations {
         retryable: true,
       })
     using abort = new LinkedAbort(closing)
-    this.#preparing.set(workload, { migration, from, cancel: (reason) => abort.abort(reason) })
+    const preview: Preparing['preview'] = new Deferred()
+    this.#preparing.set(workload, { migration, from, preview, cancel: (reason) => abort.abort(reason) })
     try {
       const driver = drivers.get(kind)
       if (driver === undefined)
@@ -212,6 +223,7 @@ export class IncomingMigrations {
       return await prepare(driver, abort.signal)
     } finally {
       this.#preparing.delete(workload)
+      preview.resolve(undefined)
     }
   }
 
@@ -235,14 +247,19 @@ export class IncomingMigrations {
   }
 }
 
-async function prepareTarget(target: WorkloadTarget, manifest: WorkloadManifest, signal: AbortSignal): Promise<void> {
-  await target.prepare(manifest)
+async function prepareTarget(
+  target: WorkloadTarget,
+  manifest: WorkloadManifest,
+  signal: AbortSignal,
+  onLikely?: () => void,
+): Promise<void> {
+  await target.prepare(manifest, onLikely)
   if (!signal.aborted) return
   await target.discard()
   throw signal.reason
 }
 
-function findIn<T extends Omit<Preparing, 'cancel'>>(all: Iterable<T>, from: NodeId, migration: string): T {
+function findIn<T extends Pick<Preparing, 'from' | 'migration'>>(all: Iterable<T>, from: NodeId, migration: string): T {
   for (const each of all) if (each.migration === migration && each.from === from) return each
   throw new DwcpError('ERR_MIGRATION_CANCELLED', `this node has no incoming migration ${migration}; it was cancelled, or has ended`)
 }

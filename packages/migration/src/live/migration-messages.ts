@@ -5,7 +5,9 @@ import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from '../par
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
   | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
-  /** The same for a prefetch. The target keeps what it gets as the baseline `name`. */
+  /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. Only a target that has taken lanes knows this. */
+  | { readonly question: 'preview'; readonly migration: string }
+  /** The same as `prepare`, for a prefetch. The target keeps what it gets as the baseline `name`. */
   | { readonly question: 'prefetch'; readonly migration: string; readonly name: Digest; readonly manifest: WorkloadManifest }
   /** The answer is the number of frames that the target has taken so far. */
   | { readonly question: 'taken'; readonly migration: string }
@@ -109,6 +111,7 @@ export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
   v.variant('question', [
     v.strictObject({ question: v.literal('prepare'), migration: Name, epoch: Count, manifest: Manifest }),
     v.strictObject({ question: v.literal('prefetch'), migration: Name, name: DigestSchema, manifest: Manifest }),
+    v.strictObject({ question: v.literal('preview'), migration: Name }),
     v.strictObject({ question: v.literal('taken'), migration: Name }),
     v.strictObject({ question: v.literal('sync'), migration: Name, frames: Count }),
     v.strictObject({ question: v.literal('outcome'), workload: Name, epoch: Count }),

@@ -100,6 +100,8 @@ export interface Migrator extends AsyncDisposable {
   settled(workload: WorkloadId): Promise<void>
   /** The workloads that are migrating to this node and do not run here yet. */
   arriving(): readonly WorkloadId[]
+  /** Whether a migration from or to this node is in progress, or is being prepared. */
+  isBusy(): boolean
   /**
    * Settles when the incoming migration of `workload` is over: it runs here, or this migration will never start it. Undefined if there
    * is none.
@@ -253,6 +255,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     destination: (workload) => outgoing.get(workload)?.to,
     settled: async (workload) => void (await outgoing.get(workload)?.settled.catch(() => undefined)),
     arriving: () => incoming.workloads(),
+    isBusy: () => outgoing.size > 0 || incoming.isBusy,
     arrival: (workload) => incoming.finished(workload),
     whereabouts: (given) => askWhereabouts(context, given),
     close,

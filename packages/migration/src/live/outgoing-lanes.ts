@@ -15,6 +15,8 @@ const LEAST_BYTES = 8 << 20
 
 /** The lanes of one migration. They are opened while the target prepares, if the link is known by then. */
 export class OutgoingLanes implements Disposable {
+  /** Whether the lanes could be opened as soon as the link was known. */
+  readonly opensEarly: Promise<boolean>
   readonly #context: MigrationContext
   readonly #wanted: WantedLanes
   #opening: Promise<Lanes | undefined> | undefined
@@ -24,10 +26,8 @@ export class OutgoingLanes implements Disposable {
   constructor(context: MigrationContext, wanted: WantedLanes, classified: Promise<unknown>) {
     this.#context = context
     this.#wanted = wanted
-    void classified.then(() => {
-      // `take` tells of a failure, since a target that takes no lanes refuses them too.
-      if (!this.#isOver) this.#open().catch(() => undefined)
-    })
+    // `take` tells of a failure, since a target that takes no lanes refuses them too.
+    this.opensEarly = classified.then(async () => !this.#isOver && (await this.#open()) !== undefined).catch(() => false)
   }
 
   /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */

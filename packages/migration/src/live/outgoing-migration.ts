@@ -1,9 +1,10 @@
-import { Deferred, disposable, LinkedAbort, reportThrown } from '@dwcp/base'
+import { Deferred, disposable, LinkedAbort, reportThrown, unlessAborted } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
   isDwcpError,
   type NodeId,
+  type ObjectProgress,
   olderMessages,
   type StateCodec,
   type Workload,
@@ -17,7 +18,7 @@ import type { MigrateOptions, MigrationPhase, MigrationReport } from './migratio
 import type { MigrationTurns } from './migration-turns.js'
 import { OutgoingLanes } from './outgoing-lanes.js'
 import { PipeSender } from './pipe-sender.js'
-import { cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
+import { askHeldStates, cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
 import { watchForStall } from './stall-watch.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
 import { TargetLink } from './target-link.js'
@@ -129,7 +130,7 @@ export class OutgoingMigration {
     // The link is measured while the target prepares. If it has no session yet, the second call measures it.
     const classified = Promise.resolve(linkNamed?.(this.to)).catch(() => undefined)
     using lanes = new OutgoingLanes(this.#context, { workload, manifest, to: this.to, migration }, classified)
-    const first = await preparing
+    const first = await Promise.race([preparing, this.#preview(lanes, { manifest, migration, prepared: preparing }, signal)])
     await linkNamed?.(this.to)
     const taken = await lanes.take(first.extensions)
     try {
@@ -141,6 +142,7 @@ export class OutgoingMigration {
       const why = isOfPipe ? 'the pipe has failed' : 'the target has lost its baseline'
       logger.warn({ workload: workload.id, to: this.to, error }, `${why}; sending everything`)
       lanes[Symbol.dispose]()
+      await preparing.catch(() => undefined)
       const second = await this.#prepare(grant, await this.#describe(), crypto.randomUUID(), signal)
       return await this.#attempt(grant, { ...second, baselines: [] }, undefined, signal)
     }
@@ -155,13 +157,29 @@ export class OutgoingMigration {
     const question = { question: 'prepare', migration, epoch: grant.epoch, manifest }
     try {
       const held = await prepareTarget(this.#context, this.to, { workload: this.#parts.workload, question, signal })
-      return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest) }
+      return { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest), prepared: Promise.resolve() }
     } catch (error) {
       // A version without durable workloads gives this code for every requirement that it does not know, and names it only in its message.
       if (!isRefusal(error, 'ERR_MIGRATION_UNSUPPORTED') || !olderMessages.lacksDurable(error.message)) throw error
       const message = `${manifest.workload} is durable, and ${this.to} has a version that cannot keep it on disk: upgrade that node first`
       throw new DwcpError('ERR_MIGRATION_REFUSED', message, { cause: error, details: error.details })
     }
+  }
+
+  /** Lets the export begin while the target still prepares, so that pages fill the lanes meanwhile. Otherwise it gives `prepared`. */
+  async #preview(
+    lanes: OutgoingLanes,
+    {
+      manifest,
+      migration,
+      prepared,
+    }: { readonly manifest: WorkloadManifest; readonly migration: string; readonly prepared: Promise<PreparedTarget> },
+    signal: AbortSignal,
+  ): Promise<PreparedTarget> {
+    if (isDurable(manifest) || !(await lanes.opensEarly)) return prepared
+    const asked = { workload: this.#parts.workload, question: { question: 'preview', migration }, signal }
+    const held = await askHeldStates(this.#context, this.to, asked).catch(() => undefined)
+    return held === undefined ? prepared : { ...held, migration, regions: manifest.regions, isDurable: false, prepared }
   }
 
   async #attempt(grant: Grant, target: PreparedTarget, pipe: PipeSender | undefined, signal: AbortSignal): Promise<CompletedTransfer> {
@@ -186,25 +204,20 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
-      sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
+      sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })
     this.#sender = sender
-    const receipt = transport.sendObject(
-      this.to,
-      STATE_CHANNEL,
-      { stream: sender.frames },
-      {
-        class: 'migration',
-        signal: abort.signal,
-        onProgress: (progress) => {
-          sender.onProgress(progress)
-          if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
-        },
-      },
+    const onProgress = (progress: ObjectProgress): void => {
+      sender.onProgress(progress)
+      if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
+    }
+    const prepared = unlessAborted(abort.signal, target.prepared)
+    const receipt = prepared.then(() =>
+      transport.sendObject(this.to, STATE_CHANNEL, { stream: sender.frames }, { class: 'migration', signal: abort.signal, onProgress }),
     )
     receipt.catch((error: unknown) => abort.abort(error))
-    using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, pipe, abort })
+    using _watch = watchForStall(this.#context, { to: this.to, migration: target.migration, workload, sender, pipe, abort, prepared })
     let sent: CompletedTransfer
     let isOffered = false
     let isMoved = false
@@ -257,11 +270,13 @@ export class OutgoingMigration {
   }
 
   /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
-  async #sync(migration: string, frames: number, signal: AbortSignal): Promise<void> {
+  async #sync({ migration, prepared }: PreparedTarget, frames: number, signal: AbortSignal): Promise<void> {
     const { limits, requestClient } = this.#context
     const question = { question: 'sync', migration, frames }
     const timeoutMs = limits.stallTimeoutMs * (this.#parts.workload.timing?.patience ?? 1)
-    await requestClient.request(this.to, question, { timeoutMs, signal }).catch(() => undefined)
+    await unlessAborted(signal, prepared)
+      .then(() => requestClient.request(this.to, question, { timeoutMs, signal }))
+      .catch(() => undefined)
   }
 
   #notify(phase: MigrationPhase): void {
@@ -284,6 +299,8 @@ interface PreparedTarget extends HeldStates {
   readonly isDurable: boolean
   readonly migration: string
   readonly regions: WorkloadManifest['regions']
+  /** Resolves when the target can take the state, and rejects with its refusal. */
+  readonly prepared: Promise<unknown>
 }
 
 interface CompletedTransfer {

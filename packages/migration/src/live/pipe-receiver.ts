@@ -28,7 +28,7 @@ export class PipeReceiver implements Disposable {
 
   private constructor(context: MigrationContext, from: NodeId, migration: string) {
     this.#context = context
-    this.#waiting = context.transport.receiveLanes?.(from, migration, (lanes) => (this.#lanes = lanes))
+    this.#waiting = context.transport.receiveLanes?.(from, migration, (lanes) => this.#take(lanes))
   }
 
   /** Begins to wait for lanes, which the source may open while the target prepares. Returns undefined if this host has no pipes. */
@@ -51,7 +51,7 @@ export class PipeReceiver implements Disposable {
     if (sink === undefined) throw new DwcpError('ERR_MIGRATION_PIPE', `region ${region} cannot be written through a pipe here`)
     // After an abort this may have been disposed of, and nobody would close a baseline.
     signal.throwIfAborted()
-    const baseline = usesBaseline ? await (this.#baseline ??= this.#lendBaseline(manifest)) : undefined
+    const baseline = usesBaseline ? await (this.#baseline ??= this.#takeBaseline(manifest)) : undefined
     signal.throwIfAborted()
     const pipe = (this.#pipe ??= openPipe(this.#lanes))
     using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
@@ -67,7 +67,17 @@ export class PipeReceiver implements Disposable {
     if (this.isUsed) this.#context.logger.debug({ rawBytes, stageMs }, 'a pipe has received its pages')
   }
 
-  async #lendBaseline({ regions, workload }: WorkloadManifest): Promise<{ readonly image: BaselineImage | undefined }> {
-    return { image: await this.#context.codec.lendBaseline?.({ workload, regions }) }
+  /** The pipe is opened at once, so that its buffers take pages while the target prepares. */
+  #take(lanes: Lanes): void {
+    this.#lanes = lanes
+    try {
+      this.#pipe = openPipe(lanes)
+    } catch (error) {
+      this.#context.logger.debug({ error }, 'a pipe could not be opened; its first run will try again')
+    }
+  }
+
+  async #takeBaseline({ regions, workload }: WorkloadManifest): Promise<{ readonly image: BaselineImage | undefined }> {
+    return { image: await this.#context.codec.takeBaseline?.({ workload, regions }) }
   }
 }

@@ -12,29 +12,35 @@ export interface HeldStates {
   readonly extensions: readonly string[]
 }
 
+interface Asked {
+  readonly workload: Workload
+  readonly question: { readonly migration: string }
+  readonly signal: AbortSignal
+}
+
 /** Asks a target to prepare for a migration or a prefetch. */
-export async function prepareTarget(
-  context: MigrationContext,
-  to: NodeId,
-  { workload, question, signal }: { readonly workload: Workload; readonly question: { migration: string }; readonly signal: AbortSignal },
-): Promise<HeldStates> {
-  const timeoutMs = context.limits.prepareTimeoutMs * (workload.timing?.patience ?? 1)
+export async function prepareTarget(context: MigrationContext, to: NodeId, asked: Asked): Promise<HeldStates> {
   try {
-    const answer = parsePrepared(await context.requestClient.request(to, question, { timeoutMs, signal }))
-    if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} sent an answer that this version does not know`)
-    const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && answer.have.some((each) => each === FORMER + digest)
-    const { arrivedAs, knownStates } = workload
-    const baselines = answer.have.filter((digest) => !digest.startsWith(FORMER))
-    return {
-      baselines,
-      since: isHeld(arrivedAs) ? arrivedAs : undefined,
-      knownState: knownStates?.find(isHeld),
-      extensions: extensionsIn(answer.have),
-    }
+    return await askHeldStates(context, to, asked)
   } catch (error) {
     // The target may have prepared all the same. Without this message it would keep the memory until its idle timeout.
-    cancelTarget(context, to, question.migration)
+    cancelTarget(context, to, asked.question.migration)
     throw error
+  }
+}
+
+/** Asks a question whose answer is that to `prepare`. */
+export async function askHeldStates(context: MigrationContext, to: NodeId, { workload, question, signal }: Asked): Promise<HeldStates> {
+  const timeoutMs = context.limits.prepareTimeoutMs * (workload.timing?.patience ?? 1)
+  const answer = parsePrepared(await context.requestClient.request(to, question, { timeoutMs, signal }))
+  if (answer === undefined) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} sent an answer that this version does not know`)
+  const isHeld = (digest: Digest | undefined): boolean => digest !== undefined && answer.have.some((each) => each === FORMER + digest)
+  const { arrivedAs, knownStates } = workload
+  return {
+    baselines: answer.have.filter((digest) => !digest.startsWith(FORMER)),
+    since: isHeld(arrivedAs) ? arrivedAs : undefined,
+    knownState: knownStates?.find(isHeld),
+    extensions: extensionsIn(answer.have),
   }
 }
 

@@ -11,6 +11,8 @@ interface WatchedMigration {
   readonly sender: StateSender
   readonly pipe: PipeSender | undefined
   readonly abort: AbortController
+  /** Until this resolves, the limit on preparing applies instead. */
+  readonly prepared: Promise<unknown>
 }
 
 /** How often the progress is looked at within one `stallTimeoutMs`. */
@@ -22,7 +24,8 @@ const PIPE_PATIENCE = 2
  * Aborts a migration whose target makes no progress. Once the workload is stopped, nothing else would end the wait. Acknowledged bytes
  * count as progress, and so do frames that the target has taken: with a baseline, a few bytes can stand for gigabytes of its work.
  */
-export function watchForStall(context: MigrationContext, { abort, migration, pipe, sender, to, workload }: WatchedMigration): Disposable {
+export function watchForStall(context: MigrationContext, watched: WatchedMigration): Disposable {
+  const { abort, migration, pipe, prepared, sender, to, workload } = watched
   const { clock, limits, requestClient } = context
   const ending = new LinkedAbort(abort.signal)
   const { signal } = ending
@@ -55,7 +58,7 @@ export function watchForStall(context: MigrationContext, { abort, migration, pip
       throw new DwcpError('ERR_MIGRATION_STALLED', message, { retryable: true, details: { workload: workload.id, to } })
     }
   }
-  watch().catch((error: unknown) => signal.aborted || abort.abort(error))
+  prepared.then(watch).catch((error: unknown) => signal.aborted || abort.abort(error))
   return disposable(() => {
     ending.abort()
     ending[Symbol.dispose]()

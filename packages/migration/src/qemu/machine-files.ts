@@ -120,11 +120,12 @@ export class MachineFiles {
   /** Deletes the disks that the last QEMU here was given and the driver's other files, and the directory if nothing else is in it. */
   async remove(): Promise<void> {
     if (!existsSync(this.directory)) return
-    for (const path of await this.definedDisks()) await rm(path, { force: true })
+    const [disks, names] = await Promise.all([this.definedDisks(), readdir(this.directory)])
+    for (const path of disks) await rm(path, { force: true })
     // The record and the mark go last, since disks without them count as a machine's own.
-    await syncDirectory(this.directory)
-    for (const name of await readdir(this.directory))
-      if (OWN_FILES.some((own) => own.test(name))) await rm(join(this.directory, name), { force: true })
+    if (disks.length > 0) await syncDirectory(this.directory)
+    const others = names.filter((name) => OWN_FILES.some((own) => own.test(name)))
+    await Promise.all(others.map((name) => rm(join(this.directory, name), { force: true })))
     await rm(this.markFile, { force: true })
     await rmdir(this.directory).catch((error: unknown) => {
       if (codeOf(error) !== 'ENOTEMPTY') throw error

@@ -88,7 +88,7 @@ void ExportCodecs(Exports& exports) {
   exports.Job("dictionaryTrain", TrainDictionary);
   exports.Job("dictionaryCompress", DictionaryCompress);
   exports.Job("dictionaryDecompress", DictionaryDecompress);
-  exports.Job("lz4Compress", Lz4Compress);
+  exports.Job("lz4Compress", +[](Bytes source, Bytes prefix) { return Lz4Compress(source, prefix); });
   exports.Job("lz4Decompress", Lz4Decompress);
   exports.Job("match", Match);
   exports.Job("apply", Apply);

@@ -139,8 +139,10 @@ void ExportEnds(Exports& exports) {
   exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });
   exports.Call("nbdSink", [](Napi::Env env, std::span<int32_t> fds, uint64_t end_page) { return HoldEnd(env, NbdSink(fds, end_page)); });
   exports.Call("qemuSource", [](Napi::Env env, int fd, const HeldReader& reader) { return HoldEnd(env, QemuSource(fd, reader)); });
-  exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
-    return HoldEnd(env, QemuSink(fd, LayoutOf(section_id, names, pages)));
+  exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages, size_t block, int pid,
+                              uint64_t address) {
+    const auto mapped = block < pages.size() ? std::optional<MappedBlock>({block, pid, address}) : std::nullopt;
+    return HoldEnd(env, QemuSink(fd, LayoutOf(section_id, names, pages), mapped));
   });
 }
 

@@ -11,7 +11,6 @@ namespace dwcp {
 namespace {
 
 constexpr size_t kMaxPrefixBytes = 64 << 10;
-constexpr int kDefaultAcceleration = 1;
 
 struct Lz4 {
   Library library{"liblz4.so.1"};
@@ -54,7 +53,7 @@ Outcome RefuseLength(Bytes block, uint64_t length) {
 const std::string& Lz4Problem() { return Api().library.problem(); }
 const char* Lz4Version() { return Api().versionString(); }
 
-Outcome Lz4Compress(Bytes source, Bytes prefix) {
+Outcome Lz4Compress(Bytes source, Bytes prefix, int acceleration) {
   const Lz4& lz4 = Api();
   if (source.length > kLz4MaxBytes) return Outcome::Failed(Fault::kTooLarge, "one LZ4 block holds at most 2113929216 bytes");
   if (!compressor) compressor.reset(lz4.createStream());
@@ -69,7 +68,7 @@ Outcome Lz4Compress(Bytes source, Bytes prefix) {
     lz4.resetStream(compressor.get());
   }
   const int written = lz4.compress(compressor.get(), Chars(source.data), reinterpret_cast<char*>(outcome.bytes.data()),
-                                   static_cast<int>(source.length), bound, kDefaultAcceleration);
+                                   static_cast<int>(source.length), bound, acceleration);
   if (written <= 0) {
     compressor.reset();
     return NoMemoryFor(bound);

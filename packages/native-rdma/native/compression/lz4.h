@@ -11,8 +11,9 @@ constexpr uint64_t kLz4MaxBytes = 0x7E000000;
 const std::string& Lz4Problem();
 const char* Lz4Version();
 
-// Returns one raw block. Only the last 64 KiB of the prefix are used. Call this only if Lz4Problem() is empty.
-Outcome Lz4Compress(Bytes source, Bytes prefix);
+// Returns one raw block. Only the last 64 KiB of the prefix are used. A higher `acceleration` is quicker and packs less.
+// Call this only if Lz4Problem() is empty.
+Outcome Lz4Compress(Bytes source, Bytes prefix, int acceleration = 1);
 
 // A block that doesn't hold exactly `length` bytes is corrupt.
 Outcome Lz4Decompress(Bytes block, Bytes prefix, uint64_t length);

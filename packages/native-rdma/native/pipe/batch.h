@@ -27,6 +27,8 @@ struct Batch {
   // Null stands for a page of zeros.
   std::vector<const uint8_t*> contents;
   std::vector<PageHash> hashes;
+  // At a sender, the hashes of these pages in the receiver's baseline. It is empty if none is used.
+  std::vector<PageHash> known;
 
   size_t size() const { return numbers.size(); }
   const uint8_t* ContentOf(size_t index) const { return contents[index] != nullptr ? contents[index] : kZeroPage; }

@@ -11,6 +11,14 @@
 #include "../system/stop.h"
 
 namespace dwcp {
+namespace {
+
+// Linux doubles this, which gives the most that a send buffer would grow to by itself.
+[[maybe_unused]] constexpr int kSendBufferBytes = 2 << 20;
+// While less than its low-water mark is unread, Linux acknowledges packets at once and makes room for them. Otherwise it waits for a read.
+constexpr int kUnreadBytes = 4 << 20;
+
+}  // namespace
 
 Bell::Bell() {
 #ifdef __linux__
@@ -44,6 +52,25 @@ std::span<iovec> Advance(std::span<iovec> parts, size_t bytes) {
   return parts;
 }
 
+void Connection::Deepen() {
+#ifdef __linux__
+  is_deep_ = true;
+  SetLowWater(kUnreadBytes);
+  if (setsockopt(fd(), SOL_SOCKET, SO_SNDBUFFORCE, &kSendBufferBytes, sizeof(int)) == 0) return;
+  // A size that the system has cut to its limit could no longer grow, so another socket tries it first.
+  const int other = socket(AF_UNIX, SOCK_STREAM | SOCK_CLOEXEC, 0);
+  int granted = 0;
+  socklen_t length = sizeof(granted);
+  if (setsockopt(other, SOL_SOCKET, SO_SNDBUF, &kSendBufferBytes, length) == 0) getsockopt(other, SOL_SOCKET, SO_SNDBUF, &granted, &length);
+  close(other);
+  if (granted >= 2 * kSendBufferBytes) setsockopt(fd(), SOL_SOCKET, SO_SNDBUF, &kSendBufferBytes, sizeof(int));
+#endif
+}
+
+void Connection::SetLowWater(int bytes) {
+  if (is_deep_) setsockopt(fd(), SOL_SOCKET, SO_RCVLOWAT, &bytes, sizeof(bytes));
+}
+
 Outcome Connection::ReadSome(uint8_t* to, size_t length, size_t& count) {
   const ssize_t result = recv(fd(), to, length, MSG_DONTWAIT);
   count = result > 0 ? result : 0;
@@ -55,7 +82,10 @@ Outcome Connection::Read(uint8_t* to, size_t length, const Bell& stop) {
   for (size_t count = 0; length > 0; to += count, length -= count) {
     if (stop.is_rung()) return Stopped();
     if (Outcome read = ReadSome(to, length, count); read.failed()) return read;
-    if (count == 0) Await(POLLIN, -1, stop);
+    if (count > 0) continue;
+    SetLowWater(1);
+    Await(POLLIN, -1, stop);
+    SetLowWater(kUnreadBytes);
   }
   return {};
 }

@@ -48,6 +48,9 @@ class Connection : public Descriptor {
   // A connection that ends or fails gives `fault`, and a message that begins with `name`. An `original` of -1 has ended already.
   Connection(int original, Fault fault, const char* name) : Descriptor(original), fault_(fault), name_(name), had_ended_(original < 0) {}
 
+  // Keeps a TCP connection going for some tens of milliseconds in which the thread at either end is busy or gets no processor. It is best
+  // effort. Afterwards only Read may wait for input.
+  void Deepen();
   // Reads what has arrived, and doesn't wait. `count` becomes 0 if that is nothing.
   Outcome ReadSome(uint8_t* to, size_t length, size_t& count);
   Outcome Read(uint8_t* to, size_t length, const Bell& stop);
@@ -58,10 +61,12 @@ class Connection : public Descriptor {
 
  private:
   Outcome Broken(int error) const;
+  void SetLowWater(int bytes);
 
   const Fault fault_;
   const char* const name_;
   const bool had_ended_;
+  bool is_deep_ = false;
 };
 
 inline iovec PartOf(const uint8_t* data, size_t length) { return {const_cast<uint8_t*>(data), length}; }

@@ -26,7 +26,13 @@ constexpr size_t kOwnCheckedBytes = 12;
 constexpr size_t kCheckedHeadBytes = 16;
 
 // While less than this waits in the socket, the link would run dry during packing.
-constexpr uint32_t kLz4BacklogBytes = 16 << 10;
+constexpr uint32_t kDryBytes = 16 << 10;
+constexpr uint32_t kBacklogBytes = 1 << 20;
+// Raw and zstd in turn cost more than LZ4 for the same bytes, so each is chosen only after so many batches in a row have called for it.
+constexpr uint64_t kDryBatches = 8;
+constexpr uint64_t kFullBatches = 4;
+// This takes LZ4 a quarter less time, for a tenth more bytes.
+constexpr int kQuickAcceleration = 6;
 constexpr int kZstdLevel = 1;
 // A receiver whose window is full and this small has stopped reading.
 constexpr uint32_t kClosedWindowBytes = 64 << 10;
@@ -57,31 +63,47 @@ void HashBatch(Batch& batch) {
   }
 }
 
+bool ShrinkingBaseline::Copy(uint32_t number, uint8_t* to) {
+  const std::shared_lock lock(mutex_);
+  const uint8_t* content = image_ != nullptr ? image_->Content(0, number) : nullptr;
+  return content != nullptr && std::memcpy(to, content, kPipePageBytes) != nullptr;
+}
+
+void ShrinkingBaseline::Free(const Batch& batch) {
+  if (image_ == nullptr) return;
+  const std::lock_guard lock(mutex_);
+  for (const uint32_t number : batch.numbers) {
+    if (image_->Content(0, number) != nullptr) image_->Write(0, number, nullptr, {});
+  }
+}
+
 Lane::Lane(int fd, std::unique_ptr<Seal> sealing, std::unique_ptr<Seal> opening, bool may_pack, const Bell& stop)
     : socket_(fd, Fault::kLost, "a lane"),
       sealing_(std::move(sealing)),
       opening_(std::move(opening)),
       may_pack_(may_pack && Lz4Problem().empty() && ZstdProblem().empty()),
-      stop_(stop) {}
+      stop_(stop) {
+  if (may_pack) socket_.Deepen();
+}
 
-Outcome Lane::Send(const Batch& batch, uint32_t sequence, const KnownPages* known, Tally& tally) {
+Outcome Lane::Send(const Batch& batch, uint32_t sequence, Tally& tally) {
   uint8_t list[kBatchPages * kListedBytes];
   uint8_t* const outcomes = list + batch.size() * kNumberBytes;
   std::vector<iovec> payload;
   for (size_t index = 0; index < batch.size(); ++index) {
-    const uint32_t number = batch.numbers[index];
-    const bool is_known = known != nullptr && number < known->size() && (*known)[number] == batch.hashes[index];
+    const bool is_known = !batch.known.empty() && batch.known[index] == batch.hashes[index];
     const auto [outcome, count] = batch.contents[index] == nullptr ? std::pair(PageOutcome::kZero, kZeroPages)
                                   : is_known                       ? std::pair(PageOutcome::kUnchanged, kUnchangedPages)
                                                                    : std::pair(PageOutcome::kFull, kFullPages);
-    Store32(list + index * kNumberBytes, number);
+    Store32(list + index * kNumberBytes, batch.numbers[index]);
     outcomes[index] = static_cast<uint8_t>(outcome);
     tally.Add(count, 1);
     if (outcome == PageOutcome::kFull) Append(payload, batch.contents[index], kPipePageBytes);
   }
-  PackMethod method = payload.empty() ? PackMethod::kRaw : ChooseMethod();
+  Packing packing = payload.empty() ? Packing{} : ChoosePacking();
   Buffer packed;
-  if (Outcome outcome = Pack(payload, method, packed); outcome.failed()) return outcome;
+  if (Outcome outcome = Pack(payload, packing, packed); outcome.failed()) return outcome;
+  const PackMethod method = packing.method;
   tally.Add(static_cast<Count>(kRawBytes + static_cast<size_t>(method)), LengthOf(payload));
   tally.Spent(kPackNs);
   const Head head = {sequence, static_cast<uint16_t>(batch.size()), Kind::kPages, static_cast<uint8_t>(method), 0, 0, {}};
@@ -89,25 +111,30 @@ Outcome Lane::Send(const Batch& batch, uint32_t sequence, const KnownPages* know
 }
 
 // Packing pays only while the link is what the lane waits for, and not the receiver or this host.
-PackMethod Lane::ChooseMethod() const {
+Lane::Packing Lane::ChoosePacking() {
 #ifdef __linux__
   // These are places in tcp_info of Linux 5.4 and later, counted in 32-bit words. The C libraries declare only its beginning.
   constexpr size_t kSegmentBytes = 4, kSegmentsUnderWay = 6, kUnsentBytes = 36, kWindowBytes = 57;
   uint32_t info[kWindowBytes + 1] = {};
   socklen_t length = sizeof(info);
-  if (!may_pack_ || getsockopt(socket_.fd(), IPPROTO_TCP, TCP_INFO, info, &length) != 0) return PackMethod::kRaw;
+  if (!may_pack_ || getsockopt(socket_.fd(), IPPROTO_TCP, TCP_INFO, info, &length) != 0) return {};
   const bool is_window_full = length == sizeof(info) && (uint64_t{info[kSegmentsUnderWay]} + 1) * info[kSegmentBytes] > info[kWindowBytes];
   const bool is_receiver_behind = is_window_full && info[kWindowBytes] < kClosedWindowBytes;
-  if (info[kUnsentBytes] < kLz4BacklogBytes || is_receiver_behind) return PackMethod::kRaw;
-  // Only a full socket has enough work for the link while zstd runs.
+  const bool is_dry = info[kUnsentBytes] < kDryBytes || is_receiver_behind;
   pollfd polled = {socket_.fd(), POLLOUT, 0};
-  return poll(&polled, 1, 0) == 0 ? PackMethod::kZstd : PackMethod::kLz4;
+  const bool is_full = !is_dry && poll(&polled, 1, 0) == 0;
+  dry_streak_ = is_dry ? dry_streak_ + 1 : 0;
+  full_streak_ = is_full ? full_streak_ + 1 : 0;
+  if (dry_streak_ > kDryBatches) return {};
+  if (full_streak_ > kFullBatches) return {PackMethod::kZstd};
+  return {PackMethod::kLz4, is_full || info[kUnsentBytes] > kBacklogBytes ? 1 : kQuickAcceleration};
 #else
-  return may_pack_ ? PackMethod::kLz4 : PackMethod::kRaw;
+  return {may_pack_ ? PackMethod::kLz4 : PackMethod::kRaw};
 #endif
 }
 
-Outcome Lane::Pack(std::vector<iovec>& payload, PackMethod& method, Buffer& packed) {
+Outcome Lane::Pack(std::vector<iovec>& payload, Packing& packing, Buffer& packed) {
+  auto& [method, acceleration] = packing;
   if (method == PackMethod::kRaw) return {};
   Bytes plain = {static_cast<const uint8_t*>(payload[0].iov_base), LengthOf(payload)};
   if (payload.size() > 1) {
@@ -115,7 +142,7 @@ Outcome Lane::Pack(std::vector<iovec>& payload, PackMethod& method, Buffer& pack
     plain.data = to;
     for (const iovec& part : payload) to = std::copy_n(static_cast<const uint8_t*>(part.iov_base), part.iov_len, to);
   }
-  Outcome outcome = method == PackMethod::kLz4 ? Lz4Compress(plain, {}) : ZstdCompress(plain, {}, kZstdLevel);
+  Outcome outcome = method == PackMethod::kLz4 ? Lz4Compress(plain, {}, acceleration) : ZstdCompress(plain, {}, kZstdLevel);
   if (outcome.failed()) return outcome;
   packed = std::move(outcome.bytes);
   if (packed.length() < plain.length) payload = {PartOf(packed.data(), packed.length())};
@@ -123,7 +150,7 @@ Outcome Lane::Pack(std::vector<iovec>& payload, PackMethod& method, Buffer& pack
   return {};
 }
 
-Outcome Lane::Receive(Batch& batch, uint32_t& sequence, const PageImage* image, Tally& tally) {
+Outcome Lane::Receive(Batch& batch, uint32_t& sequence, ShrinkingBaseline& baseline, Tally& tally) {
   Head head;
   if (Outcome read = ReadFrame(head, Kind::kPages, tally); read.failed()) return read;
   const Bytes list = {incoming_.data(), head.count * kListedBytes};
@@ -133,12 +160,13 @@ Outcome Lane::Receive(Batch& batch, uint32_t& sequence, const PageImage* image, 
   const size_t full_pages = std::count(outcomes, outcomes + head.count, static_cast<uint8_t>(PageOutcome::kFull));
   if (Outcome unpacked = Unpack(head, full_pages, batch, full); unpacked.failed()) return unpacked;
   tally.Spent(kPackNs);
+  uint8_t* spare = batch.buffer + full_pages * kPipePageBytes;
   for (size_t index = 0; index < head.count; ++index) {
     const uint32_t number = Load32(list.data + index * kNumberBytes);
     const auto outcome = static_cast<PageOutcome>(outcomes[index]);
     const uint8_t* content = nullptr;
     if (outcome == PageOutcome::kFull) content = std::exchange(full, full + kPipePageBytes);
-    if (outcome == PageOutcome::kUnchanged && image != nullptr) content = image->Content(0, number);
+    if (outcome == PageOutcome::kUnchanged && baseline.Copy(number, spare)) content = std::exchange(spare, spare + kPipePageBytes);
     if (content == nullptr && outcome != PageOutcome::kZero) return Corrupt("page " + std::to_string(number) + " comes without content");
     batch.numbers.push_back(number);
     batch.contents.push_back(content);

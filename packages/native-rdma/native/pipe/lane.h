@@ -1,5 +1,7 @@
 #pragma once
 
+#include <shared_mutex>
+
 #include "../pages/page_batch.h"
 #include "../stream/stream_seal.h"
 #include "batch.h"
@@ -10,16 +12,34 @@ namespace dwcp {
 // The hashes of the pages that a receiver has from before, by their numbers. Those of pages that it lacks are all zeros.
 using KnownPages = std::vector<PageHash>;
 
+// A receiver's baseline. Each of its pages serves only the first frame that lists it and is then freed, so that the workload's memory grows
+// as the baseline shrinks. All threads may use it at once.
+class ShrinkingBaseline {
+ public:
+  // `image` may be null.
+  explicit ShrinkingBaseline(PageImage* image) : image_(image) {}
+
+  // Returns false if the page is not there.
+  bool Copy(uint32_t number, uint8_t* to);
+  // Call this when all frames up to that of `batch` have been received.
+  void Free(const Batch& batch);
+
+ private:
+  PageImage* const image_;
+  std::shared_mutex mutex_;
+};
+
 // One TCP connection of a pipe, with the frames of docs/wire/pipe.md. One thread at a time may use it.
 class Lane {
  public:
-  // Either both seals are given, and frames are encrypted, or neither. Without `may_pack`, all pages are sent raw.
+  // Either both seals are given, and frames are encrypted, or neither. Without `may_pack`, which suits a lane within one
+  // host, all pages are sent raw and through small buffers.
   Lane(int fd, std::unique_ptr<Seal> sealing, std::unique_ptr<Seal> opening, bool may_pack, const Bell& stop);
 
-  // Sends a batch that has its hashes. An empty one ends the run on this lane. `known` may be null.
-  Outcome Send(const Batch& batch, uint32_t sequence, const KnownPages* known, Tally& tally);
-  // Fills an empty batch with the next frame, which is verified. It stays empty at the end of a run. `image` may be null.
-  Outcome Receive(Batch& batch, uint32_t& sequence, const PageImage* image, Tally& tally);
+  // Sends a batch that has its hashes. An empty one ends the run on this lane.
+  Outcome Send(const Batch& batch, uint32_t sequence, Tally& tally);
+  // Fills an empty batch with the next frame, which is verified. It stays empty at the end of a run.
+  Outcome Receive(Batch& batch, uint32_t& sequence, ShrinkingBaseline& baseline, Tally& tally);
 
   // Tells the sender the hashes of the first region of an image, which may be null.
   Outcome Offer(const PageImage* image, Tally& tally);
@@ -40,8 +60,13 @@ class Lane {
     PageHash check;
   };
 
-  PackMethod ChooseMethod() const;
-  Outcome Pack(std::vector<iovec>& payload, PackMethod& method, Buffer& packed);
+  struct Packing {
+    PackMethod method = PackMethod::kRaw;
+    int acceleration = 1;
+  };
+
+  Packing ChoosePacking();
+  Outcome Pack(std::vector<iovec>& payload, Packing& packing, Buffer& packed);
   Outcome Unpack(const Head& head, size_t full_pages, Batch& batch, const uint8_t*& pages);
   // `list` is the part of the body that the check covers as it is, and `hashes` stand for the payload.
   PageHash CheckOf(const Head& head, Bytes list, std::span<const PageHash> hashes);
@@ -55,6 +80,9 @@ class Lane {
   const std::unique_ptr<Seal> opening_;
   const bool may_pack_;
   const Bell& stop_;
+  // How many batches in a row have found the socket nearly empty, or full.
+  uint64_t dry_streak_ = 0;
+  uint64_t full_streak_ = 0;
   // These grow to the longest frame so far.
   std::vector<uint8_t> incoming_;
   std::vector<uint8_t> outgoing_;

@@ -30,7 +30,8 @@ class Run {
   }
 
   // Takes the next batch from the source, and gives it its contents and hashes. `sequence` becomes its number.
-  Outcome Take(PageSource& source, const RunEnd& end, Batch& batch, uint32_t& sequence, Tally& tally) {
+  // The batch also takes the hashes of its pages out of `known`, which may be null.
+  Outcome Take(PageSource& source, const RunEnd& end, KnownPages* known, Batch& batch, uint32_t& sequence, Tally& tally) {
     size_t place;
     {
       const std::lock_guard claiming(claiming_);
@@ -44,6 +45,10 @@ class Run {
       if (is_exhausted_) return claimed;
       ++sequence_;
       numbers_.insert(numbers_.end(), batch.numbers.begin(), batch.numbers.end());
+      for (size_t index = 0; known != nullptr && index < batch.size(); ++index) {
+        const uint32_t number = batch.numbers[index];
+        batch.known.push_back(number < known->size() ? std::exchange((*known)[number], {}) : PageHash{});
+      }
     }
     if (Outcome filled = source.Fill(batch, stop_); filled.failed()) return filled;
     tally.Spent(kEndNs);
@@ -97,12 +102,13 @@ class Run {
     Tally tally;
     Buffer buffer;
     if (!buffer.Allocate(kBatchBytes)) return Leave(NoMemoryFor(kBatchBytes), tally);
-    Batch batch = {thread, buffer.data(), {}, {}, {}};
+    Batch batch = {thread, buffer.data(), {}, {}, {}, {}};
     Outcome outcome;
     do {
       batch.numbers.clear();
       batch.contents.clear();
       batch.hashes.clear();
+      batch.known.clear();
       outcome = stop_.is_rung() ? Stopped() : step(batch, tally);
     } while (!outcome.failed() && batch.size() > 0);
     Leave(std::move(outcome), tally);
@@ -151,25 +157,28 @@ Outcome Pipe::Send(PageSource& source, uint64_t known_end_page, int duration_ms)
   const RunEnd end = {stop_, &interrupt_, After(duration_ms)};
   return run.Spread([&](Batch& batch, Tally& tally) {
     uint32_t sequence;
-    if (Outcome taken = run.Take(source, end, batch, sequence, tally); taken.failed()) return taken;
-    return lanes_[batch.thread].Send(batch, sequence, known_end_page > 0 ? &known_ : nullptr, tally);
+    if (Outcome taken = run.Take(source, end, known_end_page > 0 ? &known_ : nullptr, batch, sequence, tally); taken.failed()) return taken;
+    return lanes_[batch.thread].Send(batch, sequence, tally);
   });
 }
 
-Outcome Pipe::Receive(PageSink& sink, bool uses_baseline, const PageImage* image) {
+Outcome Pipe::Receive(PageSink& sink, bool uses_baseline, PageImage* image) {
   Run run(lanes_.size(), sequence_, stop_);
   if (uses_baseline && !std::exchange(has_offer_, true)) {
     Tally tally;
     if (Outcome offered = lanes_[0].Offer(image, tally); offered.failed()) return Stop(), std::move(offered);
     run.Count(tally);
   }
+  ShrinkingBaseline baseline(uses_baseline ? image : nullptr);
   // Each lane ends the run with the number of the frame that will be next.
   std::vector<uint32_t> ends(lanes_.size());
   Outcome outcome = run.Spread([&](Batch& batch, Tally& tally) {
     uint32_t& sequence = ends[batch.thread];
-    Outcome received = lanes_[batch.thread].Receive(batch, sequence, uses_baseline ? image : nullptr, tally);
+    Outcome received = lanes_[batch.thread].Receive(batch, sequence, baseline, tally);
     if (received.failed() || batch.size() == 0) return received;
-    return run.Give(sink, batch, sequence, sequence_, tally, [&] { return run.Record(batch); });
+    Outcome given = run.Give(sink, batch, sequence, sequence_, tally, [&] { return run.Record(batch); });
+    if (!given.failed()) baseline.Free(batch);
+    return given;
   });
   if (outcome.failed() || static_cast<size_t>(std::ranges::count(ends, sequence_)) == ends.size()) return outcome;
   Stop();
@@ -182,7 +191,7 @@ Outcome Pipe::Copy(PageSource& source, PageSink* sink, size_t threads, int durat
   const RunEnd end = {stop_, &interrupt_, After(duration_ms)};
   return run.Spread([&](Batch& batch, Tally& tally) {
     uint32_t sequence;
-    Outcome taken = run.Take(source, end, batch, sequence, tally);
+    Outcome taken = run.Take(source, end, nullptr, batch, sequence, tally);
     if (taken.failed() || batch.size() == 0 || sink == nullptr) return taken;
     return run.Give(*sink, batch, sequence, turn, tally, [] { return Outcome{}; });
   });

@@ -23,8 +23,9 @@ class Pipe {
 
   // With `known_end_page` above 0, the receiver's baseline is used up to that page. The first such run begins with its offer.
   Outcome Send(PageSource& source, uint64_t known_end_page, int duration_ms);
-  // `uses_baseline` must say what the sender has chosen. `image` is the baseline, which may be null, and is the same in all runs.
-  Outcome Receive(PageSink& sink, bool uses_baseline, const PageImage* image);
+  // `uses_baseline` must say what the sender has chosen. `image` is the baseline, which may be null, and is the same in all runs. It
+  // loses each page that arrives.
+  Outcome Receive(PageSink& sink, bool uses_baseline, PageImage* image);
   // Does both without lanes. Without a sink the pages are only hashed.
   Outcome Copy(PageSource& source, PageSink* sink, size_t threads, int duration_ms);
 

@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include <cstring>
+#include <shared_mutex>
 #include <string_view>
 
 namespace dwcp {
@@ -93,6 +94,76 @@ class ToQemu final : public PageSink {
   std::array<uint8_t, kBatchPages * kLongestHead + kAddressBytes + 2 * kMarkBytes> heads_;
   std::vector<iovec> parts_;
 };
+
+#ifdef __linux__
+class IntoQemu final : public PageSink {
+ public:
+  IntoQemu(int fd, const RamLayout& layout, MappedBlock mapped)
+      : stream_(fd, layout), socket_(fd), block_(layout.blocks[mapped.index]), mapped_(mapped), is_written_(block_.pages) {}
+
+  // Yama or a filter of system calls may forbid it.
+  static bool IsAllowed(MappedBlock mapped) {
+    uint8_t byte;
+    const iovec here = {&byte, 1}, there = {reinterpret_cast<void*>(mapped.address), 1};
+    return process_vm_readv(mapped.pid, &here, 1, &there, 1, 0) == 1 && process_vm_writev(mapped.pid, &here, 1, &there, 1, 0) == 1;
+  }
+
+  Outcome Admit(const Batch& batch, const Bell& stop) override {
+    Batch others;
+    bool is_repeated = false;
+    for (size_t index = 0; index < batch.size(); ++index) {
+      if (const uint64_t page = PageInBlock(batch, index); page < block_.pages) {
+        is_repeated = is_repeated || is_written_[page];
+        is_written_[page] = true;
+      } else {
+        others.numbers.push_back(batch.numbers[index]);
+        others.contents.push_back(batch.contents[index]);
+      }
+    }
+    if (Outcome written = others.size() > 0 ? stream_.Admit(others, stop) : Outcome{}; written.failed()) return written;
+    // Another thread may still be writing the older content of a page.
+    if (is_repeated) const std::lock_guard waited(writing_);
+    writing_.lock_shared();
+    return {};
+  }
+
+  Outcome Write(const Batch& batch, const Bell&) override {
+    const std::shared_lock lock(writing_, std::adopt_lock);
+    std::vector<iovec> here, there;
+    ssize_t length = 0;
+    for (size_t index = 0; index < batch.size(); ++index) {
+      const uint64_t page = PageInBlock(batch, index);
+      if (page >= block_.pages) continue;
+      Append(here, batch.ContentOf(index), kPipePageBytes);
+      Append(there, reinterpret_cast<const uint8_t*>(mapped_.address + page * kPipePageBytes), kPipePageBytes);
+      length += kPipePageBytes;
+    }
+    if (HasEnded(socket_.fd())) return Outcome::Failed(Fault::kUnavailable, std::string(kQemuConnection) + " ended early");
+    errno = EFAULT;
+    if (process_vm_writev(mapped_.pid, here.data(), here.size(), there.data(), there.size(), 0) == length) return {};
+    return Outcome::Failed(Fault::kUnavailable, std::string("the memory of QEMU could not be written: ") + std::strerror(errno));
+  }
+
+  // While QEMU holds its end of the stream, no other process can have its number.
+  static bool HasEnded(int fd) {
+    pollfd polled = {fd, POLLRDHUP, 0};
+    return fd < 0 || poll(&polled, 1, 0) > 0;
+  }
+
+ private:
+  // A page before the block wraps around, and so lies behind it too.
+  uint64_t PageInBlock(const Batch& batch, size_t index) const { return batch.numbers[index] - block_.first_page; }
+
+  ToQemu stream_;
+  const Descriptor socket_;
+  const RamBlock block_;
+  const MappedBlock mapped_;
+  // The pages that this run has admitted.
+  std::vector<bool> is_written_;
+  // Each thread holds this shared from its Admit to the end of its Write.
+  std::shared_mutex writing_;
+};
+#endif
 
 }  // namespace
 
@@ -198,6 +269,12 @@ void QemuReader::ParseFooter(const uint8_t*& at, const uint8_t* end) {
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader) {
   return std::make_unique<FromQemu>(fd, std::move(reader));
 }
-std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout) { return std::make_unique<ToQemu>(fd, std::move(layout)); }
+
+std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout, [[maybe_unused]] std::optional<MappedBlock> mapped) {
+#ifdef __linux__
+  if (mapped && !IntoQemu::HasEnded(fd) && IntoQemu::IsAllowed(*mapped)) return std::make_unique<IntoQemu>(fd, layout, *mapped);
+#endif
+  return std::make_unique<ToQemu>(fd, std::move(layout));
+}
 
 }  // namespace dwcp

@@ -1,5 +1,7 @@
 #pragma once
 
+#include <optional>
+
 #include "batch.h"
 
 // The ends of a pipe at QEMU's migration stream, which docs/wire/machines.md describes. They know only its sections of memory.
@@ -52,7 +54,16 @@ class QemuReader {
 };
 
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader);
-// Writes each batch as one section.
-std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout);
+
+// Where a block lies in the process at the other end of a stream.
+struct MappedBlock {
+  size_t index;
+  int pid;
+  uint64_t address;
+};
+
+// Writes each batch as one section. The pages of `mapped` go straight into the process instead, if the system allows that: this saves two
+// copies, and the threads share the page faults, which QEMU would take alone.
+std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout, std::optional<MappedBlock> mapped = {});
 
 }  // namespace dwcp

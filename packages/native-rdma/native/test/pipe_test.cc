@@ -168,13 +168,20 @@ void RoundTrip(bool is_sealed) {
   }
   Numbers all(kPages);
   for (uint32_t page = 0; page < kPages; ++page) all[page] = page;
-  for (const size_t batch_pages : {size_t{7}, kCachedPages, kBatchPages}) {
-    Originals source(all, batch_pages);
+  PageImage baseline(Baseline(), {Baseline().shape(0)});
+  // Each page comes twice in a row, so two lanes compete for its place in the baseline.
+  Numbers twice;
+  for (uint32_t first = 0; first < kPages; first += 8) {
+    for (uint32_t index = 0; index < 16; ++index) twice.push_back(first + index % 8);
+  }
+  for (const auto& [numbers, batch_pages] : {std::pair(&twice, size_t{7}), {&all, kCachedPages}, {&all, kBatchPages}}) {
+    Originals source(*numbers, batch_pages);
     Recorder sink;
     std::thread sending([&] { CHECK(!sender.Send(source, kPages, kRunMs).failed()); });
-    CHECK(!receiver.Receive(sink, true, &Baseline()).failed());
+    CHECK(!receiver.Receive(sink, true, &baseline).failed());
     sending.join();
-    CHECK(sink.pages == PagesOf(all));
+    CHECK(sink.pages == PagesOf(*numbers));
+    CHECK(std::ranges::none_of(all, [&](uint32_t page) { return baseline.Content(0, page) != nullptr; }));
   }
   // Nobody reads this run, so its threads wait for their lanes.
   Originals source(all, kBatchPages);
@@ -291,7 +298,8 @@ bool TryFrames(bool is_sealed) {
     AddLane(pipe, feeds.back().fd(), is_sealed, 9, lane);
   }
   Recorder sink;
-  const Outcome outcome = pipe.Receive(sink, true, &Baseline());
+  PageImage baseline(Baseline(), {Baseline().shape(0)});
+  const Outcome outcome = pipe.Receive(sink, true, &baseline);
   CHECK(outcome.fault == Fault::kNone || outcome.fault == Fault::kCorrupt || outcome.fault == Fault::kLost);
   CHECK(damage != Damage::kNone || !outcome.failed());
   const Pages sent = PagesOf(all);

@@ -43,7 +43,16 @@ export interface PipeAddon {
   nbdSink(descriptors: Int32Array, endPage: number): SinkHandle
   qemuSource(descriptor: number, reader: Reader): SourceHandle
   /** `names` has the name of each block behind a byte with its length, and `pages` the number of pages of each. */
-  qemuSink(descriptor: number, sectionId: number, names: Uint8Array, pages: Uint32Array): SinkHandle
+  /** A `block` behind the last one means that none is mapped. */
+  qemuSink(
+    descriptor: number,
+    sectionId: number,
+    names: Uint8Array,
+    pages: Uint32Array,
+    block: number,
+    pid: number,
+    address: number,
+  ): SinkHandle
   qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array): Reader
   qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void
   qemuReaderLeave(reader: Reader): Uint8Array | undefined

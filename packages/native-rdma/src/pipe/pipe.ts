@@ -32,7 +32,8 @@ export interface Pipe extends Disposable {
   /**
    * Receives one run. The sink gets each batch only after it is verified.
    *
-   * @param baseline - Must be given exactly if the sender has given `baselinePages`. Its `image` must be the same in all runs.
+   * @param baseline - Must be given exactly if the sender has given `baselinePages`. Its `image` must be the same in all runs, and loses
+   * each page that arrives.
    */
   receive(sink: PageSink, baseline?: { readonly image: BaselineImage | undefined }): Promise<RunResult>
 }

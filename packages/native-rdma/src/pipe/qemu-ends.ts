@@ -56,10 +56,27 @@ export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal
   })
 }
 
-/** Writes whole sections of memory to a QEMU that loads a machine. Nothing else may be waiting to be written to `socket`. @public */
-export function qemuSink(socket: Socket, layout: QemuLayout): PageSink {
+/** Where a block of memory lies in the process of a QEMU. @public */
+export interface MappedBlock {
+  readonly name: string
+  readonly pid: number
+  readonly address: number
+}
+
+/**
+ * Writes whole sections of memory to a QEMU that loads a machine. Nothing else may be waiting to be written to `socket`.
+ *
+ * @param mapped - The pages of this block are written straight into that QEMU, if the system allows it. The socket must have carried none
+ * of them, and the process must have the whole block at that address.
+ * @public
+ */
+export function qemuSink(socket: Socket, layout: QemuLayout, mapped?: MappedBlock): PageSink {
   const blocks = argumentsOf(layout)
-  return new NativeSink((addon) => addon.qemuSink(connected(socket), ...blocks))
+  const { name, pid = 1, address = 0 } = mapped ?? {}
+  checkInteger('pid', pid, 1, 2 ** 31 - 1)
+  checkInteger('address', address, 0, Number.MAX_SAFE_INTEGER)
+  const block = [...layout.blocks, { name }].findIndex((each) => each.name === name)
+  return new NativeSink((addon) => addon.qemuSink(connected(socket), ...blocks, block, pid, address))
 }
 
 function argumentsOf({ blocks, sectionId }: QemuLayout): [sectionId: number, names: Uint8Array, pages: Uint32Array] {

@@ -1,6 +1,6 @@
 import type { Digest, Grant, HostedWorkload, HostingTarget, PageSink, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { machineError } from '../errors.js'
-import { arrivingLineage, readLineage, writeLineage } from '../lineage.js'
+import { arrivingLineage, readLineage } from '../lineage.js'
 import type { MachineSite } from '../machine-site.js'
 import { MachineTarget } from '../running/machine-target.js'
 import { OFF_FORMAT_VERSION } from './off-machine.js'
@@ -27,7 +27,7 @@ export class Arrival implements HostingTarget {
     return this.#running.extensions
   }
 
-  async prepare(manifest: WorkloadManifest): Promise<void> {
+  async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
     const lineage = arrivingLineage(manifest)
     const files = this.#site.filesOf(manifest.workload)
     const [mark, own] = await Promise.all([files.readMark(), readLineage(files)])
@@ -49,11 +49,7 @@ export class Arrival implements HostingTarget {
       using _claim = this.#site.claim(manifest.workload)
       await files.writeMark({ ...mark, run: manifest.requires['run'] })
     }
-    await this.#running.prepare(manifest)
-    await writeLineage(files, lineage).catch(async (error: unknown) => {
-      await this.#running.discard()
-      throw error
-    })
+    await this.#running.prepare(manifest, onLikely)
   }
 
   import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {

@@ -14,6 +14,7 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import type { MappedBlock } from '@dwcp/native-rdma/pipe'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../disk-bitmaps.js'
 import { DiskImport } from '../disk-import.js'
@@ -24,6 +25,7 @@ import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../guest/guest-pause.js'
 import { writeCopyRecord } from '../kept/copy-record.js'
+import { arrivingLineage, type Lineage, writeLineage } from '../lineage.js'
 import { MachineFiles, type MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { Cable } from '../network/cable.js'
@@ -31,7 +33,7 @@ import { type Launch, QemuProcess } from '../qemu-process.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
-import { freeMemoryBytes } from './guest-memory.js'
+import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
 import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
 
@@ -40,6 +42,7 @@ interface Prepared {
   readonly qemu: QemuProcess
   readonly disks: DiskImport
   readonly memory: Region
+  readonly main: MappedBlock | undefined
 }
 
 const MEMORY_SOCKET = 'in.sock'
@@ -72,9 +75,9 @@ export class MachineTarget implements HostingTarget {
     this.#site = site
   }
 
-  async prepare(manifest: WorkloadManifest): Promise<void> {
+  async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
     try {
-      await this.#prepare(manifest)
+      await this.#prepare(manifest, onLikely)
     } catch (error) {
       await this.discard()
       throw error
@@ -146,7 +149,7 @@ export class MachineTarget implements HostingTarget {
     await this.discard()
   }
 
-  async #prepare(manifest: WorkloadManifest): Promise<void> {
+  async #prepare(manifest: WorkloadManifest, onLikely: (() => void) | undefined): Promise<void> {
     const { requires, version, workload: id } = manifest
     if (version !== FORMAT_VERSION)
       throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `this node knows machines of version ${FORMAT_VERSION}, not ${version}: upgrade it`)
@@ -162,11 +165,14 @@ export class MachineTarget implements HostingTarget {
     const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
     await requireRoom(this.#site.directory, definition, Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
     const record = { id, run, definition }
+    const lineage = arrivingLineage(manifest)
+    // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
+    if (former === undefined && copy !== undefined) await tryBeside(files, record, launch, manifest)
+    this.former = former
+    onLikely?.()
     if (former === undefined) {
-      // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
-      if (copy !== undefined) await tryBeside(files, record, launch, manifest)
       this.#files = files
-      await createForArrival(files, record)
+      await createForArrival(files, record, lineage)
     }
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
@@ -174,19 +180,22 @@ export class MachineTarget implements HostingTarget {
     if (former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
     const memory = await requireSameMachine(qemu, definition, manifest)
     if (former !== undefined) {
-      this.former = former
       this.#files = files
       await Promise.all([files.writeMark({ disks: 'copy', state: former, isArriving: true }), files.writeRecord(record)])
+      await writeLineage(files, lineage)
     }
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
-    await qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true })
-    await qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` })
-    this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
+    const [main] = await Promise.all([
+      findMainMemory(qemu),
+      qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
+      qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
+    ])
+    this.#prepared = { record, qemu, memory, main, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
   }
 
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
-    const { disks, memory, qemu, record } = this.#require()
+    const { disks, main, memory, qemu, record } = this.#require()
     const digest = createTransferDigest(await loadHash())
     const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
     const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
@@ -198,7 +207,8 @@ export class MachineTarget implements HostingTarget {
         if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
         const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
         const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
-        this.#writer = await StreamWriter.open(socket, chunk.bytes, { region: memory, isNew })
+        const target = { region: memory, isNew, main: main && { ...main, lengthBytes: record.definition.memory } }
+        this.#writer = await StreamWriter.open(socket, chunk.bytes, target)
       } else if (chunk.kind === 'pages') {
         if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
       } else {
@@ -256,12 +266,14 @@ export class MachineTarget implements HostingTarget {
 }
 
 /** Replaces what a directory holds of a machine by empty disks. */
-async function createForArrival(files: MachineFiles, record: MachineRecord): Promise<void> {
+async function createForArrival(files: MachineFiles, record: MachineRecord, lineage?: Lineage): Promise<void> {
   await files.remove()
   await files.create()
   // The mark comes first, since a record without one says that its disks were lost.
   await files.writeMark({ disks: 'copy', isArriving: true })
-  await files.writeRecord(record)
+  const writes = [files.writeRecord(record), lineage && writeLineage(files, lineage)]
+  // After a failure the directory is removed, so no write may be under way then.
+  await Promise.all(writes).finally(() => Promise.allSettled(writes))
   await createDisks(files, record.definition, true)
 }
 
@@ -285,9 +297,9 @@ async function requireSameMachine(
   definition: MachineDefinition,
   { regions, requires }: WorkloadManifest,
 ): Promise<Region> {
-  const hardware = await readHardware(qemu.qmp, definition)
+  const [hardware, drives] = await Promise.all([readHardware(qemu.qmp, definition), readDrives(qemu.qmp, definition)])
   requireSameHardware(hardware, requires, definition)
-  await requireSameMedia(async () => describeMedia(qemu, definition, await readDrives(qemu.qmp, definition)), requires, definition.file)
+  await requireSameMedia(() => describeMedia(qemu, definition, drives), requires, definition.file)
   return memoryOf(regions, definition, hardware.memoryBytes)
 }
 

@@ -190,12 +190,15 @@ export class Machine implements HostedWorkload {
     const { qmp } = this.#qemu
     const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
     this.#definition = definition
-    const drives = await requireMovable(this.#qemu, this.#files, definition)
-    this.#drives = drives
-    const [hardware, defined, disks, media] = await Promise.all([
+    const [drives, hardware, disks, lineage] = await Promise.all([
+      requireMovable(this.#qemu, this.#files, definition),
       readHardware(qmp, definition),
-      digestsOfOpenBases(this.#qemu, definition, drives).then((bases) => requirementsOf(definition, bases)),
       readDisks(qmp, definition),
+      lineageRequirements(this.#files),
+    ])
+    this.#drives = drives
+    const [defined, media] = await Promise.all([
+      digestsOfOpenBases(this.#qemu, definition, drives).then((bases) => requirementsOf(definition, bases)),
       describeMedia(this.#qemu, definition, drives),
     ])
     requireDefinedDisks(disks, this.#files, definition)
@@ -207,7 +210,7 @@ export class Machine implements HostedWorkload {
       definition: definition.name,
       run: this.#run,
       ...(this.replica && { durable: 'disks' }),
-      ...(await lineageRequirements(this.#files)),
+      ...lineage,
       ...defined,
       ...hardwareRequirements(hardware),
       ...mediaRequirements(media),

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { DwcpError, type PageSink, type Region } from '@dwcp/interface'
-import { qemuSink } from '@dwcp/native-rdma/pipe'
+import { type MappedBlock, qemuSink } from '@dwcp/native-rdma/pipe'
 import { layoutOf, PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
 
 /** Pages are written in sections of up to this size. One holds a whole batch, so that QEMU loads it while the next is decoded. */
@@ -11,6 +11,14 @@ const ZERO_RECORD_BYTES = 9
 /** The block that QEMU makes of `-m`. */
 const MAIN_BLOCK = 'pc.ram'
 
+interface TargetMemory {
+  readonly region: Region
+  /** Whether the main memory is known to hold only zeros. That is not so if it is a file. */
+  readonly isNew: boolean
+  /** Where QEMU has the main memory, and its size there. */
+  readonly main?: (MappedBlock & { readonly lengthBytes: number }) | undefined
+}
+
 /** Turns chunks into a migration stream that means the same as the source's: `open` with the head, then `pages` or `sink`, then `end`. */
 export class StreamWriter {
   readonly #socket: Socket
@@ -18,18 +26,16 @@ export class StreamWriter {
   /** One is on its way while the other is filled. */
   #buffers: readonly [Buffer, Buffer] = [newSection(), newSection()]
   #written: Promise<void> = Promise.resolve()
+  /** Present while a pipe may write past the stream, which ends once the stream has carried pages that QEMU could load later. */
+  #main: MappedBlock | undefined
 
   private constructor(socket: Socket, head: StreamHead) {
     this.#socket = socket
     this.#head = head
   }
 
-  /**
-   * The source leaves zeros out, so this clears the blocks first: QEMU has loaded firmware into some of them.
-   *
-   * @param isNew - Whether the main memory is known to hold only zeros. That is not so if it is a file.
-   */
-  static async open(socket: Socket, headBytes: Uint8Array, { region, isNew }: { region: Region; isNew: boolean }): Promise<StreamWriter> {
+  /** The source leaves zeros out, so this clears the blocks first: QEMU has loaded firmware into some of them. */
+  static async open(socket: Socket, headBytes: Uint8Array, { isNew, main, region }: TargetMemory): Promise<StreamWriter> {
     const bytes = Buffer.from(headBytes)
     let at = 0
     const head = await readHead(async (length) => {
@@ -38,6 +44,9 @@ export class StreamWriter {
       return bytes.subarray(at - length, at)
     }, region)
     const writer = new StreamWriter(socket, head)
+    // The source names the size, and QEMU may not have compared it with its own yet.
+    const fits = head.blocks.every(({ name, pages }) => name !== MAIN_BLOCK || pages * PAGE_BYTES === main?.lengthBytes)
+    if (isNew && main?.name === MAIN_BLOCK && fits) writer.#main = main
     await writer.#write(head.bytes)
     for (const block of head.blocks) if (!isNew || block.name !== MAIN_BLOCK) await writer.#clear(block)
     return writer
@@ -45,6 +54,7 @@ export class StreamWriter {
 
   /** `bytes` is no longer read when this resolves. */
   async pages(pages: Uint32Array, bytes: Uint8Array): Promise<void> {
+    this.#main = undefined
     for (let first = 0; first < pages.length; first += SECTION_PAGES) {
       await this.#section((out, start) => {
         let at = start
@@ -65,7 +75,7 @@ export class StreamWriter {
   /** Returns where a pipe writes its next run. Nothing else may be written during that. */
   async sink(): Promise<PageSink> {
     await this.#written
-    return qemuSink(this.#socket, layoutOf(this.#head))
+    return qemuSink(this.#socket, layoutOf(this.#head), this.#main)
   }
 
   /** Resolves when the socket has taken all pages so far. */

@@ -21,8 +21,8 @@ const fillWith = (seed: number) => async (image: BaselineImage) => {
   for await (const _ of copyRuns(fileSource(file.fd, 0), imageSink(image), { pages: Uint32Array.from(range(PAGES)) }));
 }
 
-/** How many pages of this content the lent baseline has. It is undefined if there is none. */
-async function lentPages(codec: PageCodec, seed: number, of: { workload: string; regions: Region[] } = job): Promise<number | undefined> {
+/** How many pages of this content the taken baseline has. It is undefined if there is none. */
+async function takenPages(codec: PageCodec, seed: number, of: { workload: string; regions: Region[] } = job): Promise<number | undefined> {
   const image = (await codec.takeBaseline?.(of)) as PageImage | undefined
   const pages = await image?.countKnown(contentOf(seed), PAGE_BYTES)
   image?.close()
@@ -30,21 +30,27 @@ async function lentPages(codec: PageCodec, seed: number, of: { workload: string;
 }
 
 describe.runIf(pipeBackend().kind === 'native')('a baseline that a pipe has made', () => {
-  test('is lent as a copy, only for its workload and regions, and until a newer one comes or it is forgotten', async () => {
+  test('is handed over once, newest first, only for its workload and regions, and until it is forgotten', async () => {
     await using codec = createCodec()
-    expect(await lentPages(codec, 1)).toBeUndefined()
-    await codec.makeBaseline?.(wanted, fillWith(1))
-    const copy = (await codec.takeBaseline?.(job)) as BaselineImage
-    await fillWith(2)(copy)
-    copy.close()
-    expect([await lentPages(codec, 1), await lentPages(codec, 2)]).toEqual([PAGES, 0])
-    expect(await lentPages(codec, 1, { ...job, workload: 'other' })).toBeUndefined()
-    expect(await lentPages(codec, 1, { ...job, regions: [region(PAGES, PAGES, 2 * PAGE_BYTES)] })).toBeUndefined()
-    await codec.makeBaseline?.(wanted, fillWith(2))
+    expect(await takenPages(codec, 1)).toBeUndefined()
+    for (const seed of [1, 2]) await codec.makeBaseline?.(wanted, fillWith(seed))
     expect(new Set(codec.baselines('w')).size).toBe(2)
-    expect(await lentPages(codec, 2)).toBe(PAGES)
+    expect(await takenPages(codec, 2, { ...job, workload: 'other' })).toBeUndefined()
+    expect(await takenPages(codec, 2, { ...job, regions: [region(PAGES, PAGES, 2 * PAGE_BYTES)] })).toBeUndefined()
+    expect([await takenPages(codec, 2), await takenPages(codec, 1), await takenPages(codec, 1)]).toEqual([PAGES, PAGES, undefined])
+    await codec.makeBaseline?.(wanted, fillWith(2))
     await codec.forget(['w'])
-    expect(await lentPages(codec, 2)).toBeUndefined()
+    expect(await takenPages(codec, 2)).toBeUndefined()
+  })
+
+  test('is no longer written to the store once it is taken', async () => {
+    await using store = await createMemoryStore()
+    await using codec = createCodec({ store })
+    // Writing waits for a while after a transfer.
+    await codec.encoder(job).encode({ kind: 'stopped' })
+    await codec.makeBaseline?.(wanted, fillWith(1))
+    expect(await takenPages(codec, 1)).toBe(PAGES)
+    await expect.poll(() => codec.baselines('w')).toEqual([])
   })
 
   test('is closed and not kept if it could not be filled', async () => {
@@ -64,16 +70,16 @@ describe.runIf(pipeBackend().kind === 'native')('a baseline that a pipe has made
     await codec.makeBaseline?.({ ...wanted, lengthBytes: (1 << 20) + 1 }, () => Promise.reject(new Error('it was begun')))
     expect(codec.baselines('w')).toEqual([])
     await codec.makeBaseline?.({ ...wanted, lengthBytes: 1 << 20 }, fillWith(1))
-    expect(await lentPages(codec, 1)).toBe(PAGES)
+    expect(await takenPages(codec, 1)).toBe(PAGES)
   })
 
-  test('goes to the store only for a link that is slower than the store, and is lent from there by a later codec', async () => {
+  test('goes to the store only for a link that is slower than the store, and is taken from there by a later codec', async () => {
     await using store = await createMemoryStore()
     await using codec = createCodec({ store, baselineBytes: 0, profile: (link) => (link === 'fast' ? 'datacenter' : 'hybrid') })
     await codec.makeBaseline?.({ ...wanted, link: 'fast' }, () => Promise.reject(new Error('it was begun')))
     await codec.makeBaseline?.(wanted, fillWith(1))
     await expect.poll(() => store.latest().length, { timeout: 10_000, interval: 5 }).toBe(1)
     await using later = createCodec({ store })
-    expect(await lentPages(later, 1)).toBe(PAGES)
+    expect(await takenPages(later, 1)).toBe(PAGES)
   })
 })

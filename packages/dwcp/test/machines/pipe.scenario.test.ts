@@ -1,19 +1,22 @@
 import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
+import { connect } from 'node:net'
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { Deferred } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { connectClient, kv, loadWorkload } from '../../src/index.ts'
 import { hasPipes, openLaneProxy } from '../lane-proxy.ts'
 import { fastPair } from '../there-and-back.ts'
-import { host, moveChecked, openSite, type Site } from './tiny-machines.ts'
+import { host, MEMORY_BYTES, moveChecked, openSite, type Site } from './tiny-machines.ts'
 
 const MIB = 1 << 20
 
 /** Two nodes, of which the first runs a guest that has written its 4 MiB. Its disk has so many random bytes, or there is none. */
-async function running(security: 'tls' | 'plaintext', diskBytes = 0): Promise<readonly [Site, Site]> {
-  const definition = { disks: diskBytes > 0 ? [{ size: '64MiB', from: 'image' }] : [] }
+async function running(security: 'tls' | 'plaintext', diskBytes = 0, args: string[] = []): Promise<readonly [Site, Site]> {
+  const definition = { disks: diskBytes > 0 ? [{ size: '64MiB', from: 'image' }] : [], args }
   const [first, second] = await fastPair(security)
   const open = (node: typeof first) => openSite('', { definition, node: { plaintext: undefined as never, ...node } })
   const [a, b] = [await open(first), await open(second)]
@@ -58,6 +61,42 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     await expect.poll(() => existsSync(`/proc/${first}/fd/3`)).toBe(false)
     await a.node.operations.call('delete-disks', { workload: 'vm', on: a.node.id })
     expect((await moveChecked(b, a)).encoding.pages.unchanged).toBe(0)
+  })
+
+  test('begins its export while the target starts, and runs on if that refuses after all', async () => {
+    const [a, b] = await running('plaintext', MIB)
+    // This QEMU answers only when somebody has connected, and then has a device too many.
+    const waiting = ['-chardev', 'socket,id=slow,path=slow.sock,server=on,wait=on', '-device', 'virtio-rng-pci']
+    const disks = [{ size: '64MiB', from: 'image' }]
+    await b.define({ disks, args: waiting })
+    const refused = a.node.migrate('vm', b.node.address).catch((error: unknown) => error)
+    await expect.poll(() => a.monitor('query-migrate'), { timeout: 20_000 }).toMatchObject({ status: 'active' })
+    await expect.poll(() => existsSync(join(b.definitions, 'slow.sock')), { timeout: 20_000 }).toBe(true)
+    connect(join(b.definitions, 'slow.sock')).on('error', () => undefined)
+    expect(await refused).toMatchObject({ code: 'ERR_MIGRATION_REFUSED', details: { peerCode: 'ERR_MACHINE_DIFFERS' } })
+    await a.expectRunning()
+    await b.expectNothing()
+    await b.define({ disks })
+    expect((await moveChecked(a, b)).lanes).toBeGreaterThan(0)
+  })
+
+  test('is offered only to a target that has started, although all of it waits in the lanes', async () => {
+    const [a, b] = await running('plaintext')
+    await a.monitor('stop')
+    const started = new Deferred()
+    b.hooks.wrap = (target) => ({ prepare: (manifest, onLikely) => target.prepare(manifest, onLikely).then(() => started.promise) })
+    const moving = a.node.migrate('vm', b.node.address)
+    await expect.poll(() => a.monitor('query-migrate'), { timeout: 20_000 }).toMatchObject({ status: expect.any(String) })
+    await delay(500)
+    started.resolve()
+    expect((await moving).lanes).toBeGreaterThan(0)
+  })
+
+  test("goes through QEMU's stream if its memory is a backend", async () => {
+    const args = ['-object', `memory-backend-ram,id=main,size=${MEMORY_BYTES}`, '-machine', 'memory-backend=main']
+    const [a, b] = await running('plaintext', 0, args)
+    expect((await moveChecked(a, b)).lanes).toBeGreaterThan(0)
+    await b.expectRunning()
   })
 
   const faults = [

@@ -223,6 +223,8 @@ export class OutgoingMigration {
     let isMoved = false
     try {
       const state = await sender.finished
+      // The lanes can hold all of a small workload that stands still.
+      await prepared
       const departure = { workload, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
       const held = pipe && this.#context.leftBaselines.begin({ ...departure, link: pipe.isLocal ? undefined : this.to })
       if (!ownership.targetConsents) await receipt

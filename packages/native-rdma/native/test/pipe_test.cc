@@ -191,6 +191,46 @@ void RoundTrip(bool is_sealed) {
   sending.join();
 }
 
+// This process stands for QEMU. Each page of its block comes many times, with the content of its place in the run.
+void WriteIntoProcess() {
+  constexpr uint32_t kFirst = 1, kCount = 6;
+  struct Rewritten final : ListedSource {
+    using ListedSource::ListedSource;
+    Outcome Fill(Batch& batch, const Bell&) override {
+      for (size_t index = 0; index < batch.size(); ++index) {
+        batch.contents[index] = PageOf(batch.numbers[index]).data();
+        batch.numbers[index] %= kCount + 2;
+      }
+      return {};
+    }
+  };
+  const RamLayout layout = {1, {{"rom", 0, kFirst}, {"ram", kFirst, kCount}, {"vga", kFirst + kCount, 1}}};
+  Blob memory((kCount + 2) * kPipePageBytes, 9), expected = memory;
+  Numbers all(kPages);
+  for (uint32_t page = 0; page < kPages; ++page) {
+    all[page] = page;
+    const uint32_t place = page % (kCount + 2);
+    if (place >= kFirst && place < kFirst + kCount) std::ranges::copy(PageOf(page), &expected[place * kPipePageBytes]);
+  }
+  int fds[2];
+  CHECK(socketpair(AF_UNIX, SOCK_STREAM, 0, fds) == 0);
+  const auto sink = QemuSink(fds[0], layout, MappedBlock{1, getpid(), reinterpret_cast<uint64_t>(&memory[kFirst * kPipePageBytes])});
+  size_t streamed = 0;
+  std::thread reading([&] {
+    char bytes[16384];
+    for (ssize_t count; (count = read(fds[1], bytes, sizeof(bytes))) > 0;) streamed += count;
+  });
+  Rewritten source(all, 5), late({3}, 1);
+  CHECK(!Pipe().Copy(source, sink.get(), 4, kRunMs).failed());
+  shutdown(fds[0], SHUT_WR);
+  reading.join();
+  CHECK(memory == expected);
+  // The stream has the quarter of the pages that lies in the other blocks, but for those of zeros.
+  CHECK(streamed / kPipePageBytes > kPages / 8 && streamed / kPipePageBytes < kPages / 4);
+  for (const int fd : fds) close(fd);
+  CHECK(Pipe().Copy(late, sink.get(), 1, kRunMs).fault == Fault::kUnavailable && memory == expected);
+}
+
 // A frame as docs/wire/pipe.md describes it. The test writes its own, so that it can repair their checks after a mutation.
 struct Frame {
   struct {
@@ -471,6 +511,10 @@ int main(int count, char** arguments) {
     alarm(kHangSeconds);
     RoundTrip(is_sealed);
   }
+#ifdef __linux__
+  present_case = "the writes into a process";
+  WriteIntoProcess();
+#endif
   std::puts("round trips: 4 lanes");
   const std::pair<const char*, bool (*)()> readers[] = {
       {"plain frames", [] { return TryFrames(false); }}, {"sealed frames", [] { return TryFrames(true); }},

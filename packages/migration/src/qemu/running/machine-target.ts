@@ -14,7 +14,6 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import type { MappedBlock } from '@dwcp/native-rdma/pipe'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../disk-bitmaps.js'
 import { DiskImport } from '../disk-import.js'
@@ -31,7 +30,7 @@ import type { MachineSite } from '../machine-site.js'
 import type { Cable } from '../network/cable.js'
 import { type Launch, QemuProcess } from '../qemu-process.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
-import { StreamWriter } from '../stream/stream-writer.js'
+import { StreamWriter, type TargetMemory } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
@@ -41,8 +40,7 @@ interface Prepared {
   readonly record: MachineRecord
   readonly qemu: QemuProcess
   readonly disks: DiskImport
-  readonly memory: Region
-  readonly main: MappedBlock | undefined
+  readonly memory: Omit<TargetMemory, 'isNew'>
 }
 
 const MEMORY_SOCKET = 'in.sock'
@@ -186,16 +184,15 @@ export class MachineTarget implements HostingTarget {
     }
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
-    const [main] = await Promise.all([
-      findMainMemory(qemu),
+    await Promise.all([
       qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
       qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
     ])
-    this.#prepared = { record, qemu, memory, main, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
+    this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
   }
 
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
-    const { disks, main, memory, qemu, record } = this.#require()
+    const { disks, memory, qemu, record } = this.#require()
     const digest = createTransferDigest(await loadHash())
     const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
     const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
@@ -207,8 +204,7 @@ export class MachineTarget implements HostingTarget {
         if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
         const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
         const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
-        const target = { region: memory, isNew, main: main && { ...main, lengthBytes: record.definition.memory } }
-        this.#writer = await StreamWriter.open(socket, chunk.bytes, target)
+        this.#writer = await StreamWriter.open(socket, chunk.bytes, { ...memory, isNew })
       } else if (chunk.kind === 'pages') {
         if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
       } else {
@@ -291,16 +287,21 @@ async function tryBeside({ directory }: MachineFiles, record: MachineRecord, lau
   }
 }
 
-/** Compares what a waiting QEMU would give the guest with what it has on the source. @returns the region of the memory */
+/** Compares what a waiting QEMU would give the guest with what it has on the source. */
 async function requireSameMachine(
   qemu: QemuProcess,
   definition: MachineDefinition,
   { regions, requires }: WorkloadManifest,
-): Promise<Region> {
-  const [hardware, drives] = await Promise.all([readHardware(qemu.qmp, definition), readDrives(qemu.qmp, definition)])
+): Promise<Prepared['memory']> {
+  const [main, hardware, drives] = await Promise.all([
+    findMainMemory(qemu),
+    readHardware(qemu.qmp, definition),
+    readDrives(qemu.qmp, definition),
+  ])
   requireSameHardware(hardware, requires, definition)
   await requireSameMedia(() => describeMedia(qemu, definition, drives), requires, definition.file)
-  return memoryOf(regions, definition, hardware.memoryBytes)
+  const lengthBytes = hardware.blocks.find(({ name }) => name === main?.name)?.size ?? 0
+  return { region: memoryOf(regions, definition, hardware.memoryBytes), main: main && { ...main, lengthBytes } }
 }
 
 /** Returns the region of the memory, if all regions are those of the definition. */

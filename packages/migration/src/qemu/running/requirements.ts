@@ -14,6 +14,7 @@ export interface Hardware {
   readonly accelerator: string
   /** The most bytes that all blocks of memory can have together. */
   readonly memoryBytes: number
+  readonly blocks: readonly { readonly name: string; readonly size: number }[]
   /** Features of the processor, devices and blocks of memory, each as a phrase. */
   readonly parts: readonly string[]
   /** The vendor and the address bits of the processor. Under KVM it takes both from the host, whatever its model is. */
@@ -116,7 +117,7 @@ export async function readHardware(qmp: Qmp, definition: MachineDefinition): Pro
     ...memories.filter(({ name }) => !name.startsWith('/rom@')).map(({ name, size }) => `memory or ROM ${name} of ${sizeText(size)}`),
   ]
   const memoryBytes = memories.reduce((sum, { size }) => sum + size, 0)
-  return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, parts, processor }
+  return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, blocks: memories, parts, processor }
 }
 
 export function hardwareRequirements({ accelerator, parts, processor, type }: Hardware): Requirements {

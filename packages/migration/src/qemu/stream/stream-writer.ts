@@ -11,7 +11,8 @@ const ZERO_RECORD_BYTES = 9
 /** The block that QEMU makes of `-m`. */
 const MAIN_BLOCK = 'pc.ram'
 
-interface TargetMemory {
+/** The memory of the QEMU that loads a stream. */
+export interface TargetMemory {
   readonly region: Region
   /** Whether the main memory is known to hold only zeros. That is not so if it is a file. */
   readonly isNew: boolean

@@ -85,11 +85,14 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     await a.monitor('stop')
     const started = new Deferred()
     b.hooks.wrap = (target) => ({ prepare: (manifest, onLikely) => target.prepare(manifest, onLikely).then(() => started.promise) })
-    const moving = a.node.migrate('vm', b.node.address)
+    const phases: string[] = []
+    const moving = a.node.migrate('vm', b.node.address, { onProgress: ({ phase }) => phases.push(phase) })
     await expect.poll(() => a.monitor('query-migrate'), { timeout: 20_000 }).toMatchObject({ status: expect.any(String) })
     await delay(500)
+    expect(phases).toEqual(['preparing'])
     started.resolve()
     expect((await moving).lanes).toBeGreaterThan(0)
+    expect([...new Set(phases)].slice(0, 3)).toEqual(['preparing', 'copying', 'stopped'])
   })
 
   test("goes through QEMU's stream if its memory is a backend", async () => {

@@ -191,7 +191,9 @@ export class OutgoingMigration {
     const abort = new AbortController()
     using ending = new LinkedAbort(signal, abort.signal)
     using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
+    const prepared = unlessAborted(ending.signal, target.prepared)
     const sender = new StateSender({
+      prepared,
       context: this.#context,
       workload,
       encoder,
@@ -204,7 +206,7 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
-      sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target, frames, ending.signal) : undefined,
+      sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })
     this.#sender = sender
@@ -212,7 +214,6 @@ export class OutgoingMigration {
       sender.onProgress(progress)
       if (sender.progress.ackedBytes > STARTED_BYTES) this.#parts.turns.prepared()
     }
-    const prepared = unlessAborted(abort.signal, target.prepared)
     const receipt = prepared.then(() =>
       transport.sendObject(this.to, STATE_CHANNEL, { stream: sender.frames }, { class: 'migration', signal: abort.signal, onProgress }),
     )
@@ -223,8 +224,6 @@ export class OutgoingMigration {
     let isMoved = false
     try {
       const state = await sender.finished
-      // The lanes can hold all of a small workload that stands still.
-      await prepared
       const departure = { workload, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
       const held = pipe && this.#context.leftBaselines.begin({ ...departure, link: pipe.isLocal ? undefined : this.to })
       if (!ownership.targetConsents) await receipt
@@ -272,13 +271,11 @@ export class OutgoingMigration {
   }
 
   /** This only shortens the pause, so a failure is ignored. If it matters, the target rejects the state too. */
-  async #sync({ migration, prepared }: PreparedTarget, frames: number, signal: AbortSignal): Promise<void> {
+  async #sync(migration: string, frames: number, signal: AbortSignal): Promise<void> {
     const { limits, requestClient } = this.#context
     const question = { question: 'sync', migration, frames }
     const timeoutMs = limits.stallTimeoutMs * (this.#parts.workload.timing?.patience ?? 1)
-    await unlessAborted(signal, prepared)
-      .then(() => requestClient.request(this.to, question, { timeoutMs, signal }))
-      .catch(() => undefined)
+    await requestClient.request(this.to, question, { timeoutMs, signal }).catch(() => undefined)
   }
 
   #notify(phase: MigrationPhase): void {

@@ -47,6 +47,8 @@ export interface StateSenderOptions {
   /** Waits until the target has so many frames in place. A workload has this if it is durable, has a `timing` or uses a pipe. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
   readonly isDurable?: boolean
+  /** Until this resolves the target may still refuse, so only pages of the first round are sent, and no phase is told. */
+  readonly prepared?: Promise<unknown>
 }
 
 /** A durable workload gets up to so many further rounds while more than {@link SMALL_ROUND_BYTES} are left. */
@@ -82,6 +84,7 @@ export class StateSender {
   #zeroPages = 0
   #frames = 0
   #repeatedRounds = 0
+  #isPrepared = false
   #onAcked: (() => void) | undefined
 
   constructor(parts: StateSenderOptions) {
@@ -90,7 +93,13 @@ export class StateSender {
     this.#roundStartedMs = parts.context.clock.monotonicMs()
     this.#queue = new AsyncQueue({ max: parts.context.limits.queueBytes, sizeOf: (frame) => frame.length })
     this.frames = this.#queue
-    this.finished = this.#run()
+    const prepared = Promise.resolve(parts.prepared).then(() => {
+      this.#isPrepared = true
+      if (this.#rawBytes > 0) parts.notify('copying')
+    })
+    // Whoever passes it also aborts the signal after a refusal.
+    prepared.catch(() => undefined)
+    this.finished = this.#run(prepared)
     this.finished.catch((error: unknown) => this.#queue.fail(error))
   }
 
@@ -128,7 +137,7 @@ export class StateSender {
     this.#onAcked?.()
   }
 
-  async #run(): Promise<SentState> {
+  async #run(prepared: Promise<void>): Promise<SentState> {
     const { migration, since, mayReturn, options, workload } = this.#parts
     using _abort = onAbort(this.#parts.signal, () => {
       this.#queue.fail(this.#parts.signal.reason)
@@ -156,9 +165,10 @@ export class StateSender {
     let stoppedMs = 0
     let standstill: Workload['standstill']
     for await (const chunk of workload.export(control)) {
+      if (chunk.kind === 'stopped') this.stopped = true
+      if (!this.#isPrepared && chunk.kind !== 'pages' && chunk.kind !== 'opaque') await prepared
       if (chunk.kind === 'round') await this.#endRound(chunk, decide)
       else if (chunk.kind === 'stopped') {
-        this.stopped = true
         standstill = workload.standstill
         stoppedMs = this.#parts.context.clock.monotonicMs() - (standstill?.stoppedForMs ?? 0)
         this.#startRound()
@@ -192,7 +202,7 @@ export class StateSender {
     this.#rawBytes += rawBytes
     this.#roundZeroBytes += ((zeroPages - this.#zeroPages) * rawBytes) / Math.max(1, chunk.pages.length)
     this.#zeroPages = zeroPages
-    this.#parts.notify('copying')
+    if (this.#isPrepared) this.#parts.notify('copying')
   }
 
   #pushState(frame: Uint8Array): Promise<void> {

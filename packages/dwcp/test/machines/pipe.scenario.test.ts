@@ -4,7 +4,7 @@ import { writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
+import { Deferred, messageOf } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
 import { connectClient, kv, loadWorkload } from '../../src/index.ts'
@@ -93,6 +93,33 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     started.resolve()
     expect((await moving).lanes).toBeGreaterThan(0)
     expect([...new Set(phases)].slice(0, 3)).toEqual(['preparing', 'copying', 'stopped'])
+  })
+
+  test.each(['SIGCONT', 'SIGKILL'] as const)("runs on while its target's QEMU hangs, until that gets a %s", async (signal) => {
+    const [a, b] = await running('plaintext')
+    const hung = new Deferred<number>()
+    b.hooks.wrap = (target) => ({
+      async sync() {
+        const pid = await b.pid()
+        process.kill(pid, 'SIGSTOP')
+        hung.resolve(pid)
+        await target.sync?.()
+      },
+    })
+    const phases = new Set<string>()
+    const moving = a.node.migrate('vm', b.node.address, {
+      exceedDowntime: true,
+      maxRounds: 1,
+      onProgress: ({ phase }) => phases.add(phase),
+    })
+    const outcome = moving.then(() => 'moved', messageOf)
+    const pid = await hung.promise
+    await delay(500)
+    process.kill(pid, signal)
+    expect([...phases]).toEqual(['preparing', 'copying'])
+    expect(await outcome).toMatch(signal === 'SIGCONT' ? 'moved' : 'QEMU has ended')
+    expect(phases.has('stopped')).toBe(signal === 'SIGCONT')
+    await (signal === 'SIGCONT' ? b : a).expectRunning()
   })
 
   test("goes through QEMU's stream if its memory is a backend", async () => {

@@ -14,7 +14,7 @@ import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
 
 export const host: MachineHost = await inspectHost()
 export const qemuImg = async (...words: string[]): Promise<string> => (await promisify(execFile)('qemu-img', words)).stdout
-export const MEMORY_BYTES = (16 << 20) + 8192
+export const MEMORY_BYTES: number = (16 << 20) + 8192
 
 /** Writes a rising number into one page after the other from 1 to 5 MiB, at each tick of a timer or without a rest. */
 function firmware(isRestless: boolean): Buffer {

@@ -116,7 +116,14 @@ export class IncomingMigration {
   /** Resolves when the target has taken so many frames and has synced them, or when no more will come. */
   async sync(frames: number): Promise<void> {
     while (this.#takenFrames < frames && !this.#isOver) await this.#progress.wait()
-    if (!this.#isOver) await this.#target.sync?.()
+    try {
+      if (!this.#isOver) await this.#target.sync?.()
+    } catch (error) {
+      // A source goes on after any answer, so the rejection of its state must reach it first.
+      this.cancel(error)
+      await this.finished
+      throw error
+    }
   }
 
   /** Cancels the migration. This has no effect once this node owns the workload. */

@@ -116,8 +116,16 @@ export class QemuProcess {
       socket?.destroy()
       closeSync(descriptor)
       if (!late.aborted) throw error
-      throw machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${files.directory}) has not answered for ${ANSWER_TIMEOUT_MS} ms`)
+      throw silentError(files, pid)
     }
+  }
+
+  /** @throws `ERR_MACHINE_QEMU` if QEMU hangs */
+  async requireAnswer(): Promise<void> {
+    const late = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
+    await unlessAborted(late, this.qmp.status()).catch((error: unknown) => {
+      throw late.aborted ? silentError(this.#files, this.pid) : error
+    })
   }
 
   /** The path under which QEMU finds a socket of its directory. */
@@ -231,6 +239,10 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
     drives('cloud-init'),
     isIncoming ? ['-incoming', 'defer'] : [],
   ].flat()
+}
+
+function silentError({ directory }: MachineFiles, pid: number): Error {
+  return machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${directory}) has not answered for ${ANSWER_TIMEOUT_MS} ms`)
 }
 
 /** QEMU says why it ends only on its standard error. */

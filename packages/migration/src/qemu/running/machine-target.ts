@@ -104,7 +104,8 @@ export class MachineTarget implements HostingTarget {
   }
 
   async sync(): Promise<void> {
-    await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained()])
+    // A pipe also writes into a QEMU that hangs, and the source must not stop its guest for such a one.
+    await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained(), this.#qemu?.requireAnswer()])
   }
 
   async start({ epoch }: Grant): Promise<HostedWorkload> {
@@ -267,9 +268,9 @@ async function createForArrival(files: MachineFiles, record: MachineRecord, line
   await files.create()
   // The mark comes first, since a record without one says that its disks were lost.
   await files.writeMark({ disks: 'copy', isArriving: true })
-  const writes = [files.writeRecord(record), lineage && writeLineage(files, lineage)]
   // After a failure the directory is removed, so no write may be under way then.
-  await Promise.all(writes).finally(() => Promise.allSettled(writes))
+  const writes = await Promise.allSettled([files.writeRecord(record), ...(lineage ? [writeLineage(files, lineage)] : [])])
+  for (const write of writes) if (write.status === 'rejected') throw write.reason
   await createDisks(files, record.definition, true)
 }
 

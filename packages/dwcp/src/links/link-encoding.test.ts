@@ -50,4 +50,5 @@ test.each<[string, number, boolean, boolean]>([
     keepableBytes: 4 * GIB,
   })
   expect(outrunsDeltas('b')).toBe(isPiped)
+  expect(outrunsDeltas('b', true)).toBe(isNear)
 })

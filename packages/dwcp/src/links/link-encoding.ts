@@ -14,8 +14,8 @@ interface LinkEncodingParts {
 }
 
 export interface LinkEncoding extends Required<Pick<CodecOptions, 'profile' | 'shareBytesPerSecond'>> {
-  /** Whether a link is too fast for an encoder of page deltas to keep up with it. */
-  readonly outrunsDeltas: (link: LinkId) => boolean
+  /** Whether a link is too fast for an encoder of page deltas to keep up with it. One slow probe does not undo `wasFast`. */
+  readonly outrunsDeltas: (link: LinkId, wasFast?: boolean) => boolean
 }
 
 /** An encoder needs the whole processor to keep up with this rate. A busy host also measures a gigabit as less than 50 MB/s. */
@@ -51,10 +51,10 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
       if (rate >= LAN_BYTES_PER_SECOND && imageBytes > keepableBytes) return 'datacenter'
       return mode === 'datacenter' ? 'hybrid' : mode
     },
-    outrunsDeltas: (link) =>
-      forced !== undefined || rateOf(link) === 0
+    outrunsDeltas: (link, wasFast = false) =>
+      forced !== undefined || (rateOf(link) === 0 && !wasFast)
         ? links.mode(link) === 'datacenter'
-        : rateOf(link) >= PIPE_BYTES_PER_SECOND && links.isNear(link),
+        : (wasFast || rateOf(link) >= PIPE_BYTES_PER_SECOND) && links.isNear(link),
     // The profile `datacenter` packs nothing without a rate.
     shareBytesPerSecond: (link) => [rateOf(link)].find((rate) => rate > 0 && Number.isFinite(rate)),
   }

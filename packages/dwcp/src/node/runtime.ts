@@ -219,7 +219,7 @@ function asHosted(workload: Workload): HostedWorkload {
 
 async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<{
   readonly codec: PageCodec
-  readonly usesPipe: (peer: NodeId) => boolean
+  readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
 }> {
   const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
   const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
@@ -239,9 +239,9 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
     }),
   )
   // Only an encoder finds pages in the baselines of other workloads, so whoever asks for that gets it wherever images are kept.
-  const pipes =
+  const pipes: typeof outrunsDeltas =
     sharedBaselines > 0 || encodingChoice === 'profile' ? (peer: NodeId) => encoding.profile(peer, 0) === 'datacenter' : outrunsDeltas
-  return { codec, usesPipe: (peer) => !isV1('compression') && !isV1('transport') && pipes(peer) }
+  return { codec, usesPipe: (peer, isWayBack) => !isV1('compression') && !isV1('transport') && pipes(peer, isWayBack) }
 }
 
 /** Opens the store of baselines. They only save bytes, so a node runs without them if the store cannot be opened. */

@@ -209,6 +209,7 @@ export class IncomingMigration {
     let workload: Workload | undefined
     try {
       workload = await this.#target.start(active)
+      if (this.#pipe?.isUsed) this.#context.pipedFrom.set(workload, this.from)
       await onIncoming({ workload, grant: active, from: this.from })
       return { outcome: 'running' }
     } catch (error) {

@@ -27,7 +27,9 @@ export interface MigrationContext {
   /** See `MigratorOptions.linkNamed`. */
   readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
   /** See `MigratorOptions.usesPipe`. */
-  readonly usesPipe: (peer: NodeId) => boolean
+  readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
+  /** The node from which each workload has come through a pipe. */
+  readonly pipedFrom: WeakMap<object, NodeId>
   readonly leftBaselines: LeftBaselines
   readonly requestClient: RequestClient
   readonly clock: Clock

@@ -59,9 +59,10 @@ export interface MigratorOptions {
   readonly linkNamed?: (peer: NodeId) => Promise<void>
   /**
    * Whether pages go to a peer through native threads and connections of their own, where both ends and the driver can do that. It pays on
-   * links that are faster than an encoder of page deltas. @defaultValue to no peer
+   * links that are faster than an encoder of page deltas. `isWayBack` says that the workload has come from that peer through a pipe, and
+   * only a pipe can use the baseline that it has left there. @defaultValue to no peer
    */
-  readonly usesPipe?: (peer: NodeId) => boolean
+  readonly usesPipe?: (peer: NodeId, isWayBack?: boolean) => boolean
   readonly clock?: Clock
   readonly logger?: Logger
   readonly limits?: Partial<MigrationLimits>
@@ -147,6 +148,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     linkNamed,
     leftBaselines: new LeftBaselines({ closing: closing.signal, codec, logger }),
     usesPipe: options.usesPipe ?? (() => false),
+    pipedFrom: new WeakMap(),
     requestClient,
     clock,
     logger,

@@ -54,8 +54,9 @@ export class OutgoingLanes implements Disposable {
     const { manifest, migration, to, workload } = this.#wanted
     const open = async (): Promise<Lanes | undefined> => {
       const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
-      return isLarge && this.#context.usesPipe(to) && (await workload.canPipe?.())
-        ? openPeerLanes(this.#context, to, { name: migration, class: 'migration' })
+      const usesPipe = (): boolean => this.#context.usesPipe(to, this.#context.pipedFrom.get(workload) === to)
+      return isLarge && usesPipe() && (await workload.canPipe?.())
+        ? openPeerLanes({ ...this.#context, usesPipe }, to, { name: migration, class: 'migration' })
         : undefined
     }
     this.#opening ??= open()

@@ -118,9 +118,12 @@ export class MachineFiles {
   }
 
   /** Deletes the disks that the last QEMU here was given and the driver's other files, and the directory if nothing else is in it. */
-  async remove(): Promise<void> {
+  async remove(definition?: MachineDefinition): Promise<void> {
     if (!existsSync(this.directory)) return
-    const [disks, names] = await Promise.all([this.definedDisks(), readdir(this.directory)])
+    const [disks, names] = await Promise.all([
+      definition ? Promise.resolve(this.disksOf(definition)) : this.definedDisks(),
+      readdir(this.directory),
+    ])
     for (const path of disks) await rm(path, { force: true })
     // The record and the mark go last, since disks without them count as a machine's own.
     if (disks.length > 0) await syncDirectory(this.directory)

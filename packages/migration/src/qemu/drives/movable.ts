@@ -40,7 +40,7 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
     qmp.status(),
     obstaclesToStream(qmp),
     additions(qmp, definition, drives),
-    obstaclesToServer(qemu),
+    definition.disks.length > 0 ? obstaclesToServer(qemu) : Promise.resolve([]),
   ])
   const canMove = CAN_GO_ON.includes(status) || (NEEDS_RESET.includes(status) && drives.every(({ kind }) => kind === 'disk'))
   refuseFor(definition, [

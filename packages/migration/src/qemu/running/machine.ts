@@ -298,7 +298,7 @@ export class Machine implements HostedWorkload {
       // A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again.
       if (this.#reading === undefined) await this.#qemu.end()
       else this.#qemu.endAfter(this.#reading)
-      if (!this.#files.hasDisks) return this.#files.remove()
+      if (!this.#files.hasDisks) return this.#files.remove(this.#definition)
       // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
       if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(this.#leftAs)
     })

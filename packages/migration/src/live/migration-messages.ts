@@ -5,7 +5,7 @@ import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from '../par
 /** What a source asks a target in the course of one migration. */
 export type MigrationQuestion =
   | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
-  /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. Only a target that has taken lanes knows this. */
+  /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. */
   | { readonly question: 'preview'; readonly migration: string }
   /** The same as `prepare`, for a prefetch. The target keeps what it gets as the baseline `name`. */
   | { readonly question: 'prefetch'; readonly migration: string; readonly name: Digest; readonly manifest: WorkloadManifest }

@@ -176,10 +176,12 @@ export class OutgoingMigration {
     }: { readonly manifest: WorkloadManifest; readonly migration: string; readonly prepared: Promise<PreparedTarget> },
     signal: AbortSignal,
   ): Promise<PreparedTarget> {
-    if (isDurable(manifest) || !(await lanes.opensEarly)) return prepared
-    const asked = { workload: this.#parts.workload, question: { question: 'preview', migration }, signal }
-    const held = await askHeldStates(this.#context, this.to, asked).catch(() => undefined)
-    return held === undefined ? prepared : { ...held, migration, regions: manifest.regions, isDurable: false, prepared }
+    const { workload } = this.#parts
+    if (isDurable(manifest) || workload.timing === undefined) return prepared
+    const asked = { workload, question: { question: 'preview', migration }, signal }
+    // Older versions do not know the question.
+    const [held, hasLanes] = await Promise.all([askHeldStates(this.#context, this.to, asked).catch(() => undefined), lanes.opensEarly])
+    return held && hasLanes ? { ...held, migration, regions: manifest.regions, isDurable: false, prepared } : prepared
   }
 
   async #attempt(grant: Grant, target: PreparedTarget, pipe: PipeSender | undefined, signal: AbortSignal): Promise<CompletedTransfer> {

@@ -2,9 +2,8 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { systemClock, type Workload } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { MachineDefinition } from '../definition.js'
 import { MIGRATION_OVER } from '../drives/movable.js'
-import { readDrives } from '../drives/open-drives.js'
+import { type Drive, readDrives } from '../drives/open-drives.js'
 import { StopLog } from '../drives/stop-log.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { Qmp } from '../qmp.js'
@@ -213,10 +212,10 @@ export async function saveFlash(qmp: Qmp): Promise<void> {
  * Makes a QEMU before 10.0 take over the drives of a guest that has arrived paused. It aborts if it has to hand on one that it has never
  * taken over. The disks need none of this, since the arrival has written to them.
  */
-export async function activateDrives(qmp: Qmp, definition: MachineDefinition): Promise<void> {
-  const [drives, migration, status] = await Promise.all([readDrives(qmp, definition), qmp.query(Migration, 'query-migrate'), qmp.status()])
-  const mayBeInactive = drives.some(({ isActive, kind }) => kind !== 'disk' && isActive === undefined)
-  if (mayBeInactive && migration.status === 'completed' && !MEANT_TO_RUN.includes(status)) await runForAMoment(qmp)
+export async function activateDrives(qmp: Qmp, drives: readonly Drive[]): Promise<void> {
+  if (drives.every(({ isActive, kind }) => kind === 'disk' || isActive !== undefined)) return
+  const [migration, status] = await Promise.all([qmp.query(Migration, 'query-migrate'), qmp.status()])
+  if (migration.status === 'completed' && !MEANT_TO_RUN.includes(status)) await runForAMoment(qmp)
 }
 
 async function runForAMoment(qmp: Qmp): Promise<void> {

@@ -250,7 +250,7 @@ export class Machine implements HostedWorkload {
       this.#isExporting = true
       await this.#backups.giveWay()
       over.signal.throwIfAborted()
-      await activateDrives(qemu.qmp, definition)
+      await activateDrives(qemu.qmp, this.#drives)
       if (prefetchAs !== undefined) {
         await removeBitmaps(
           qemu.qmp,

@@ -42,7 +42,7 @@ import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
-import { openRuntime } from './runtime.js'
+import { openRuntime, type Runtime } from './runtime.js'
 import { Survivors } from './survivors.js'
 
 /** How many of the nodes that it knew a restarted node dials, to find its fleet again. */
@@ -173,7 +173,10 @@ async function openParts(
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
-  const membership = startGossip({ ...gossip, network, isCatchingUp, metadata: metadataOf(context), own })
+  let migrator: Runtime['migrator'] | undefined
+  const isMigrating = (): boolean => migrator?.isBusy() === true
+  const hasContacts = contacts().length + formerContacts.length > 0 || group !== undefined
+  const membership = startGossip({ ...gossip, network, isCatchingUp, hasContacts, isMigrating, metadata: metadataOf(context), own })
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
     whyUnreachable(peer, error, { transport, membership, hasTls: !!tls })
   const reach = own(new Reach({ network, membership, explain, clock, logger }))
@@ -194,6 +197,7 @@ async function openParts(
   )
 
   const runtime = own(await openRuntime(context, journal, hooks))
+  migrator = runtime.migrator
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()

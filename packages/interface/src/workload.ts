@@ -181,9 +181,13 @@ export interface WorkloadTarget {
   memory?(region: number, lengthBytes: number): Promise<LentMemory | undefined>
   /**
    * Returns where a pipe writes its next pages during an import, with so many threads and up to `lengthBytes` of the region. Their chunk
-   * then comes with `placed`. If the result is undefined, the source begins again without a pipe.
+   * then comes with `placed`. If the result is undefined, the source begins again without a pipe. `isUnpacked` says that
+   * many pages have come, and nearly all of them at their full size, as they do on a link that is faster than packing.
    */
-  sink?(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink | undefined>
+  sink?(
+    region: number,
+    run: { readonly lengthBytes: number; readonly threads: number; readonly isUnpacked?: boolean },
+  ): Promise<PageSink | undefined>
   /** Up to 8 words of up to 16 small letters for what it takes beyond the version of its format. The export of a migration learns them. */
   readonly extensions?: readonly string[]
   /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */

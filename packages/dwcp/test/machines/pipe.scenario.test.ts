@@ -122,6 +122,15 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     await (signal === 'SIGCONT' ? b : a).expectRunning()
   })
 
+  test("arrives right if its target changes to QEMU's stream after the first run", async () => {
+    const [a, b] = await running('plaintext')
+    let runs = 0
+    b.hooks.wrap = (target) => ({ sink: async (region, run) => target.sink?.(region, { ...run, isUnpacked: runs++ > 0 }) })
+    await moveChecked(a, b)
+    expect(runs).toBeGreaterThan(1)
+    await b.expectRunning()
+  })
+
   test("goes through QEMU's stream if its memory is a backend", async () => {
     const args = ['-object', `memory-backend-ram,id=main,size=${MEMORY_BYTES}`, '-machine', 'memory-backend=main']
     const [a, b] = await running('plaintext', 0, args)

@@ -14,6 +14,9 @@ import { PIPE_PAGE_BYTES, type PipeRun } from './pipe-frame.js'
 import { PipeTotals } from './pipe-totals.js'
 
 const NOTHING = new Uint8Array(0)
+/** A slower link has made its sender pack long before this. */
+const TELLING_BYTES = 32 << 20
+const UNPACKED_RATIO = 0.9
 
 /** The target's end of the pipe of one migration. The source decides whether it is used. */
 export class PipeReceiver implements Disposable {
@@ -47,7 +50,9 @@ export class PipeReceiver implements Disposable {
     if (this.#lanes === undefined || shape?.pageBytes !== PIPE_PAGE_BYTES || lengthBytes > shape.maxLengthBytes)
       throw new DwcpError('ERR_MIGRATION_PROTOCOL', `a run of the pipe has no lanes, or lies outside of region ${region}`)
     this.isUsed = true
-    const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length })
+    const { rawBytes, wireBytes } = this.#totals
+    const isUnpacked = rawBytes >= TELLING_BYTES && wireBytes > UNPACKED_RATIO * rawBytes
+    const sink = await target.sink?.(region, { lengthBytes, threads: this.#lanes.each.length, isUnpacked })
     if (sink === undefined) throw new DwcpError('ERR_MIGRATION_PIPE', `region ${region} cannot be written through a pipe here`)
     // After an abort this may have been disposed of, and nobody would close a baseline.
     signal.throwIfAborted()

@@ -95,11 +95,16 @@ export class MachineTarget implements HostingTarget {
     })
   }
 
-  async sink(region: number, run: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink> {
+  async sink(
+    region: number,
+    run: { readonly lengthBytes: number; readonly threads: number; readonly isUnpacked?: boolean },
+  ): Promise<PageSink> {
     this.#requireOpen()
     if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
     if (region > 0) return this.#require().disks.sink(region, run)
     if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
+    // At that rate, writing past the stream saves no time, and only makes the node's threads take QEMU's page faults.
+    if (run.isUnpacked) this.#writer.useOnlyStream()
     return this.#writer.sink()
   }
 

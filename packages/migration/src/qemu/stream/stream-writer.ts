@@ -55,7 +55,7 @@ export class StreamWriter {
 
   /** `bytes` is no longer read when this resolves. */
   async pages(pages: Uint32Array, bytes: Uint8Array): Promise<void> {
-    this.#main = undefined
+    this.useOnlyStream()
     for (let first = 0; first < pages.length; first += SECTION_PAGES) {
       await this.#section((out, start) => {
         let at = start
@@ -71,6 +71,11 @@ export class StreamWriter {
         return at
       })
     }
+  }
+
+  /** Makes all further pages go through the stream. */
+  useOnlyStream(): void {
+    this.#main = undefined
   }
 
   /** Returns where a pipe writes its next run. Nothing else may be written during that. */

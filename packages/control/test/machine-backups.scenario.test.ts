@@ -1,5 +1,5 @@
 import { hash, randomBytes } from 'node:crypto'
-import { existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
+import { createReadStream, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
@@ -112,6 +112,24 @@ test('an archive has all disks as they were at one moment, and gives way to a mo
     for (const name of ['disk-0.qcow2', 'disk-1.qcow2']) expect(a.read(`copy${pattern}`, name).equals(a.read('db', name))).toBe(true)
   }
 
+  // With the addon, native threads carry each pass. The writes come when they have read the first disk.
+  const file = join(members.home, 'archive')
+  writeFileSync(file, '')
+  let isWritten = false
+  await machines.copy('db', { node: 'a', signal }, async ({ writeTo }) => {
+    for await (const bytes of writeTo?.(file) ?? []) {
+      if (bytes < 8 * MIB || isWritten) continue
+      isWritten = true
+      for (const command of ['write -P 4 64k 2M', 'write -z 3M 1M', 'write -P 5 7M 512']) await onDisk(0, command)
+    }
+  })
+  if (isWritten) {
+    await onDisk(0, 'flush')
+    await machines.restore('piped', [createReadStream(file)], signal)
+    for (const name of ['disk-0.qcow2', 'disk-1.qcow2']) expect(a.read('piped', name).equals(a.read('db', name))).toBe(true)
+  }
+  expect(isWritten).toBe(process.env['DWCP_NATIVE'] !== 'off')
+
   let moving: Promise<unknown> | undefined
   const copying = b.node.backups.machines.copy('db', { node: 'a', signal }, async (bytes) => {
     for await (const _ of bytes) await (moving ??= a.node.migrate('db', 'b'))
@@ -120,7 +138,7 @@ test('an archive has all disks as they were at one moment, and gives way to a mo
   await copying.catch(() => undefined)
   await moving
   const to = join(members.home, 'backups')
-  expect((await call(a, 'run', { to })).machines?.toSorted()).toEqual(['copy2', 'copy3', 'db'])
+  expect((await call(a, 'run', { to })).machines?.toSorted()).toEqual(['copy2', 'copy3', 'db', ...(isWritten ? ['piped'] : [])])
 })
 
 test('a declared durable machine has a keeper, is backed up across a take-over, and is durable after a restore', OPTIONS, async () => {

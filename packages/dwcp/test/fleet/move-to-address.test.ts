@@ -7,3 +7,12 @@ test("a move to the node's own address says that the workload is there already",
   await a.run(await loadWorkload('kv'), { id: 'store' })
   await expect(a.migrate('store', a.address)).rejects.toThrow('store is on a already')
 })
+
+test('two lone nodes that meet for a move become a fleet', async () => {
+  const nodes = new TestNodes()
+  const [a, b] = [await nodes.start('a'), await nodes.start('b')]
+  await a.run(await loadWorkload('kv'), { id: 'store' })
+  await a.migrate('store', b.address)
+  await expect.poll(() => a.fleet.workloads(), { timeout: 10_000 }).toMatchObject([{ id: 'store', node: 'b' }])
+  await expect.poll(() => b.fleet.nodes(), { timeout: 10_000 }).toHaveLength(2)
+})

@@ -125,8 +125,7 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
   test("arrives right if its target changes to QEMU's stream after the first run", async () => {
     const [a, b] = await running('plaintext')
     let runs = 0
-    b.hooks.wrap = (target) => ({ sink: async (region, run) => target.sink?.(region, { ...run, isUnpacked: runs++ > 0 }) })
-    await moveChecked(a, b)
+    await moveChecked(a, b, {}, (target) => ({ sink: async (region, run) => target.sink?.(region, { ...run, isUnpacked: runs++ > 0 }) }))
     expect(runs).toBeGreaterThan(1)
     await b.expectRunning()
   })

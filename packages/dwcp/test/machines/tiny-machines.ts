@@ -149,9 +149,15 @@ export async function openSite(id: string, { definition = {}, node: options, isR
 }
 
 /** Moves the machine, and compares memory, disk and firmware while both guests are paused. */
-export async function moveChecked(from: Site, to: Site, options: Parameters<DwcpNode['migrate']>[2] = {}): ReturnType<DwcpNode['migrate']> {
+export async function moveChecked(
+  from: Site,
+  to: Site,
+  options: Parameters<DwcpNode['migrate']>[2] = {},
+  wrap?: Site['hooks']['wrap'],
+): ReturnType<DwcpNode['migrate']> {
   let comparisons = 0
   to.hooks.wrap = (target) => ({
+    ...wrap?.(target),
     async import(chunks) {
       const digest = await target.import(chunks)
       const [arrived, sent] = [await to.memory(), await from.memory()]

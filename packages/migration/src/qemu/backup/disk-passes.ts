@@ -1,6 +1,5 @@
-import { open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { disposable, LinkedAbort, writeAll } from '@dwcp/base'
+import { disposable, LinkedAbort } from '@dwcp/base'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disk-bitmaps.js'
 import { machineError } from '../errors.js'
@@ -8,8 +7,9 @@ import type { MachineFiles } from '../machine-files.js'
 import { DISK_SOCKET, exportDisk } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { NbdClient } from '../stream/nbd-client.js'
-import type { ArchiveWriting, Batch, Piece } from './archive-format.js'
+import type { ArchiveWriting, Batch } from './archive-format.js'
 import { DEPTH, readPieces } from './disk-pieces.js'
+import { PassSpool } from './pass-spool.js'
 
 /** A running machine. */
 export interface Running {
@@ -55,19 +55,12 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   }
   await addBitmap(qemu.qmp, definition, LIVE)
   await addBitmap(qemu.qmp, definition, PASS, true)
-  yield* pass(machine, options, since, options.writing.threads)
+  yield* pass(machine, options, since)
 
-  // The file needs no name, so it takes no room after a crash.
-  const path = join(files.directory, '.dwcp-backup.part')
-  await using spool = await open(path, 'w+', 0o600)
-  await rm(path)
-  const spooled: { readonly disk: number; readonly pieces: readonly (Omit<Piece, 'bytes'> & { readonly hasBytes: boolean })[] }[] = []
+  await using spool = await PassSpool.open(join(files.directory, '.dwcp-backup.part'))
   const spoolPass = async (): Promise<void> => {
-    for await (const { disk, pieces } of pass(machine, options, LIVE, 0)) {
-      if ('source' in pieces) throw new TypeError('only the first pass may leave pages to a pipe')
-      await writeAll(spool, Buffer.concat(pieces.flatMap(({ bytes }) => (bytes ? [bytes] : []))))
-      spooled.push({ disk, pieces: pieces.map(({ bytes, ...range }) => ({ ...range, hasBytes: bytes !== undefined })) })
-    }
+    const copying = { threads: options.writing.threads, signal: options.signal }
+    for await (const batch of pass(machine, options, LIVE)) await spool.add(batch, copying)
   }
   for (let passes = 0; passes < MAX_PASSES && (await writtenBytes()) > STOP_BYTES; passes++) await spoolPass()
   // If nothing was written since the last pass began, what has been read is of one moment already.
@@ -77,30 +70,12 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
       // Its user may have let the guest run meanwhile.
       if ((await writtenBytes()) > 0) throw machineError('ERR_MACHINE_STATE', 'its disks have changed during the last pass')
     })
-
-  let position = 0
-  for (const { disk, pieces } of spooled) {
-    const buffer = Buffer.allocUnsafe(pieces.reduce((sum, { hasBytes, lengthBytes }) => sum + (hasBytes ? lengthBytes : 0), 0))
-    const { bytesRead } = await spool.read(buffer, 0, buffer.length, position)
-    if (bytesRead !== buffer.length) throw machineError('ERR_MACHINE_DISKS', `${path} is shorter than what was written to it`)
-    position += bytesRead
-    let at = 0
-    const withBytes = ({ hasBytes, ...range }: (typeof pieces)[number]): Piece => {
-      if (!hasBytes) return range
-      at += range.lengthBytes
-      return { ...range, bytes: buffer.subarray(at - range.lengthBytes, at) }
-    }
-    yield { disk, pieces: pieces.map(withBytes) }
-  }
+  yield* spool.batches()
 }
 
 /** Reads what a bitmap has marked, or else all that the disks have above their bases. */
-async function* pass(
-  { qemu }: Running,
-  { disks, signal }: PassOptions,
-  bitmap: string | undefined,
-  threads: number,
-): AsyncGenerator<Batch> {
+async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions, bitmap: string | undefined): AsyncGenerator<Batch> {
+  const { threads } = writing
   for (const [disk, { base, node, sizeBytes }] of disks.entries()) {
     const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
     const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: PASS, bitmaps: [bitmap] } }

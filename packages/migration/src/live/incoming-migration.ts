@@ -6,6 +6,7 @@ import {
   encodeEnding,
   type Grant,
   type IncomingObject,
+  isDwcpError,
   type NodeId,
   type StateChunk,
   type Workload,
@@ -113,12 +114,13 @@ export class IncomingMigration {
     }
   }
 
-  /** Resolves when the target has taken so many frames and has synced them, or when no more will come. */
+  /** Resolves when the target has taken so many frames and has synced them, or when no more will come. A lasting failure cancels. */
   async sync(frames: number): Promise<void> {
     while (this.#takenFrames < frames && !this.#isOver) await this.#progress.wait()
     try {
       if (!this.#isOver) await this.#target.sync?.()
     } catch (error) {
+      if (!isDwcpError(error) || error.retryable) throw error
       // A source goes on after any answer, so the rejection of its state must reach it first.
       this.cancel(error)
       await this.finished

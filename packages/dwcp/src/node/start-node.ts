@@ -173,8 +173,8 @@ async function openParts(
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
-  let migrator: Runtime['migrator'] | undefined
-  const isMigrating = (): boolean => migrator?.isBusy() === true
+  const opened: { runtime?: Runtime } = {}
+  const isMigrating = (): boolean => opened.runtime?.migrator.isBusy() === true
   const hasContacts = contacts().length + formerContacts.length > 0 || group !== undefined
   const membership = startGossip({ ...gossip, network, isCatchingUp, hasContacts, isMigrating, metadata: metadataOf(context), own })
   const explain = (peer: NodeId, error: DwcpError | undefined): string =>
@@ -197,7 +197,7 @@ async function openParts(
   )
 
   const runtime = own(await openRuntime(context, journal, hooks))
-  migrator = runtime.migrator
+  opened.runtime = runtime
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()

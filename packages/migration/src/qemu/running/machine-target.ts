@@ -103,7 +103,7 @@ export class MachineTarget implements HostingTarget {
     if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
     if (region > 0) return this.#require().disks.sink(region, run)
     if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
-    // At that rate, writing past the stream saves no time, and only makes the node's threads take QEMU's page faults.
+    // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
     if (run.isUnpacked) this.#writer.useOnlyStream()
     return this.#writer.sink()
   }

@@ -1,5 +1,5 @@
 import { join } from 'node:path'
-import { expect } from 'vitest'
+import { afterAll, afterEach, expect } from 'vitest'
 
 /** Compares bytes at once. Vitest would compare them one by one, which takes a second for a few hundred thousand. */
 function areBytesEqual(one: unknown, other: unknown): boolean | undefined {
@@ -7,6 +7,16 @@ function areBytesEqual(one: unknown, other: unknown): boolean | undefined {
 }
 
 expect.addEqualityTesters([areBytesEqual])
+
+// The code that breaks an invariant may catch the error, and a test would then pass.
+const broken: Error[] = []
+const noteBroken = (warning: Error): void => void (warning.name === 'DwcpInvariantError' && broken.push(warning))
+process.on('warning', noteBroken)
+afterEach(() => {
+  const [first] = broken.splice(0)
+  if (first !== undefined) throw first
+})
+afterAll(() => void process.off('warning', noteBroken))
 
 /** Only the command is tested mostly in processes. For the other packages, recording there would only cost time. */
 const RUN_IN_PROCESSES = /\/packages\/cli\//

@@ -42,6 +42,7 @@ export { asError, codeOf, ignoring, isAddressInUse, isSystemError, messageOf } f
 export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
+export { invariant } from './invariant.js'
 export { isRecord } from './is-record.js'
 export { parseJsonText } from './json-text.js'
 export { LatestQueue } from './latest-queue.js'

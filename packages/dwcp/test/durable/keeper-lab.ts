@@ -8,6 +8,8 @@ import { type DurableSettings, type DurableWorkload, Keepers } from '@dwcp/migra
 import { MemoryStore, MemoryWorkload } from './memory-workload.ts'
 
 export const NAMES = ['a', 'b', 'c'] as const
+/** A machine runs on without its node, and goes on writing to its disk. */
+export type Kind = 'program' | 'machine'
 export type Name = (typeof NAMES)[number]
 type Receiver = Parameters<MessageTransport['receive']>[1]
 
@@ -50,13 +52,18 @@ export class KeeperLab {
   /** The nodes whose copies went back and have not caught up since, with the number of records that they may have acknowledged. */
   readonly #wentBack = new Map<string, number>()
 
-  constructor(seed: number) {
+  /** The epoch in which each guest was last given to its keepers. */
+  readonly #guestEpochs = new Map<Name, number>()
+
+  constructor(seed: number, kind: Kind = 'program') {
     this.random = seededRandom(seed)
+    for (const name of NAMES) this.stores[name].outlivesNode = kind === 'machine'
   }
 
   /** Starts the members, and the workload on "a". */
   async open(settings: Partial<DurableSettings> = {}): Promise<this> {
     for (const name of NAMES) this.start(name)
+    this.#runLoneGuests()
     await this.until(20_000, () => NAMES.every((name) => this.processes.get(name)?.keepers))
     void this.#create({ replicas: 1, takeOverMs: 3000, whenFewer: 'go on', ...settings } as DurableSettings)
     await this.until(20_000, () => this.grant?.keepers?.length === (settings.replicas ?? 1) + 1)
@@ -77,10 +84,15 @@ export class KeeperLab {
     this.processes.delete(name)
   }
 
-  /** Kills a node, and puts back the copy that it had so many records ago. */
+  killHost(name: Name): void {
+    this.kill(name)
+    this.stores[name].isRunning = false
+  }
+
+  /** Kills a host, and puts back the copy that it had so many records ago. */
   goBack(name: Name, records: number): void {
     const store = this.stores[name]
-    this.kill(name)
+    this.killHost(name)
     this.#wentBack.set(name, store.copy?.terms.length ?? 0)
     store.copy &&= { ...store.copy, terms: store.copy.terms.slice(0, Math.max(1, store.copy.terms.length - records)) }
   }
@@ -98,6 +110,7 @@ export class KeeperLab {
   unload(name: Name, kind: 'closed' | 'failed' | 'moved'): void {
     const process = this.processes.get(name)
     process?.workload?.end.resolve({ kind })
+    if (process?.workload) this.stores[name].isRunning = false
     if (process) process.workload = undefined
   }
 
@@ -141,6 +154,16 @@ export class KeeperLab {
       if (!isWhole && !this.#wentBack.has(name)) throw new Error(`broken: the keeper ${name} lacks an answer`)
       if (isWhole && this.answered.length > (this.#wentBack.get(name) ?? 0)) this.#wentBack.delete(name)
     }
+  }
+
+  /** Lets each guest write whose node is gone, or has not taken it up again. Nobody hears it. */
+  #runLoneGuests(): void {
+    for (const [name, epoch] of this.#guestEpochs) {
+      const store = this.stores[name]
+      const isAlone = store.isRunning && this.processes.get(name)?.workload === undefined
+      if (isAlone && !store.isFull) store.copy &&= { ...store.copy, terms: [...store.copy.terms, epoch] }
+    }
+    this.#clockOf().after(REQUEST_EVERY_MS, () => this.#runLoneGuests())
   }
 
   #clockOf(process?: Process): Clock {
@@ -216,6 +239,12 @@ export class KeeperLab {
     process.ownership = ownership
     while ((await ownership.endFormerRun().catch(() => -1)) < 0) await sleep(clock, 100)
     store.sync = () => sleep(clock, this.random() * (2 + this.weather.delayMs))
+    const endLostGuest = (): void => {
+      const { ended, owner } = ownership.known('w') ?? {}
+      if (this.processes.get(name) === process && !process.workload && (owner !== name || ended !== undefined)) store.isRunning = false
+    }
+    ownership.watchDurable(endLostGuest)
+    endLostGuest()
     process.keepers = new Keepers({
       ...{ transport, ownership, store, clock, logger: silentLogger, onChange: () => undefined },
       candidates: () => [...this.members],
@@ -246,6 +275,8 @@ export class KeeperLab {
     await this.stores[name].sync()
     const workload = new MemoryWorkload(this.stores[name], grant.epoch)
     process.workload = workload
+    this.stores[name].isRunning = this.stores[name].outlivesNode
+    this.#guestEpochs.set(name, grant.epoch)
     process.keepers?.lead(workload as unknown as DurableWorkload, grant)
     const stopWhenLost = async (): Promise<void> => {
       await process.ownership?.hold(grant)[Symbol.asyncIterator]().next()

@@ -1,8 +1,10 @@
 // All times here are simulated.
+import { Deferred } from '@dwcp/base'
 import type { Grant } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { KeeperLab, NAMES, type Name } from './keeper-lab.ts'
+import { KeeperLab, type Kind, NAMES, type Name } from './keeper-lab.ts'
+import type { Copy } from './memory-workload.ts'
 
 const keepersOf = (lab: KeeperLab) => lab.grant?.keepers?.join('')
 const cut = (lab: KeeperLab, ...links: string[]): void => {
@@ -94,6 +96,20 @@ test('a keeper acknowledges nothing while the outcome of its order is unknown', 
   await lab.answers(6000)
 })
 
+test('a keeper that hears of a new owner while it syncs a write of the former one does not acknowledge it', async () => {
+  const lab = await new KeeperLab(19).open({ replicas: 2, whenFewer: 'wait', takeOverMs: 6000 })
+  const synced = new Deferred()
+  lab.stores.c.sync = () => synced.promise
+  await lab.pass(300)
+  const before = lab.processes.get('a')?.workload?.safe.length
+  cut(lab, 'ba group', 'ca group', 'bc keepers')
+  void lab.processes.get('b')?.ownership?.succeed('w', 1)
+  await lab.until(5000, () => lab.processes.get('c')?.ownership?.known('w')?.owner === 'b')
+  synced.resolve()
+  await lab.pass(100)
+  expect(lab.processes.get('a')?.workload?.safe.length).toBe(before)
+})
+
 /** Kills all nodes, and lets the copy of one go back by some answers. */
 async function powerCut(lab: KeeperLab, wentBack: Name): Promise<void> {
   await lab.pass(1000)
@@ -182,10 +198,55 @@ test('an owner that waits for the group and cannot reach it leaves the workload 
   await lab.until(3500, () => lab.grant?.owner === 'b')
 })
 
-const SEEDS = Array.from({ length: 200 }, (_, index) => index + 1)
+test.each<[string, (lab: KeeperLab) => unknown]>([
+  ['is killed', (lab) => lab.kill('a')],
+  [
+    'closes',
+    (lab) =>
+      lab.processes
+        .get('a')
+        ?.keepers?.close()
+        .then(() => lab.kill('a')),
+  ],
+])('a machine whose node %s is taken over only after the full silence, and stays if the node is back before', async (_, fault) => {
+  const lab = await new KeeperLab(16, 'machine').open({ takeOverMs: 6000 })
+  await fault(lab)
+  await lab.pass(2000)
+  lab.start('a')
+  await lab.answers(3500)
+  expect(lab.grant?.owner).toBe('a')
+  await fault(lab)
+  await lab.pass(5500)
+  expect(lab.grant?.owner).toBe('a')
+  await lab.until(3000, () => lab.grant?.owner === 'b')
+  lab.start('a')
+  await lab.until(5000, () => !lab.stores.a.isRunning)
+  await lab.answers(3000)
+})
 
-test.each(shareOf('keeper storms', SEEDS, 2))('no answer is lost or contradicted in storm %i, and the workload goes on', async (seed) => {
-  const lab = new KeeperLab(seed)
+test('a guest that has run all the time goes on without asking its dead keeper for a newer copy', async () => {
+  const lab = await new KeeperLab(17, 'machine').open()
+  lab.kill('a')
+  lab.killHost('b')
+  lab.start('a')
+  await lab.answers(8000)
+  expect([lab.grant?.owner, lab.waiting]).toEqual(['a', undefined])
+})
+
+test('a copy that is newer than the record of the group is not deleted', async () => {
+  const lab = await new KeeperLab(18).open()
+  lab.stores.c.copy = { settings: (lab.stores.a.copy as Copy).settings, terms: [1, 5] }
+  await lab.pass(15_000)
+  expect(lab.stores.c.copy?.terms).toEqual([1, 5])
+})
+
+const SEEDS = Array.from({ length: 200 }, (_, index) => index + 1)
+const STORMS = (['program', 'machine'] as const).flatMap((kind) =>
+  shareOf(`keeper storms of a ${kind}`, SEEDS, 2).map((seed): [Kind, number] => [kind, seed]),
+)
+
+test.each(STORMS)('no answer of a %s is lost or contradicted in storm %i, and it goes on', async (kind, seed) => {
+  const lab = new KeeperLab(seed, kind)
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(lab.random() * items.length)] as Item
   const replicas = pick([1, 1, 2])
   await lab.open({ replicas, whenFewer: pick(['go on', 'go on', 'wait'] as const), takeOverMs: pick([600, 1000, 3000]) })
@@ -197,6 +258,7 @@ test.each(shareOf('keeper storms', SEEDS, 2))('no answer is lost or contradicted
   }
   const faults = [
     () => lab.kill(pick(NAMES)),
+    () => lab.killHost(pick(NAMES)),
     () => lab.stop(pick(NAMES), pick([500, 4000])),
     () => cut(lab, ...NAMES.map(() => pick(NAMES) + pick(NAMES) + pick(['', ' keepers', ' group']))),
     () => (lab.stores[pick(NAMES)].isFull = true),

@@ -2,7 +2,7 @@
 import { Deferred, Notifier } from '@dwcp/base'
 import type { AddDiskOptions, DurableSettings, LogRecord, StateDisk, StoredWorkload } from '@dwcp/migration/durable'
 
-interface Copy {
+export interface Copy {
   readonly settings: DurableSettings
   /** The term of each record. Index and term together name a record. */
   readonly terms: readonly number[]
@@ -11,6 +11,9 @@ interface Copy {
 export class MemoryStore {
   copy: Copy | undefined
   isFull = false
+  outlivesNode = false
+  /** Whether a guest runs on this copy, with or without its node. */
+  isRunning = false
   /** While this is set, appends hang, and they fail afterwards. */
   isSlow = false
   /** Waits as long as a sync takes. */
@@ -19,7 +22,8 @@ export class MemoryStore {
   list(): StoredWorkload[] {
     if (!this.copy) return []
     const ends = this.copy.terms.flatMap((term, at, terms) => (terms[at + 1] === term ? [] : [{ index: at + 1, term }]))
-    return [{ id: 'w', settings: this.copy.settings, program: '', content: { life: '', checkpointIndex: 0, checkpointDigest: '', ends } }]
+    const content = { life: '', checkpointIndex: 0, checkpointDigest: '', ends }
+    return [{ id: 'w', settings: this.copy.settings, program: '', content, outlivesNode: this.outlivesNode, isRunning: this.isRunning }]
   }
 
   async find(): Promise<StoredWorkload | undefined> {
@@ -27,6 +31,7 @@ export class MemoryStore {
   }
 
   async remove(): Promise<void> {
+    this.isRunning = false
     this.copy = undefined
   }
 
@@ -38,7 +43,8 @@ export class MemoryStore {
         do await sync()
         while (this.isSlow)
         const kept = (records[0]?.index ?? 0) - 1
-        if (isLost || this.isFull || !this.copy || kept > this.copy.terms.length) throw new Error('the records cannot be written')
+        if (isLost || this.isFull || this.isRunning || !this.copy || kept > this.copy.terms.length)
+          throw new Error('the records cannot be written')
         this.copy = { ...this.copy, terms: [...this.copy.terms.slice(0, kept), ...records.map(({ term }) => term)] }
       },
       checkpoint: async (bytes, signal) => {
@@ -46,7 +52,7 @@ export class MemoryStore {
         for await (const piece of bytes) pieces.push(piece)
         signal?.throwIfAborted()
         await sync()
-        if (this.isFull) throw new Error('the disk is full')
+        if (this.isFull || this.isRunning) throw new Error('the disk is full or in use')
         this.copy = JSON.parse(Buffer.concat(pieces).toString())
       },
     }

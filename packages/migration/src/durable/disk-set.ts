@@ -139,6 +139,8 @@ export class DiskSet {
       feed.signal.throwIfAborted()
       this.gate.require(name)
       await feed.reach(this.index)
+      feed.signal.throwIfAborted()
+      this.gate.checkCaughtUp(name)
     } catch (error) {
       feed.fail(error)
       throw error

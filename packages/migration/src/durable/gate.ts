@@ -1,4 +1,4 @@
-import { Deferred } from '@dwcp/base'
+import { Deferred, invariant } from '@dwcp/base'
 import { bytesOf } from './log-records.js'
 import type { LogRecord } from './state-disk.js'
 
@@ -13,6 +13,8 @@ export class Gate {
   readonly #unsafe: LogRecord[] = []
   readonly #onProgress: () => void
   #syncedHere = -1
+  #askedIndex = -1
+  #passedIndex = -1
   #isHeld = false
   #closed: Error | undefined
   unsafeBytes = 0
@@ -34,7 +36,12 @@ export class Gate {
   /** Resolves when the log is safe up to `index`, which is never lower than in the call before. */
   pass(index: number): Promise<void> {
     if (this.#closed !== undefined) return Promise.reject(this.#closed)
-    if (index <= this.safeIndex) return Promise.resolve()
+    invariant(index >= this.#askedIndex, 'answers reach the gate in their order')
+    this.#askedIndex = index
+    if (index <= this.safeIndex) {
+      this.#passedIndex = index
+      return Promise.resolve()
+    }
     const waiting = this.#waiting.get(index) ?? new Deferred()
     this.#waiting.set(index, waiting)
     return waiting.promise
@@ -53,6 +60,12 @@ export class Gate {
 
   require(disk: string): void {
     this.#required.add(disk)
+  }
+
+  /** Call this before a disk is reported as caught up. */
+  checkCaughtUp(disk: string): void {
+    invariant(this.#required.has(disk), 'answers wait for a disk that has caught up')
+    invariant((this.#synced.get(disk) ?? -1) >= this.#passedIndex, 'a disk that has caught up has each answer that has gone out')
   }
 
   forget(disk: string): void {
@@ -84,6 +97,7 @@ export class Gate {
     for (const [index, { resolve }] of this.#waiting) {
       if (index > safe) break
       this.#waiting.delete(index)
+      this.#passedIndex = index
       resolve()
     }
     this.unsafeBytes -= bytesOf(this.#unsafe.splice(0, this.#unsafe.findLastIndex(({ index }) => index <= safe) + 1))

@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import { messageOf, untilAborted } from '@dwcp/base'
+import { invariant, messageOf, untilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { KeepersContext } from './context.js'
 import { CopyLanes, lanesOf } from './copy-lanes.js'
@@ -7,12 +7,17 @@ import { type Body, type LinkId, type Message, post, protocolError } from './mes
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
 
+interface WriterOptions extends Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'> {
+  /** Whether this node follows the owner of that epoch, and is not about to replace it or to delete its copy. */
+  readonly follows: (epoch: number) => boolean
+}
+
 const MAX_EARLY_APPENDS = 16
 
 /** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
 export class CopyWriter {
   readonly id: LinkId
-  readonly #options: Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'>
+  readonly #options: WriterOptions
   readonly #owner: NodeId
   readonly #token = randomInt(1, 2 ** 48)
   readonly #closing = new AbortController()
@@ -25,12 +30,7 @@ export class CopyWriter {
   #opened: Body | undefined
 
   /** @param earlier - Resolves when no earlier link can change the disk any more. */
-  constructor(
-    options: Pick<KeepersContext, 'heartbeats' | 'store' | 'transport'>,
-    owner: NodeId,
-    id: LinkId,
-    earlier: Promise<void> | undefined,
-  ) {
+  constructor(options: WriterOptions, owner: NodeId, id: LinkId, earlier: Promise<void> | undefined) {
     this.id = id
     this.#options = options
     this.#owner = owner
@@ -92,6 +92,7 @@ export class CopyWriter {
       if (kind === 'checkpoint') this.#lanes.release()
     }
     signal.throwIfAborted()
+    this.#requireFollowing()
   }
 
   /** Falls silent at once, and resolves when the disk no longer changes. @param reason - If there is one, the owner is told. */
@@ -110,6 +111,13 @@ export class CopyWriter {
   }
 
   #reply(body: Body): void {
-    if (!this.#closing.signal.aborted) post(this.#options.transport, this.#owner, this.id, body)
+    if (this.#closing.signal.aborted) return
+    if (body.kind === 'synced') this.#requireFollowing()
+    post(this.#options.transport, this.#owner, this.id, body)
+  }
+
+  /** This is what fences a former owner: its answers wait for an acknowledgement that never comes. */
+  #requireFollowing(): void {
+    invariant(this.#options.follows(this.id.epoch), 'a keeper acknowledges writes only to the owner that it follows')
   }
 }

@@ -1,4 +1,4 @@
-import { Deferred, messageOf, onAbort } from '@dwcp/base'
+import { Deferred, invariant, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
@@ -47,6 +47,8 @@ export class Replication {
   #confirmed: readonly NodeId[]
   /** Also has the nodes in orders whose outcome is unknown. */
   #listed: Set<NodeId>
+  /** The nodes for whose disks answers wait. */
+  readonly #awaited = new Set<NodeId>()
   #order: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
   #lastLink = COMPARISON_LINK
   #diskFullMs = 0
@@ -68,7 +70,10 @@ export class Replication {
     this.#confirmed = (grant.keepers ?? []).filter((node) => node !== grant.owner)
     this.#listed = new Set(this.#confirmed)
     this.#lastReplicas = this.#replicas
-    for (const node of this.#listed) workload.requireDisk(node)
+    for (const node of this.#listed) {
+      workload.requireDisk(node)
+      this.#awaited.add(node)
+    }
     if (gone !== undefined) this.#noteFailure(gone)
     this.#holdIfFewer()
     this.#reconcile()
@@ -207,8 +212,12 @@ export class Replication {
     const { logger, onChange, ownership } = this.#options
     const { owner, workload } = this.#grant
     this.#order = 'pending'
-    for (const node of chosen) this.#listed.add(node)
     try {
+      invariant(
+        chosen.every((node) => this.#awaited.has(node)),
+        'a node is named to the group as a keeper only when answers wait for it',
+      )
+      for (const node of chosen) this.#listed.add(node)
       await ownership.keep(this.#grant, [owner, ...chosen])
     } catch (error) {
       this.#order = 'failed'
@@ -242,6 +251,7 @@ export class Replication {
       return onError(error)
     }
     link.isReady = true
+    this.#awaited.add(node)
     disk.caughtUp()
     if (this.#failures.delete(node) && this.#listed.has(node)) this.#options.onChange(this.#grant.workload)
     this.#reconcile()
@@ -252,7 +262,7 @@ export class Replication {
     const { logger, onChange } = this.#options
     const { workload } = this.#grant
     this.#links.delete(node)
-    if (!this.#listed.has(node)) this.#workload.removeDisk(node)
+    if (!this.#listed.has(node)) this.#stopAwaiting(node)
     if (this.#isClosed) return
     const isNews = !this.#failures.has(node)
     this.#noteFailure(node)
@@ -264,8 +274,14 @@ export class Replication {
   #drop(node: NodeId): void {
     const link = this.#links.get(node)
     this.#links.delete(node)
-    this.#workload.removeDisk(node)
+    this.#stopAwaiting(node)
     link?.disk.close('its copy is not needed')
+  }
+
+  #stopAwaiting(node: NodeId): void {
+    invariant(!this.#listed.has(node), 'answers wait for each node that the group may take for a keeper')
+    this.#awaited.delete(node)
+    this.#workload.removeDisk(node)
   }
 
   #noteFailure(node: NodeId): void {

@@ -1,4 +1,4 @@
-import { codeOf, Notifier, sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, invariant, Notifier, sleep, unlessAborted } from '@dwcp/base'
 import { encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
 import type { StoredWorkload } from '../durable/durable-types.js'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
@@ -221,7 +221,8 @@ export class Standby {
     if (this.#isSilent || isHere(workload)) return
     if (this.#node.isDraining && !this.#isKeeper) return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
     this.isGone = false
-    this.#writer = new CopyWriter(this.#options, owner, message, this.#writer?.close())
+    const follows = (epoch: number): boolean => !this.#isSilent && epoch === this.#grant.epoch && this.#grant.ended === undefined
+    this.#writer = new CopyWriter({ ...this.#options, follows }, owner, message, this.#writer?.close())
   }
 
   #isUnattended(): boolean {
@@ -266,6 +267,7 @@ export class Standby {
     this.formerOwner = owner === transport.self ? undefined : owner
     if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'this node takes the workload over')
     try {
+      invariant(grant.epoch > epoch && grant.owner === transport.self, 'a workload is resumed only in a new epoch of this node')
       // A keeper may have been buried meanwhile.
       await resume(this.#grant.epoch === grant.epoch ? this.#grant : grant)
       this.#retryMs = FIRST_RETRY_MS
@@ -334,6 +336,8 @@ export class Standby {
     const grant = this.#grant
     await this.#writer?.close()
     if (grant !== this.#grant || this.#options.isHere(grant.workload)) return
+    invariant(!this.#isKeeper, 'a copy is deleted only when the group no longer lists its node as a keeper')
+    invariant((stored?.content?.ends.at(-1)?.term ?? 0) <= grant.epoch, 'a copy is deleted only by a record that is as new as the copy')
     await this.#options.store.remove(grant.workload)
     this.isGone = grant === this.#grant
     if (stored === undefined) return

@@ -344,7 +344,7 @@ export { type JoinOptions, joinCluster } from './membership/join-cluster.js'
 export type { MembershipTransport } from './membership/membership-transport.js'
 export type { DrainOptions, DrainProgress, DrainReport } from './node/drain-types.js'
 export type { NodeGroupOptions } from './node/node-group.js'
-export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload, RunOptions, StartedWorkload } from './node/node-options.js'
+export type { DwcpNode, Movable, NodeChange, NodeOptions, NodeWorkload } from './node/node-options.js'
 export {
   type AddedOperation,
   type DryRun,
@@ -387,6 +387,7 @@ export {
   type TenantRules,
 } from './rulebook.js'
 export type { MigrationTarget } from './scheduling/migration-targets.js'
+export type { RunOptions, StartedWorkload } from './scheduling/run-options.js'
 export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
 export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {

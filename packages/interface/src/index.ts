@@ -14,6 +14,7 @@ export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'
 export { decodeText } from './decode-text.js'
 export type { BootOrder, DiskStore, WorkloadDisks } from './disks.js'
+export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogRecord, StoppedBy, StoredWorkload } from './durability.js'
 export { decodeEnding, type EndCause, type Ending, encodeEnding, LOST_WITH_PROCESS } from './ending.js'
 export { DwcpError, type DwcpErrorOptions, isDwcpError } from './errors.js'
 export type {

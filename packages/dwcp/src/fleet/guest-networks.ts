@@ -1,6 +1,6 @@
 import { disposable } from '@dwcp/base'
 import type { Clock, DoorStatus, GuestNetwork, GuestNetworkSite, HostingDriver, Logger, PlacedGuest } from '@dwcp/interface'
-import { PROGRAM_KIND } from '../kinds/programs.js'
+import { PROGRAM_KIND } from '../kinds/kind-names.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
 import type { ReportedProblem } from '../workloads/health-types.js'

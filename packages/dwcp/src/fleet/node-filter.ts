@@ -1,5 +1,5 @@
 import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
-import { PROGRAM_KIND } from '../kinds/programs.js'
+import { PROGRAM_KIND } from '../kinds/kind-names.js'
 
 /** What decides whether a node may get a workload, besides its room. */
 export interface FilteredNode {

@@ -1,6 +1,6 @@
 import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { PROGRAM_KIND } from '../kinds/programs.js'
+import { PROGRAM_KIND } from '../kinds/kind-names.js'
 import { setBounded } from '../links/bounded-map.js'
 import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
 import type { FleetMember, NodeResources } from './fleet-types.js'

@@ -1,9 +1,7 @@
-import { checkArray, checkObject, checkString, whyNotHere } from '@dwcp/base'
+import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
-import type { Own } from '../owned.js'
-import { MACHINE_KIND, type MachineHooks, openMachineDriver } from './machines.js'
-import { createProgramDriver, PROGRAM_KIND } from './programs.js'
+import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 
 /** The options that say which kinds of workloads a node runs. */
 export interface KindOptions {
@@ -25,7 +23,6 @@ export interface KindOptions {
 
 /** The names of all kinds must fit into a node's membership record, beside its labels. */
 const MAX_KINDS = 8
-const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
 
 /** The drivers of a node. */
 export class Kinds {
@@ -61,32 +58,4 @@ export class Kinds {
     const what = capability === 'durable' ? 'be durable' : 'be upgraded'
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `workloads of the kind ${kind} cannot ${what}`, { details: { kind } })
   }
-}
-
-export async function openKinds(
-  options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
-  { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
-  own: Own,
-): Promise<Kinds> {
-  const { id, dataDirectory, drivers = [], machines } = options
-  if (machines !== undefined) checkString('machines', machines)
-  if (options.wasm) checkObject('wasm', options.wasm)
-  checkArray('drivers', drivers)
-  for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
-  const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
-  return new Kinds(id, [
-    programs,
-    ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory, { secretsOf })]),
-    ...drivers,
-  ])
-}
-
-function checkDriver(name: string, driver: HostingDriver): void {
-  checkObject(name, driver, 'run', 'target')
-  checkString(`${name}.kind`, driver.kind)
-  checkObject(`${name}.capabilities`, driver.capabilities)
-  if (!KIND_NAME.test(driver.kind))
-    throw new RangeError(`${name}.kind must be 1 to 24 small letters, digits or hyphens, and begin with a letter`)
-  if (driver.capabilities.durable || driver.capabilities.upgrade)
-    throw new RangeError(`${name} claims the capability durable or upgrade, which only WebAssembly programs have`)
 }

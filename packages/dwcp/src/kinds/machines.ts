@@ -4,14 +4,8 @@ import { whyNotHere } from '@dwcp/base'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
 import type { LibvirtRelay, LibvirtRelayOptions, QemuDriverOptions } from '@dwcp/migration/qemu'
 
-export const MACHINE_KIND = 'qemu'
-
 /** What a node adds to the driver of machines. */
 export type MachineHooks = Pick<QemuDriverOptions, 'secretsOf'>
-
-/** Whether these fields of a spec start the machine of a container image, for the first time or again. */
-export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>>): boolean =>
-  isImage === true || (typeof machine === 'string' && machine.startsWith('image:'))
 
 /** Carries the migrations of libvirt's domains. */
 export type Relay = LibvirtRelay

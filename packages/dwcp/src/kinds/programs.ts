@@ -2,9 +2,7 @@ import { checkNumber } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type WorkloadSpec } from '@dwcp/interface'
 import { createWasmDriver, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/migration'
 import { bytesOf } from './image.js'
-
-/** The kind that every node runs, and the only one of nodes that announce no kinds. */
-export const PROGRAM_KIND = 'wasm'
+import { PROGRAM_KIND } from './kind-names.js'
 
 /** A workload of {@link PROGRAM_KIND}. */
 export type Program = WasmWorkload

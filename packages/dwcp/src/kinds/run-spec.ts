@@ -2,8 +2,7 @@ import { types } from 'node:util'
 import { checkInteger, checkObject, checkString, withoutUndefined, wrongType } from '@dwcp/base'
 import type { WorkloadId, WorkloadImage } from '@dwcp/interface'
 import { imageOf } from './image.js'
-import { MACHINE_KIND } from './machines.js'
-import { PROGRAM_KIND } from './programs.js'
+import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 
 /** A workload of any kind. The other fields are for the driver of that kind. They must be plain data, since they may travel. */
 export interface RunSpec {

@@ -4,15 +4,12 @@ import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
-import type { BackupAccess, CheckpointReport, MachineBackups } from '../extensions/backup-types.js'
+import type { BackupAccess, CheckpointReport } from '../extensions/backup-types.js'
 import type { Feature } from '../fleet/features.js'
-import type { Needs } from '../fleet/fleet-messages.js'
-import { inspectArchive, rehearseArchives } from '../kinds/machine-archives.js'
-import { MACHINE_KIND } from '../kinds/machines.js'
 import { RETRY_MS } from '../limits.js'
 import { asAdministrator } from '../membership/group-members.js'
 import type { Secrets } from '../settings/secrets.js'
-import { noteText, parseNote } from './local-disks.js'
+import { machineBackups } from './machine-backups.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
@@ -38,7 +35,7 @@ export function backupAccess(
     directory: join(dataDirectory, 'backups'),
     identityDirectory: membership,
     restoringKey: RESTORING_KEY,
-    machines: machineBackups(context, fleet),
+    machines: machineBackups({ ...fleet, self: id, kinds: context.kinds }),
     credentials: () => tls && credentialsOf(tls),
     async copy(workload, sink, signal, { isForFile } = {}) {
       checkString('workload', workload)
@@ -61,47 +58,6 @@ export function backupAccess(
     addSecretKeys: (keys, signal) => secrets.addKeys(keys, signal),
     dumpState: (signal) => state.dump(signal),
     loadState: (dump, signal) => state.load(dump, signal),
-  }
-}
-
-function machineBackups({ kinds, options: { id: self } }: NodeContext, { checkpoints, disks, view }: FleetParts): MachineBackups {
-  return {
-    list: () => disks.newest().flatMap(({ id, kind, node }) => (kind === MACHINE_KIND ? [{ id, node }] : [])),
-    async copy(workload, { isForFile, node, signal, since }, sink) {
-      if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
-      return (
-        (node === self || view.supports(node, 'archives')) &&
-        checkpoints.fetch(node, workload, sink, { signal, isForFile, archive: withoutUndefined({ since }) })
-      )
-    },
-    inspect: inspectArchive,
-    rehearse: rehearseArchives,
-    async holders(workload) {
-      const { all, answered, newest } = await disks.survey(workload)
-      return all
-        .filter(({ node }) => answered.has(node))
-        .map((one) => ({ node: one.node, isNewest: newest.includes(one), isOff: one.isOff, isStopped: one.isStopped }))
-    },
-    async restore(workload, archives, signal, inPlace) {
-      const store = kinds.require(MACHINE_KIND).archives
-      if (store === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${self} restores no backups`)
-      const { all, answered, newest } = await disks.survey(workload)
-      const holder = newest.find(({ node, sizeBytes }) => answered.has(node) && sizeBytes > 0)?.node
-      if (holder !== undefined && inPlace === undefined)
-        throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: delete them first, or choose another name with --as`)
-      // The list is cut off when it gets long, so the disks that exist come first.
-      const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
-      const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
-      const notes = await store.restore(workload, archives, { replaces, signal, ...(inPlace && { inPlace: { noteFor } }) })
-      await disks.local.read(workload)
-      return notes
-    },
-    async startOf(workload) {
-      const here = await disks.local.startOf(workload)
-      const { kind: _, ...needs }: Partial<Needs> = here?.needs ?? {}
-      const fields = (here ?? disks.newest().find(({ id }) => id === workload))?.fields
-      return { ...needs, machine: fields?.['machine'] ?? workload }
-    },
   }
 }
 

@@ -9,10 +9,10 @@ import type { Launch } from '../fleet/launches.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { bytesOf, digestOf } from '../kinds/image.js'
 import { RETRY_MS } from '../limits.js'
+import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'
-import type { StartedWorkload } from './node-options.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 export interface DurableRunParts

@@ -6,11 +6,14 @@ import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, specOf } from '../fleet/launches.js'
 import { NEWS_WAIT_MS } from '../limits.js'
+import type { PeerDomains } from '../links/peer-domains.js'
 import { nameTaken } from '../workloads/free-name.js'
-import { type LocalDisks, noteText } from './local-disks.js'
-import type { NodeContext, Runtime } from './runtime.js'
+import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
 
-interface FleetDiskParts extends Pick<NodeContext, 'domains' | 'group' | 'options'>, Pick<Runtime, 'ownership' | 'table'> {
+interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
+  readonly domains: PeerDomains
+  /** Present on a member of a group. */
+  readonly group: object | undefined
   readonly local: LocalDisks
   readonly view: FleetView
   readonly calls: FleetCalls

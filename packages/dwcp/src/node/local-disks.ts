@@ -1,24 +1,46 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
 import { SerialQueue } from '@dwcp/base'
+import type { PageCodec } from '@dwcp/hde'
 import {
   type ArchiveOptions,
   type ArchiveSink,
+  type Clock,
   type DiskStore,
   DwcpError,
   decodeEnding,
   type EndCause,
   encodeEnding,
   type HostedWorkload,
+  type Logger,
+  type NodeId,
+  type OwnershipLedger,
   type WorkloadDisks,
   type WorkloadId,
 } from '@dwcp/interface'
+import type { Migrator } from '@dwcp/migration'
 import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
 import { type DiskRecord, DiskRecordSchema } from '../fleet/disk-records.js'
 import { type Needs, NeedsSchema } from '../fleet/fleet-messages.js'
-import { NO_NEEDS, withKind } from '../fleet/room.js'
-import type { NodeContext, Runtime } from './runtime.js'
+import { NO_NEEDS, type Room, withKind } from '../fleet/room.js'
+import type { Kinds } from '../kinds/kinds.js'
+import type { WorkloadTable } from '../workloads/workload-table.js'
+
+/** What the disks use of their node. */
+export interface DiskParts {
+  readonly options: { readonly id: NodeId }
+  readonly kinds: Kinds
+  readonly room: Room
+  readonly table: WorkloadTable
+  readonly ownership: OwnershipLedger
+  readonly migrator: Pick<Migrator, 'arrival' | 'phase'>
+  readonly codec: Pick<PageCodec, 'forget'>
+  readonly changes: { follow(listener: (change: { readonly kind: string; readonly workload?: WorkloadId }) => void): void }
+  readonly closing: AbortSignal
+  readonly clock: Clock
+  readonly logger: Logger
+}
 
 /** What a node keeps with the disks of a workload. */
 interface Note {
@@ -62,7 +84,7 @@ export class LocalDisks implements Disposable {
   readonly moving: Set<WorkloadId> = new Set()
   /** The stops that are under way. A move waits for them. */
   readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
-  readonly #parts: NodeContext & Runtime
+  readonly #parts: DiskParts
   readonly #entries = new Map<WorkloadId, Entry>()
   readonly #reads = new SerialQueue()
   readonly #lingering = new Map<WorkloadId, Disposable>()
@@ -70,14 +92,14 @@ export class LocalDisks implements Disposable {
   readonly #unread: readonly DiskRecord[]
   #nextLook: Disposable | undefined
 
-  constructor(parts: NodeContext & Runtime, published: OwnedMap<unknown>) {
+  constructor(parts: DiskParts, published: OwnedMap<unknown>) {
     this.#parts = parts
     this.#unread = [...published.entries()].flatMap(({ owner, value }) =>
       owner === parts.options.id && v.is(Published, value) && !parts.kinds.find(value.disks.kind) ? [{ ...value.disks, isOff: true }] : [],
     )
-    parts.changes.follow((change) => {
+    parts.changes.follow(({ workload }) => {
       // During a migration nothing is decided, and reading would lengthen the pause.
-      if (change.kind === 'workload' && parts.migrator.phase(change.workload) === undefined) this.#follow(change.workload)
+      if (workload !== undefined && parts.migrator.phase(workload) === undefined) this.#follow(workload)
     })
   }
 

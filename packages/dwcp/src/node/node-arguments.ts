@@ -16,8 +16,9 @@ import {
 } from '@dwcp/base'
 import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
 import { resolveLimits } from '@dwcp/migration'
+import type { RunOptions } from '../scheduling/run-options.js'
 import type { DrainOptions } from './drain-types.js'
-import type { DwcpNode, NodeOptions, RunOptions } from './node-options.js'
+import type { DwcpNode, NodeOptions } from './node-options.js'
 
 const amount = numberIn({ min: 0, max: Number.POSITIVE_INFINITY })
 const address: Check = (name, value) => {

@@ -30,6 +30,7 @@ import type { LogLine, LogOptions } from '../logs/log-types.js'
 import type { EffectOptions, ProgramClient } from '../programs/program-types.js'
 import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
 import type { NodeRules } from '../rulebook.js'
+import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import type { NodeEnv } from '../settings/env-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { WorkloadFigures } from '../workloads/figure-types.js'
@@ -150,49 +151,6 @@ export type NodeChange =
   | { readonly kind: 'workload'; readonly workload: WorkloadId }
   | { readonly kind: 'link'; readonly peer: NodeId }
   | { readonly kind: 'flags'; readonly status: FlagsStatus }
-
-/** The name of a new workload, where it runs, and what it needs there. */
-export interface RunOptions {
-  /** @defaultValue a random name */
-  readonly id?: WorkloadId
-  readonly seed?: number
-  /**
-   * Lets the workload outlive its node (docs/guides/durable.md). If a durable workload with this `id` and this program exists, on any
-   * node, `run` returns its status and changes nothing. For a machine see docs/guides/durable-machines.md.
-   * @defaultValue false, except for a machine that was durable when it last ran
-   */
-  readonly durable?: boolean | DurableOptions
-  /**
-   * Spreads the named objects of a class over this many workloads, at most 256: `id`, `id~1`, `id~2` and so on. Each has the other
-   * options. `upgrade` and `end` of `id` reach all of them. The number cannot change later. @defaultValue 1
-   */
-  readonly shards?: number
-  /** The first settings of a class, which it reads as `env`. They are merged into those of a durable workload that exists. */
-  readonly env?: Readonly<Record<string, string>>
-  /** The name of a node of the fleet, or `auto` for the best one. A node that is named "auto" takes precedence. @defaultValue this node */
-  readonly on?: NodeId
-  /**
-   * What the workload reserves of a node's capacity, wherever it moves. It does not limit what the workload uses.
-   * @defaultValue nothing; with `auto`, a tenth of a core and 64 MiB
-   */
-  readonly demand?: Partial<NodeResources>
-  /** The labels that its node must have, wherever it moves. */
-  readonly nodeLabels?: Readonly<Record<string, string>>
-  /**
-   * With `trusted`, the workload and its copies never go to a node outside the trusted domain. With `any`, a drain may take it there.
-   * @defaultValue `any` with `auto`; otherwise it leaves the trusted domain only by `migrate`
-   */
-  readonly domain?: 'trusted' | 'any'
-  /** Ends the wait. If another node has the module by then, the workload may start all the same. */
-  readonly signal?: AbortSignal
-}
-
-/** A workload that has begun to run on `owner`. It has a `placement` if `auto` chose the node. */
-export interface StartedWorkload extends WorkloadStatus {
-  readonly placement?: PlacementChoice
-  /** Present for a durable workload: false if it existed before the call. */
-  readonly isNew?: boolean
-}
 
 /** A program that is on a node. */
 export interface NodeWorkload extends Program, Movable, Pick<HostedWorkload, 'sleep'> {}

@@ -5,12 +5,11 @@ import type { NodeFleet } from '../fleet/fleet-types.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import type { ShardRouter } from '../programs/shard-router.js'
 import { isLaterShard, laterShards } from '../programs/shards.js'
+import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { shardedModule } from '../workloads/shard-count.js'
-import type { RunOptions, StartedWorkload } from './node-options.js'
-import type { Starter } from './starter.js'
 
 interface ShardOrderParts {
-  readonly starter: Pick<Starter, 'run'>
+  readonly starter: { run(what: Runnable, options: RunOptions): Promise<StartedWorkload> }
   readonly router: ShardRouter
   readonly orders: Pick<NodeFleet, 'end' | 'upgrade'>
   /** Whether the workload was last on a node that is away. */

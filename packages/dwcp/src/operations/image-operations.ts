@@ -1,9 +1,8 @@
 import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
-import { MACHINE_KIND } from '../kinds/machines.js'
+import { MACHINE_KIND } from '../kinds/kind-names.js'
 import { DEPLOY, type Operations, operation } from './operation.js'
-import { Amount, Base64, Count, EnvValues, Status, Text } from './schemas.js'
-import { Placement } from './workload-operations.js'
+import { Amount, Base64, Count, EnvValues, Placement, Status, Text } from './schemas.js'
 
 const Digest = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'))
 const Durable = v.object({

@@ -1,5 +1,7 @@
 // The schemas that several operations share. None uses `transform` or `check`, which JSON Schema cannot express.
+
 import * as v from 'valibot'
+import type { RunOptions } from '../scheduling/run-options.js'
 
 type Maybe<T> = v.OptionalSchema<v.GenericSchema<unknown, T>, undefined>
 
@@ -31,4 +33,20 @@ export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; rea
   upgrade: v.optional(Described('UpgradeReport')),
   note: v.optional(Text),
   isDryRun: Flag,
+})
+
+type PlacementEntries = {
+  readonly [Name in 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain']: v.OptionalSchema<
+    v.GenericSchema<unknown, NonNullable<RunOptions[Name]>>,
+    undefined
+  >
+}
+
+/** The name of a new workload, and where it may run. */
+export const Placement: v.ObjectSchema<PlacementEntries, undefined> = v.object({
+  id: v.optional(Text),
+  on: v.optional(Text),
+  demand: v.optional(v.record(v.string(), Amount)),
+  nodeLabels: v.optional(v.record(v.string(), v.string())),
+  domain: v.optional(v.picklist(['trusted', 'any'])),
 })

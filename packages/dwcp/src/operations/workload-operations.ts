@@ -2,13 +2,13 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { parseAddress } from '../links/peer-directory.js'
-import type { RunOptions, StartedWorkload } from '../node/node-options.js'
+import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
 import { startMachine } from './off-operations.js'
 import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
 import { loadProgram } from './program-file.js'
-import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Status, Text } from './schemas.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, Status, Text } from './schemas.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40
@@ -17,21 +17,6 @@ const FORECAST_MS = 10_000
 /** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
 const CLASSIFY_TIMEOUT_MS = 1_000
 
-type PlacementEntries = {
-  readonly [Name in 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain']: v.OptionalSchema<
-    v.GenericSchema<unknown, NonNullable<RunOptions[Name]>>,
-    undefined
-  >
-}
-
-/** The name of a new workload, and where it may run. */
-export const Placement: v.ObjectSchema<PlacementEntries, undefined> = v.object({
-  id: v.optional(Text),
-  on: v.optional(Text),
-  demand: v.optional(v.record(v.string(), Amount)),
-  nodeLabels: v.optional(v.record(v.string(), v.string())),
-  domain: v.optional(v.picklist(['trusted', 'any'])),
-})
 const Durable = v.object({
   replicas: v.optional(Count),
   takeOverMs: v.optional(Amount),

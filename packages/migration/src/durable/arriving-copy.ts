@@ -1,4 +1,4 @@
-import type { LentMemory } from '@dwcp/interface'
+import type { LentMemory, LogPosition, LogRecord } from '@dwcp/interface'
 import { memorySource } from '@dwcp/native-rdma/pipe'
 import { invalidState } from '../wasm/errors.js'
 import { WASM_PAGE_BYTES } from '../wasm/module/module-check.js'
@@ -9,7 +9,6 @@ import type { LocalDisk, NewImage } from './local-disk.js'
 import type { LogEndState } from './log-parts.js'
 import type { MemoryDigest } from './memory-digest.js'
 import { pipedParts } from './piped-pages.js'
-import type { LogPosition, LogRecord } from './state-disk.js'
 
 interface ArrivingCopyOptions extends Pick<CheckpointState, 'maxMemoryBytes' | 'profile' | 'program'> {
   readonly disk: LocalDisk

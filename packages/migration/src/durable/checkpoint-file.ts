@@ -5,10 +5,10 @@ import type { FileHash } from '@dwcp/interface'
 import { createFileHash, type FileExtent, fileSource, hasFileHashes } from '@dwcp/native-rdma/pipe'
 import { fileRefusal } from '../live/file-refusal.js'
 import { invalidState } from '../wasm/errors.js'
-import { PAGE_BYTES } from '../wasm/page-lists.js'
+import { PAGE_BYTES, PIPED_PAGES } from '../wasm/page-lists.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
 import { type CheckpointPart, type CheckpointState, decodePart, MAX_MEMORY_BYTES, maxPartBytes, peekPages } from './checkpoint-format.js'
-import { checkpointRefusal, isWorthPiping, PIPED_PAGES, pipedParts } from './piped-pages.js'
+import { checkpointRefusal, isWorthPiping, pipedParts } from './piped-pages.js'
 
 interface Frame {
   /** Its first bytes. */

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter } from '@dwcp/base'
-import type { RunSender } from '@dwcp/interface'
+import type { LogPosition, RunSender } from '@dwcp/interface'
 import * as v from 'valibot'
 import { announcedRuns, type ReceiveRun } from '../live/peer-pipe.js'
 import { frameHeader, readFrames } from '../live/state-framing.js'
@@ -15,7 +15,6 @@ import type { Failures } from '../wasm/worker/recorder.js'
 import type { WasmLimits } from '../wasm/worker/worker-limits.js'
 import { type Profile, ProfileSchema } from './durable-settings.js'
 import { type PipedPart, receivedPart } from './piped-pages.js'
-import type { LogPosition } from './state-disk.js'
 
 /** Everything in a checkpoint but the module and the pages. */
 export interface CheckpointState extends LogPosition, Failures {

@@ -1,4 +1,5 @@
-import type { DurableSettings, DurableStats } from './durable-types.js'
+import type { DurableSettings } from '@dwcp/interface'
+import type { DurableStats } from './durable-types.js'
 import type { CheckpointCost } from './instance.js'
 
 /** A program works at least this many times as long as its checkpoints make it pause. */

@@ -5,9 +5,9 @@ import { createFileHash, type FileExtent, fileSink } from '@dwcp/native-rdma/pip
 import type { ReceiveRun } from '../live/peer-pipe.js'
 import { frameHeader } from '../live/state-framing.js'
 import { invalidState } from '../wasm/errors.js'
-import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../wasm/page-lists.js'
+import { BATCH_PAGES, PAGE_BYTES, PIPED_PAGES, pageRange } from '../wasm/page-lists.js'
 import { type CheckpointPart, CRC_BYTES, decodeParts, encodePart } from './checkpoint-format.js'
-import { checkpointRefusal, PIPED_PAGES } from './piped-pages.js'
+import { checkpointRefusal } from './piped-pages.js'
 
 /** A `pages` part whose content a pipe writes, at `offsetBytes`. */
 interface PlannedPart extends FileExtent {

@@ -1,7 +1,7 @@
 import { setImmediate } from 'node:timers/promises'
 import { Notifier, unlessAborted } from '@dwcp/base'
+import type { LogRecord } from '@dwcp/interface'
 import { firstBatch } from './log-records.js'
-import type { LogRecord } from './state-disk.js'
 
 interface DiskFeedOptions {
   append(records: readonly LogRecord[]): Promise<void>

@@ -1,17 +1,17 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
+import type { AddDiskOptions, DiskContent, LogRecord } from '@dwcp/interface'
 import { systemClock } from '@dwcp/interface'
+import type { StateDisk } from '../keepers/state-disk.js'
 import type { PeerPipe } from '../live/peer-pipe.js'
 import { wasmError } from '../wasm/errors.js'
 import { confirming, RECORD_KINDS } from '../wasm/worker/record-format.js'
 import { type CheckpointPart, encodeParts } from './checkpoint-format.js'
 import { DiskFeed } from './disk-feed.js'
 import { isDiskFull } from './disk-health.js'
-import type { AddDiskOptions } from './durable-types.js'
 import { Gate } from './gate.js'
 import type { LocalDisk } from './local-disk.js'
 import { bytesOf, commonIndex, endsOf } from './log-records.js'
 import { isWorthPiping } from './piped-pages.js'
-import type { DiskContent, LogRecord, StateDisk } from './state-disk.js'
 
 interface DiskSetOptions {
   readonly term: number

@@ -1,10 +1,10 @@
 import { messageOf } from '@dwcp/base'
-import type { WorkloadManifest } from '@dwcp/interface'
+import type { DurableSettings, StoppedBy, WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Count, Name } from '../parser.js'
+import { durableSettings, Positive, SettingsSchema } from '../keepers/settings.js'
+import { Name } from '../parser.js'
 import { unsupported } from '../wasm/errors.js'
 import type { MailboxLimits } from '../wasm/worker/client-requests.js'
-import type { DurableSettings, StoppedBy } from './durable-types.js'
 
 /** What each checkpoint says about a durable workload. Only `stoppedBy` ever changes. */
 export interface Profile {
@@ -15,30 +15,12 @@ export interface Profile {
   readonly stoppedBy?: StoppedBy | undefined
 }
 
-const Positive = v.pipe(v.number(), v.finite(), v.gtValue(0))
-const Settings = v.object({
-  replicas: v.optional(Count, 0),
-  takeOverMs: v.optional(Positive, 3000),
-  whenFewer: v.optional(v.picklist(['go on', 'wait']), 'go on'),
-  replayMs: v.optional(Positive, 1000),
-  logBytes: v.optional(Positive, 64 << 20),
-  note: v.optional(v.pipe(v.string(), v.maxLength(1024)), ''),
-})
-
 export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({
   life: Name,
-  settings: Settings,
+  settings: SettingsSchema,
   limits: v.object({ maxClients: Positive, maxRequestBytes: Positive, maxReplyBytes: Positive, maxMailboxBytes: Positive }),
   stoppedBy: v.optional(v.picklist(['order', 'spec'])),
 })
-
-/** Fills in the defaults. Throws RangeError for a setting that is unknown or out of range. */
-export function durableSettings(given: Partial<DurableSettings> = {}): DurableSettings {
-  const result = v.safeParse(v.strictObject(Settings.entries), given)
-  if (result.success) return result.output
-  const [issue] = result.issues
-  throw new RangeError(`the durable setting ${v.getDotPath(issue)} is refused. ${issue.message}`)
-}
 
 /** What a manifest requires of the target of a durable workload. A node that does not know these entries refuses the workload. */
 export function requirementsOf(profile: Profile): Readonly<Record<string, string>> {

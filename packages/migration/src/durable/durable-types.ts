@@ -1,26 +1,18 @@
-import type { DwcpError, Grant, StoredBytes, UpgradeReport, WorkloadSleep, WorkloadTarget } from '@dwcp/interface'
+import type {
+  AddDiskOptions,
+  DurableSettings,
+  DwcpError,
+  Grant,
+  StoppedBy,
+  StoredBytes,
+  StoredWorkload,
+  UpgradeReport,
+  WorkloadSleep,
+  WorkloadTarget,
+} from '@dwcp/interface'
+import type { StateDisk } from '../keepers/state-disk.js'
 import type { WasmRunOptions } from '../wasm/driver/wasm-driver.js'
 import type { WasmWorkload } from '../wasm/driver/wasm-workload.js'
-import type { DiskContent, StateDisk } from './state-disk.js'
-
-/** How a workload is kept. The settings are stored in each checkpoint, and move with the workload. */
-export interface DurableSettings {
-  /** How many other nodes keep a copy. @defaultValue 0 */
-  readonly replicas: number
-  /** How long the owner may be silent before a keeper takes over, in ms. @defaultValue 3_000 */
-  readonly takeOverMs: number
-  /** Whether answers go out while there are fewer copies than wanted. @defaultValue 'go on' */
-  readonly whenFewer: 'go on' | 'wait'
-  /** A checkpoint is taken after the program has worked for this long, in ms. @defaultValue 1_000 */
-  readonly replayMs: number
-  /** A checkpoint is taken when the log has this many bytes. @defaultValue 64 MiB */
-  readonly logBytes: number
-  /** A text of the caller, of at most 1,024 characters. @defaultValue '' */
-  readonly note: string
-}
-
-/** Who has stopped a program: a user's `order`, or its `spec`. */
-export type StoppedBy = 'order' | 'spec'
 
 /** The state of a durable workload, and its counters since it was loaded on this node. */
 export interface DurableStats {
@@ -64,14 +56,6 @@ export interface UpgradeOptions {
   readonly interruptible?: string | undefined
   /** Is given the report of a class when the upgrade has succeeded. */
   readonly onReport?: (report: UpgradeReport) => void
-}
-
-/** Options of {@link DurableWorkload.addDisk}. */
-export interface AddDiskOptions {
-  /** What the disk has. Undefined if it has nothing that can be used. */
-  readonly content: DiskContent | undefined
-  /** Called once if a write to the disk fails. Nothing more is sent to it, and answers that wait for it go on waiting. */
-  readonly onError?: (error: unknown) => void
 }
 
 /**
@@ -157,18 +141,6 @@ export interface LogShipping {
   replay(records: readonly Uint8Array[]): Promise<void>
   /** Ends the hand-over, and lets the program go on here. */
   resume(): Promise<void>
-}
-
-/** A workload on this node's disk. All but `id` is undefined if the copy is known to be damaged. */
-export interface StoredWorkload {
-  readonly id: string
-  readonly content: DiskContent | undefined
-  readonly settings: DurableSettings | undefined
-  readonly program: string | undefined
-  /** Set for a machine. It runs on while its node restarts, so only the silence of its owner leads to a take-over. */
-  readonly outlivesNode?: boolean
-  /** Whether it still runs on this copy, which therefore cannot have come back from a snapshot. */
-  readonly isRunning?: boolean
 }
 
 /** What a whole checkpoint holds. */

@@ -1,6 +1,5 @@
 import { Deferred, invariant } from '@dwcp/base'
-import { bytesOf } from './log-records.js'
-import type { LogRecord } from './state-disk.js'
+import type { LogRecord } from '@dwcp/interface'
 
 const MAX_UNSAFE_BYTES = 4 << 20
 const MAX_UNSAFE_RECORDS = 1000
@@ -100,7 +99,8 @@ export class Gate {
       this.#passedIndex = index
       resolve()
     }
-    this.unsafeBytes -= bytesOf(this.#unsafe.splice(0, this.#unsafe.findLastIndex(({ index }) => index <= safe) + 1))
+    for (const { data } of this.#unsafe.splice(0, this.#unsafe.findLastIndex(({ index }) => index <= safe) + 1))
+      this.unsafeBytes -= data.length
     this.#onProgress()
   }
 }

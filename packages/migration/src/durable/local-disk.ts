@@ -3,6 +3,7 @@ import { closeSync, fstatSync, openSync, readSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { disposable, SerialQueue, syncDirectory } from '@dwcp/base'
+import type { DiskContent, LogPosition, LogRecord } from '@dwcp/interface'
 import { invalidState } from '../wasm/errors.js'
 import type { ImageFile } from '../wasm/sleepers/paged-memory.js'
 import {
@@ -18,7 +19,7 @@ import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js
 import { Image, memoryStartOf } from './image.js'
 import { endsOf } from './log-records.js'
 import type { PipedPart } from './piped-pages.js'
-import type { DiskContent, LogPosition, LogRecord, StoredSnapshot, WorkloadLog } from './state-disk.js'
+import type { StoredSnapshot, WorkloadLog } from './state-disk.js'
 
 interface LocalDiskOptions {
   readonly directory: string

@@ -1,11 +1,10 @@
 // What the migration of a durable workload sends of its log, as opaque chunks. docs/wire/durable.md describes each byte.
 import { ByteReader, ByteWriter } from '@dwcp/base'
-import type { StateChunk } from '@dwcp/interface'
+import type { LogPosition, LogRecord, StateChunk } from '@dwcp/interface'
 import { invalidState } from '../wasm/errors.js'
 import { opaqueParts } from '../wasm/state-parts.js'
 import type { Failures } from '../wasm/worker/recorder.js'
 import { decodeLogEnd } from './checkpoint-format.js'
-import type { LogPosition, LogRecord } from './state-disk.js'
 
 export type LogEndState = LogPosition & Failures
 

@@ -1,4 +1,4 @@
-import type { LogPosition, LogRecord } from './state-disk.js'
+import type { LogPosition, LogRecord } from '@dwcp/interface'
 
 export const BATCH_BYTES: number = 1 << 20
 /** What a record takes in a message beside its data, generously. */

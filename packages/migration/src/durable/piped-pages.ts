@@ -4,7 +4,7 @@ import { copyRuns, pipeBackend, type RunResult } from '@dwcp/native-rdma/pipe'
 import { fileRefusal } from '../live/file-refusal.js'
 import type { ReceiveRun } from '../live/peer-pipe.js'
 import { invalidState } from '../wasm/errors.js'
-import { PAGE_BYTES } from '../wasm/page-lists.js'
+import { PAGE_BYTES, PIPED_PAGES } from '../wasm/page-lists.js'
 
 /** Stands for `pages` parts. It is valid until the next part is asked for. */
 export interface PipedPart {
@@ -16,9 +16,6 @@ export interface PipedPart {
   /** Writes the pages to the sink, or only hashes them if there is none. Call it once. */
   readonly carry: (sink: PageSink | undefined) => AsyncIterable<RunResult>
 }
-
-/** The most pages of a part, which makes 8 MiB. An image is synced after so many bytes. */
-export const PIPED_PAGES = 2048
 
 /** Whether a pipe carries so many bytes on this host. Fewer than those of one part are not worth its threads. */
 export const isWorthPiping = (lengthBytes: number): boolean => lengthBytes >= PIPED_PAGES * PAGE_BYTES && pipeBackend().kind === 'native'

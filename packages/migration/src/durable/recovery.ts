@@ -1,4 +1,5 @@
 import { codeOf, messageOf } from '@dwcp/base'
+import type { LogRecord } from '@dwcp/interface'
 import { memorySink } from '@dwcp/native-rdma/pipe'
 import { BufferPool } from '../wasm/buffer-pool.js'
 import { STACK_MB, WorkerThread } from '../wasm/driver/worker-thread.js'
@@ -16,7 +17,6 @@ import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
 import { isWorthPiping } from './piped-pages.js'
-import type { LogRecord } from './state-disk.js'
 
 const MAX_STACK_MB = 512
 

@@ -1,5 +1,5 @@
 import { Deferred, TIMER_MS_MAX } from '@dwcp/base'
-import type { WorkloadSleep } from '@dwcp/interface'
+import type { LogRecord, WorkloadSleep } from '@dwcp/interface'
 import { decodeHostState, encodeHostState } from '../wasm/worker/host-state.js'
 import { decodeRecord, kindOf, RECORD_KINDS, sleepRecord, sleepStepMs } from '../wasm/worker/record-format.js'
 import type { WasmStats } from '../wasm/worker/worker-protocol.js'
@@ -7,7 +7,6 @@ import type { CheckpointPart, SleepMark } from './checkpoint-format.js'
 import { damaged } from './disk-health.js'
 import type { Profile } from './durable-settings.js'
 import type { LocalDisk } from './local-disk.js'
-import type { LogRecord } from './state-disk.js'
 
 /** What a sleeper uses of its workload. */
 export interface SleeperHost {

@@ -1,8 +1,9 @@
 // A stop replaces the instance by one that never runs, and is committed as an upgrade is: by one whole checkpoint.
+
+import type { StoppedBy } from '@dwcp/interface'
 import { wasmError } from '../wasm/errors.js'
 import type { DiskSet } from './disk-set.js'
 import type { Profile } from './durable-settings.js'
-import type { StoppedBy } from './durable-types.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import { recover } from './recovery.js'

@@ -1,13 +1,13 @@
 import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
-import type { DurableStore } from '../durable/durable-types.js'
 import type { Heartbeats } from './heartbeats.js'
+import type { Copies } from './keeping.js'
 
 /** What {@link Keepers} needs of its node. */
 export interface KeepersOptions {
   readonly transport: MessageTransport
   /** This process must have had an answer from the group, so that no order of an earlier process can still take effect. */
   readonly ownership: DurableOwnership
-  readonly store: Pick<DurableStore, 'disk' | 'find' | 'list' | 'remove'>
+  readonly store: Copies & { remove(id: string): Promise<void> }
   readonly clock: Clock
   readonly logger: Logger
   /** The members that may get a copy, the best first. */

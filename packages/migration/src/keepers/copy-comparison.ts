@@ -1,5 +1,4 @@
-import type { Grant, MessageTransport, NodeId } from '@dwcp/interface'
-import type { DiskContent } from '../durable/state-disk.js'
+import type { DiskContent, Grant, MessageTransport, NodeId } from '@dwcp/interface'
 import { type LinkId, type Message, post } from './messages.js'
 
 /** The link of a comparison. The links over which the owner writes have higher numbers. */

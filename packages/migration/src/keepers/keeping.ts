@@ -1,12 +1,24 @@
 // What a driver offers whose workloads are durable by their disks, and not by a log of their inputs.
-import type { Clock, HostedWorkload, MessageTransport, WorkloadId } from '@dwcp/interface'
-import type { DurableSettings, DurableStats, DurableStore, DurableWorkload } from '../durable/durable-types.js'
+import type { AddDiskOptions, Clock, DurableSettings, HostedWorkload, MessageTransport, StoredWorkload, WorkloadId } from '@dwcp/interface'
+import type { StateDisk } from './state-disk.js'
 
 /** As much of a durable workload as its keepers use. */
-export interface ReplicatedWorkload
-  extends Pick<DurableWorkload, 'addDisk' | 'holdAnswers' | 'id' | 'removeDisk' | 'requireDisk' | 'settings'> {
+export interface ReplicatedWorkload {
+  readonly id: WorkloadId
+  readonly settings: DurableSettings
   readonly finished: Promise<{ readonly kind: string; readonly error?: unknown }>
-  durableStats(): Pick<DurableStats, 'isStoppedForMove' | 'state' | 'unsafeBytes'>
+  durableStats(): { readonly state: 'running' | 'failed' | 'disk full'; readonly unsafeBytes: number; readonly isStoppedForMove?: boolean }
+  requireDisk(name: string): void
+  addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
+  removeDisk(name: string): void
+  holdAnswers(isHeld: boolean): void
+}
+
+/** The copies on one node's disk. */
+export interface Copies {
+  list(only?: string): readonly StoredWorkload[]
+  find(id: string): Promise<StoredWorkload | undefined>
+  disk(id: string): StateDisk
 }
 
 /** The disks of a running workload, as they are copied to its keepers. Nothing that it says goes out before `open`. */
@@ -21,7 +33,7 @@ export interface KeptHostedWorkload extends HostedWorkload {
 }
 
 /** The copies that one node has of a driver's durable workloads. Its own disks of one that it runs are such a copy too. */
-export interface CopyStore extends Pick<DurableStore, 'disk' | 'find' | 'list'>, AsyncDisposable {
+export interface CopyStore extends Copies, AsyncDisposable {
   /** Whether a checkpoint that begins with this byte is for this store. */
   takes(firstByte: number | undefined): boolean
   /** Records that the disks of a workload are this node's copy from this epoch on. It must precede the replica's `open`. */

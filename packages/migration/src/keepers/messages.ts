@@ -1,7 +1,7 @@
 // The messages between the owner of a durable workload and its keepers: docs/wire/keepers.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
+import type { DiskContent, LogRecord } from '@dwcp/interface'
 import { DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
-import type { DiskContent, LogRecord } from '../durable/state-disk.js'
 
 /** Names one attempt of an owner to write to a keeper. Messages that belong to none have link 0. */
 export interface LinkId {

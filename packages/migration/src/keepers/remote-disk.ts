@@ -1,11 +1,12 @@
 import { Deferred, LinkedAbort } from '@dwcp/base'
+import type { DiskContent, LogRecord } from '@dwcp/interface'
 import { DwcpError, type NodeId } from '@dwcp/interface'
-import type { DiskContent, LogRecord, StateDisk } from '../durable/state-disk.js'
 import { openPeerPipe, type PeerPipe } from '../live/peer-pipe.js'
 import { frameHeader } from '../live/state-framing.js'
 import { HEARTBEAT_MS, type KeepersContext } from './context.js'
 import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
+import type { StateDisk } from './state-disk.js'
 
 type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'transport' | 'usesPipe'>
 

@@ -1,6 +1,6 @@
 import { codeOf, invariant, Notifier, sleep, unlessAborted } from '@dwcp/base'
+import type { StoredWorkload } from '@dwcp/interface'
 import { encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
-import type { StoredWorkload } from '../durable/durable-types.js'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'

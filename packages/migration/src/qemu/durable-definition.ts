@@ -1,7 +1,7 @@
 // The gate is the only fence of a durable machine, so its guest must have no other way to be heard or to write.
 import { open } from 'node:fs/promises'
-import { durableSettings } from '../durable/durable-settings.js'
-import type { DurableSettings } from '../durable/durable-types.js'
+import type { DurableSettings } from '@dwcp/interface'
+import { durableSettings } from '../keepers/settings.js'
 import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 

@@ -1,6 +1,19 @@
 import { codeOf, Deferred, disposable, SerialQueue, unlessAborted } from '@dwcp/base'
-import type { Digest, DwcpError, ExportControl, Grant, StateChunk, UpgradeReport, WorkloadManifest, WorkloadSleep } from '@dwcp/interface'
+import type {
+  AddDiskOptions,
+  Digest,
+  DurableSettings,
+  DwcpError,
+  ExportControl,
+  Grant,
+  LogRecord,
+  StateChunk,
+  UpgradeReport,
+  WorkloadManifest,
+  WorkloadSleep,
+} from '@dwcp/interface'
 import { silentLogger } from '@dwcp/interface'
+import type { StateDisk } from '../../keepers/state-disk.js'
 import type { WasmRequestOptions, WorkloadEnd } from '../../wasm/driver/worker-thread.js'
 import { endingError, type WorkloadErrorCode, wasmError } from '../../wasm/errors.js'
 import { NODE_REQUEST_BYTE } from '../../wasm/module/class-module.js'
@@ -13,14 +26,13 @@ import { Checkpointer } from '../checkpointer.js'
 import { asDiskFailure, isDiskFull } from '../disk-health.js'
 import { DiskSet } from '../disk-set.js'
 import { type Profile, requirementsOf } from '../durable-settings.js'
-import type { AddDiskOptions, DurableSettings, DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from '../durable-types.js'
+import type { DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from '../durable-types.js'
 import type { Instance, Runtime } from '../instance.js'
 import type { LocalDisk } from '../local-disk.js'
 import { recover } from '../recovery.js'
 import { predecessorOf } from '../revert.js'
 import { Revivals } from '../revivals.js'
 import { Sleeper } from '../sleeper.js'
-import type { LogRecord, StateDisk } from '../state-disk.js'
 import { checkAsDescribed, reloadedAs, unlessStopped } from '../stopping.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from '../upgrade.js'
 import { exportWithLog } from './export-with-log.js'

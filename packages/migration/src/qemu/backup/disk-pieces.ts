@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
-import { PIPED_PAGES } from '../../durable/piped-pages.js'
+import { PIPED_PAGES } from '../../wasm/page-lists.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
 import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
 

@@ -1,6 +1,6 @@
 // What the owner of a durable machine sends to its keepers, and what they write to their journals: docs/wire/durable-machines.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
-import type { LogPosition } from '../../durable/state-disk.js'
+import type { LogPosition } from '@dwcp/interface'
 import { protocolError } from '../../keepers/messages.js'
 import type { DiskRange } from '../stream/nbd-client.js'
 

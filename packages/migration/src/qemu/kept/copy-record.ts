@@ -1,10 +1,9 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
+import type { DurableSettings, LogPosition } from '@dwcp/interface'
 import * as v from 'valibot'
-import { durableSettings } from '../../durable/durable-settings.js'
-import type { DurableSettings } from '../../durable/durable-types.js'
-import type { LogPosition } from '../../durable/state-disk.js'
+import { durableSettings } from '../../keepers/settings.js'
 import { Count } from '../../parser.js'
 import type { MachineFiles } from '../machine-files.js'
 

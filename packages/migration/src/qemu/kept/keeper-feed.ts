@@ -1,4 +1,4 @@
-import type { StateDisk } from '../../durable/state-disk.js'
+import type { StateDisk } from '../../keepers/state-disk.js'
 import { MAX_BATCH_BYTES, MAX_WRITE_BYTES } from './changes.js'
 
 /** An encoded change, with its place among all that the owner has made in its epoch. */

@@ -1,0 +1,37 @@
+import { checkArray, checkObject, checkString } from '@dwcp/base'
+import type { HostingDriver, NodeId } from '@dwcp/interface'
+import type { WasmDriverOptions } from '@dwcp/migration'
+import { type KindOptions, Kinds } from '../kinds/kinds.js'
+import { type MachineHooks, openMachineDriver } from '../kinds/machines.js'
+import { createProgramDriver } from '../kinds/programs.js'
+import type { Own } from '../owned.js'
+
+const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
+
+export async function openKinds(
+  options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
+  { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
+  own: Own,
+): Promise<Kinds> {
+  const { id, dataDirectory, drivers = [], machines } = options
+  if (machines !== undefined) checkString('machines', machines)
+  if (options.wasm) checkObject('wasm', options.wasm)
+  checkArray('drivers', drivers)
+  for (const [index, driver] of drivers.entries()) checkDriver(`drivers[${index}]`, driver)
+  const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
+  return new Kinds(id, [
+    programs,
+    ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory, { secretsOf })]),
+    ...drivers,
+  ])
+}
+
+function checkDriver(name: string, driver: HostingDriver): void {
+  checkObject(name, driver, 'run', 'target')
+  checkString(`${name}.kind`, driver.kind)
+  checkObject(`${name}.capabilities`, driver.capabilities)
+  if (!KIND_NAME.test(driver.kind))
+    throw new RangeError(`${name}.kind must be 1 to 24 small letters, digits or hyphens, and begin with a letter`)
+  if (driver.capabilities.durable || driver.capabilities.upgrade)
+    throw new RangeError(`${name} claims the capability durable or upgrade, which only WebAssembly programs have`)
+}

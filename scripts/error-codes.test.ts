@@ -31,8 +31,8 @@ test('an application can import the codes of the facade and of migrations, every
   const files = [
     'dwcp/src/errors.ts',
     'migration/src/errors.ts',
-    'migration/src/wasm/errors.ts',
-    'migration/src/qemu/errors.ts',
+    'migration/src/programs/errors.ts',
+    'migration/src/machines/errors.ts',
     'hde/src/errors.ts',
     'acp/src/wal/wal.ts',
     'amst/src/errors.ts',

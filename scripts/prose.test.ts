@@ -16,10 +16,10 @@ const READERS: Readonly<Record<string, string>> = {
   'cli/src/node/virsh.ts': 'virsh',
   'control/src/backup/place.ts': 'restic',
   'interface/src/older-messages.ts': 'released nodes',
-  'migration/src/durable/piped-pages.ts': 'the addon',
-  'migration/src/durable/recovery.ts': 'V8',
-  'migration/src/qemu/backup/archive-file.ts': 'the addon',
-  'migration/src/qemu/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
+  'migration/src/machines/backup/archive-file.ts': 'the addon',
+  'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
+  'migration/src/programs/log/piped-pages.ts': 'the addon',
+  'migration/src/programs/log/recovery.ts': 'V8',
 }
 
 test('only the listed files read the words of a message', () => {

@@ -14,13 +14,13 @@ const LIMITED_BY = {
   'the package, which ships the file': [
     'ass/documents/bounded-automerge.ts',
     'gateway/sockets/socket-routes.ts',
-    'migration/wasm/driver/bundled-programs.ts',
+    'migration/programs/driver/bundled-programs.ts',
     'program/builder/build-program.ts',
   ],
   'the terminal, whose line it is': ['cli/confirm.ts', 'cli/settings/env-commands.ts'],
   'its length, which is checked first': ['cli/dashboard/routes.ts', 'security/record-file.ts'],
   'the size of the machine that the group has agreed on': ['ass/strong/map-machine.ts'],
-  'a process of our own, whose answer it is': ['cli/control/child.ts', 'cli/guest/guest-shell.ts', 'migration/qemu/qmp.ts'],
+  'a process of our own, whose answer it is': ['cli/control/child.ts', 'cli/guest/guest-shell.ts', 'migration/machines/qmp.ts'],
 }
 
 test('a source that reads a whole file or stream gives a limit, or is listed with what limits it', () => {

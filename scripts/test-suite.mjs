@@ -56,7 +56,8 @@ const ENGINE_TESTS = [
   'packages/hde/src/store/',
   'packages/migration/src/ownership/',
   // Threads and WebAssembly.
-  'packages/migration/src/wasm/',
+  'packages/migration/src/programs/',
+  'packages/migration/src/engine/pages/',
   'packages/migration/test/wasm-',
   // All of it at once, in processes too.
   'packages/cli/test/processes',

@@ -335,6 +335,25 @@ export type {
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
 export type { KindOptions } from './kinds/kinds.js'
+export { allowedHosts } from './kinds/programs/calls/allowed-hosts.js'
+export type {
+  EffectContext,
+  EffectOptions,
+  FeedEntry,
+  FeedOptions,
+  ProgramCallOptions,
+  ProgramCalls,
+  ProgramClient,
+  ProgramRequest,
+  ProgramResponse,
+  ProgramTarget,
+  Remote,
+  RemoteFeed,
+  RemoteOptions,
+} from './kinds/programs/calls/program-types.js'
+export type { UpgradedWorkload, UpgradeOptions } from './kinds/programs/calls/upgrade-reports.js'
+export type { EnvEntry, EnvReport, NodeEnv } from './kinds/programs/settings/env-types.js'
+export { SECRETS_PREFIX } from './kinds/programs/settings/secret-shelf.js'
 export type { ImageSpec, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
@@ -361,23 +380,6 @@ export {
   type Role,
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
-export { allowedHosts } from './programs/allowed-hosts.js'
-export type {
-  EffectContext,
-  EffectOptions,
-  FeedEntry,
-  FeedOptions,
-  ProgramCallOptions,
-  ProgramCalls,
-  ProgramClient,
-  ProgramRequest,
-  ProgramResponse,
-  ProgramTarget,
-  Remote,
-  RemoteFeed,
-  RemoteOptions,
-} from './programs/program-types.js'
-export type { UpgradedWorkload, UpgradeOptions } from './programs/upgrade-reports.js'
 export {
   callAsTenant,
   type DeclaredEnv,
@@ -388,8 +390,6 @@ export {
 } from './rulebook.js'
 export type { MigrationTarget } from './scheduling/migration-targets.js'
 export type { RunOptions, StartedWorkload } from './scheduling/run-options.js'
-export type { EnvEntry, EnvReport, NodeEnv } from './settings/env-types.js'
-export { SECRETS_PREFIX } from './settings/secret-shelf.js'
 export {
   /** @deprecated Import it from `@dwcp/core/v1`. */
   decodeV1Packet,

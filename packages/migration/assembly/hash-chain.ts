@@ -1,5 +1,5 @@
 // A chain in which each link mixes the one before, its number and a table that it changes: a link lost, repeated or out of
-// order, or a page of the table that is not the newest, changes every link after it. src/wasm/programs/hash-chain.ts
+// order, or a page of the table that is not the newest, changes every link after it. src/programs/samples/hash-chain.ts
 // computes the same chain.
 //
 // Requests: [0] status. [1, u32 links per second] pace; 0 is as fast as it goes.

@@ -1,5 +1,5 @@
 // A large memory of which a part changes at a steady rate. What a page holds follows from the seed, its number and how
-// often it was written, so that anybody can compute it again: src/wasm/programs/simulation.ts does.
+// often it was written, so that anybody can compute it again: src/programs/samples/simulation.ts does.
 //
 // Requests: [0] status.
 //   [1, u32 pages, u32 of which the first so many change, u32 pages written per second, u32 seed, u32 words of 16 that are

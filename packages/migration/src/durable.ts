@@ -1,10 +1,11 @@
 export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogRecord, StoppedBy, StoredWorkload } from '@dwcp/interface'
 export { hasFileHashes } from '@dwcp/native-rdma/pipe'
-export { inspectCheckpoint } from './durable/checkpoint-copies.js'
-export { sha256OfFile } from './durable/checkpoint-file.js'
-export { programDigest } from './durable/checkpoint-format.js'
-export { writeReceivedCheckpoint } from './durable/checkpoint-writer.js'
-export { settingsOf } from './durable/durable-settings.js'
+export { openPeerPipe, type PeerPipe, type ReceiveRun } from './engine/pages/peer-pipe.js'
+export { inspectCheckpoint } from './programs/log/checkpoint-copies.js'
+export { sha256OfFile } from './programs/log/checkpoint-file.js'
+export { programDigest } from './programs/log/checkpoint-format.js'
+export { writeReceivedCheckpoint } from './programs/log/checkpoint-writer.js'
+export { settingsOf } from './programs/log/durable-settings.js'
 export type {
   CheckpointSummary,
   DurableStats,
@@ -13,13 +14,12 @@ export type {
   DurableWorkload,
   LogShipping,
   UpgradeOptions,
-} from './durable/durable-types.js'
-export { type DurableStoreOptions, openDurableStore } from './durable/owner/durable-store.js'
-export type { StoredSnapshot, WorkloadLog, WriteAheadLog } from './durable/state-disk.js'
-export type { KeepersOptions } from './keepers/context.js'
-export { CopyLanes } from './keepers/copy-lanes.js'
-export { Keepers, type KeepersStatus } from './keepers/keepers.js'
-export type { CopyStore, Keeping, KeptHostedWorkload, Replica, ReplicatedWorkload } from './keepers/keeping.js'
-export { durableSettings } from './keepers/settings.js'
-export type { StateDisk } from './keepers/state-disk.js'
-export { openPeerPipe, type PeerPipe, type ReceiveRun } from './live/peer-pipe.js'
+} from './programs/log/durable-types.js'
+export type { StoredSnapshot, WorkloadLog, WriteAheadLog } from './programs/log/write-ahead-log.js'
+export { type DurableStoreOptions, openDurableStore } from './programs/primary/durable-store.js'
+export type { KeepersOptions } from './replication/context.js'
+export { CopyLanes } from './replication/copy-lanes.js'
+export { Keepers, type KeepersStatus } from './replication/keepers.js'
+export type { CopyStore, Keeping, KeptHostedWorkload, Replica, ReplicatedWorkload } from './replication/keeping.js'
+export { durableSettings } from './replication/settings.js'
+export type { StateDisk } from './replication/state-disk.js'

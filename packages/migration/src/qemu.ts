@@ -1,3 +1,12 @@
+export { writeReceivedArchive } from './machines/backup/archive-file.js'
+export { inspectArchive } from './machines/backup/machine-archives.js'
+export type { ImageSecrets } from './machines/containers/image-settings.js'
+export type { SecretsOf } from './machines/containers/image-start.js'
+export { buildKernel, findKernel, type ImageKernel } from './machines/containers/kernel.js'
+export { openImage } from './machines/containers/open-image.js'
+export { createQemuDriver, type QemuDriverOptions } from './machines/driver/qemu-driver.js'
+export type { MachineErrorCode } from './machines/errors.js'
+export { inspectHost, type MachineHost } from './machines/host.js'
 export {
   type CarryOptions,
   type LibvirtProgress,
@@ -5,14 +14,5 @@ export {
   type LibvirtRelayOptions,
   type LibvirtReport,
   type LibvirtSockets,
-} from './libvirt/libvirt-relay.js'
-export { writeReceivedArchive } from './qemu/backup/archive-file.js'
-export { inspectArchive } from './qemu/backup/machine-archives.js'
-export { createQemuDriver, type QemuDriverOptions } from './qemu/driver/qemu-driver.js'
-export type { MachineErrorCode } from './qemu/errors.js'
-export { inspectHost, type MachineHost } from './qemu/host.js'
-export type { ImageSecrets } from './qemu/images/image-settings.js'
-export type { SecretsOf } from './qemu/images/image-start.js'
-export { buildKernel, findKernel, type ImageKernel } from './qemu/images/kernel.js'
-export { openImage } from './qemu/images/open-image.js'
-export { machineDirectory } from './qemu/machine-files.js'
+} from './machines/libvirt/libvirt-relay.js'
+export { machineDirectory } from './machines/machine-files.js'

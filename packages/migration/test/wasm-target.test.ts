@@ -1,7 +1,7 @@
 import type { StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { afterAll, beforeAll, describe, expect, test } from 'vitest'
 import { createWasmDriver, loadWorkload } from '../src/index.ts'
-import { opaqueParts } from '../src/wasm/state-parts.ts'
+import { opaqueParts } from '../src/programs/state-parts.ts'
 import { assemble } from './assembler.ts'
 import { exportAll, grantFor, streamOf } from './carry.ts'
 

@@ -1,6 +1,6 @@
 import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
-import type { UpgradedWorkload, UpgradeOptions } from '../programs/upgrade-reports.js'
+import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus } from '../workloads/workload-table.js'

@@ -2,8 +2,8 @@ import { checkArray, checkObject, checkString } from '@dwcp/base'
 import type { HostingDriver, NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 import { type KindOptions, Kinds } from '../kinds/kinds.js'
-import { type MachineHooks, openMachineDriver } from '../kinds/machines.js'
-import { createProgramDriver } from '../kinds/programs.js'
+import { type MachineHooks, openMachineDriver } from '../kinds/machines/driver.js'
+import { createProgramDriver } from '../kinds/programs/driver.js'
 import type { Own } from '../owned.js'
 
 const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/

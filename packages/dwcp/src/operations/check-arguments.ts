@@ -1,8 +1,8 @@
 import { isRecord, similarWord } from '@dwcp/base'
 import * as v from 'valibot'
 import type { OperationCaller } from '../node/operation-types.js'
-import { isDryRun } from './dry-run.js'
-import { type Operation, operationError } from './operation.js'
+import { isDryRun } from './entry/dry-run.js'
+import { type Operation, operationError } from './entry/operation.js'
 
 /** A call with more unknown arguments than this gets no further warnings. */
 const WARNINGS_MAX = 16

@@ -1,5 +1,5 @@
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
-import type { OperationContext } from './operation.js'
+import type { OperationContext } from './entry/operation.js'
 
 const NAMED_MAX = 10
 

@@ -16,9 +16,9 @@ import {
 import { callAsTenant } from '../rulebook.js'
 import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
-import { isDryRun, withDryRun } from './dry-run.js'
-import { forwardOrHandle, handleAsOwner } from './forwarding.js'
-import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './operation.js'
+import { isDryRun, withDryRun } from './entry/dry-run.js'
+import { forwardOrHandle, handleAsOwner } from './entry/forwarding.js'
+import { type Operation, type OperationContext, type OperationParts, operationError, parseArguments } from './entry/operation.js'
 import { OPERATIONS, PEER_CALLS } from './table.js'
 
 const CHANNEL = tracingChannel<unknown, OperationTrace>('dwcp:operation')

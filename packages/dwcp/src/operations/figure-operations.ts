@@ -2,8 +2,8 @@ import { unlessLate } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { POINTS_MAX } from '../workloads/meter.js'
-import { type Operations, operation, VIEW } from './operation.js'
-import { Amount, Count, Text } from './schemas.js'
+import { type Operations, operation, VIEW } from './entry/operation.js'
+import { Amount, Count, Text } from './entry/schemas.js'
 
 /** A workload that is busy answers late, and its last figures do as well. */
 const MEASURE_MS = 500

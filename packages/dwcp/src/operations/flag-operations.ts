@@ -2,8 +2,8 @@ import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { CHANGE_ENTRIES, type FlagChanges } from '../flags/flag-orders.js'
 import type { FleetFlags } from '../fleet/flag-exchange.js'
-import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './operation.js'
-import { Described, Flag, Text } from './schemas.js'
+import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
+import { Described, Flag, Text } from './entry/schemas.js'
 
 const Reason = v.object({ reason: v.optional(v.pipe(v.string(), v.maxLength(512))) })
 const Result = v.object({

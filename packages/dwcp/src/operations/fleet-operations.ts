@@ -2,9 +2,9 @@ import { isDeepStrictEqual } from 'node:util'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import * as v from 'valibot'
 import { isUnrelated } from '../fleet/disk-records.js'
+import { type OperationParts, type Operations, operation, VIEW } from './entry/operation.js'
+import { Count, Described, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
-import { type OperationParts, type Operations, operation, VIEW } from './operation.js'
-import { Count, Described, NoArguments, NoResult, Text } from './schemas.js'
 
 /** Changes often come in bursts, for which one view is sent. */
 const COLLECT_MS = 50

@@ -4,9 +4,9 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DwcpNode } from '../node/node-options.js'
 import { checkDeparture } from './departure-check.js'
+import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
+import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
-import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './operation.js'
-import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LINK_MS = 5000
 const AGAINST_FLAGS = 'the flags keep this node’s consensus at v1, which has only Raft; a switch to PBFT is made all the same'

@@ -8,8 +8,8 @@ import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet
 import { membersOf } from '../membership/group-members.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
-import type { OperationParts } from './operation.js'
-import { Text } from './schemas.js'
+import type { OperationParts } from './entry/operation.js'
+import { Text } from './entry/schemas.js'
 
 const Group = v.object({
   leader: v.optional(Text),

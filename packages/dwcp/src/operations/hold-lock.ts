@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { setTimeout as wait } from 'node:timers/promises'
 import type { Kv } from '@dwcp/acp'
-import type { OperationContext } from './operation.js'
+import type { OperationContext } from './entry/operation.js'
 
 /** How long to wait for the release of a lock. Without a majority it cannot be released, but its lease expires by itself. */
 const RELEASE_MS = 2000

@@ -3,8 +3,8 @@ import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
 import { LineSchema, LOG_LEVELS, MAX_LINES, PageSchema, readLogs, readPage } from '../logs/read-logs.js'
 import { callAsTenant } from '../rulebook.js'
-import { DEPLOY, type Operations, operation, operationError } from './operation.js'
-import { Amount, Count, Flag, Text } from './schemas.js'
+import { DEPLOY, type Operations, operation, operationError } from './entry/operation.js'
+import { Amount, Count, Flag, Text } from './entry/schemas.js'
 
 const Filter = {
   object: v.optional(v.pipe(v.string(), v.maxLength(1024))),

@@ -4,9 +4,9 @@ import { OrdersSchema } from '../flags/flag-orders.js'
 import { EchoSchema } from '../fleet/flag-exchange.js'
 import { Epoch, ImageSchema, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
 import { noRoom } from '../fleet/room.js'
+import { EffectUsesSchema, whyEffectsFail } from '../kinds/programs/calls/effect-uses.js'
 import { Name } from '../links/message-parser.js'
-import { EffectUsesSchema, whyEffectsFail } from '../programs/effect-uses.js'
-import { type OperationContext, type Operations, operation } from './operation.js'
+import { type OperationContext, type Operations, operation } from './entry/operation.js'
 import { PEER_SECURITY } from './security-operations.js'
 
 /** The calls with which nodes place workloads together, by their names on the wire. Only other nodes make them. */

@@ -3,8 +3,8 @@ import { credentialWarnings, messageOf, withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
 import { ROLES } from '../node/operation-types.js'
-import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './operation.js'
-import { Count, Described, NoArguments, Text } from './schemas.js'
+import { INSPECT, type Operation, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
+import { Count, Described, NoArguments, Text } from './entry/schemas.js'
 
 const NAMED_LINKS = 20
 const Security = v.object({

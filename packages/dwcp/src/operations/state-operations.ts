@@ -2,8 +2,8 @@ import { isUint8Array } from 'node:util/types'
 import { isRecord } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
-import { ADMINISTER, INSPECT, type Operations, operation } from './operation.js'
-import { Count, Flag, NoArguments, NoResult, Text } from './schemas.js'
+import { ADMINISTER, INSPECT, type Operations, operation } from './entry/operation.js'
+import { Count, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 
 const Consistency = v.picklist(['eventual', 'strong'])
 const Value = v.optional(v.unknown())

@@ -3,13 +3,13 @@ import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
-import { isLaterShard, laterShards } from '../programs/shards.js'
+import { startMachine, stopMachine } from '../kinds/machines/operations/off-operations.js'
+import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
 import { stoppedByOf } from '../workloads/stopped.js'
-import { startMachine, stopMachine } from './off-operations.js'
-import { DEPLOY, type OperationContext, type Operations, operation } from './operation.js'
-import { Amount, Flag, Text } from './schemas.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
+import { Amount, Flag, Text } from './entry/schemas.js'
 
 /** How long a machine gets to shut down. It is what systemd gives a service. */
 const STOP_TIMEOUT_MS = 90_000

@@ -4,9 +4,9 @@ import { withoutUndefined, writeWholeFile } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { asAdministrator } from '../membership/group-members.js'
+import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './entry/operation.js'
+import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { holdLock } from './hold-lock.js'
-import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation, operationError } from './operation.js'
-import { Amount, Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './schemas.js'
 
 const LOCK_TTL_MS = 10_000
 /** The control plane and the API keep their keys here. Only a key or a prefix that begins with this reaches them. */

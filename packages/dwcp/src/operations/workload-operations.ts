@@ -1,14 +1,14 @@
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import { startMachine } from '../kinds/machines/operations/off-operations.js'
+import { loadProgram } from '../kinds/programs/operations/program-file.js'
 import { parseAddress } from '../links/peer-directory.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
+import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
+import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, Status, Text } from './entry/schemas.js'
 import { certificateEndOf, HEALTH_FIELDS, healthOf } from './health.js'
-import { startMachine } from './off-operations.js'
-import { ADMINISTER, DEPLOY, type OperationContext, type Operations, operation, VIEW } from './operation.js'
-import { loadProgram } from './program-file.js'
-import { Amount, Base64, Count, Described, EnvValues, Flag, NoArguments, Placement, Status, Text } from './schemas.js'
 
 /** Progress is reported at most this often, since nobody can read it faster. A change of phase is always reported. */
 const PROGRESS_EVERY_MS = 40

@@ -12,7 +12,7 @@ import {
   systemClock,
   type WorkloadId,
 } from '@dwcp/interface'
-import { createRequestClient } from '../request-client.js'
+import { createRequestClient } from '../engine/request-client.js'
 import type { Journal } from './journal.js'
 import { KnownRecords } from './known-records.js'
 import { carriedFields, firstRecordOf, type OwnershipRecord } from './ownership-record.js'

@@ -1,5 +1,5 @@
 // What a guest sends, and a plain TCP for its side that shares no logic with the node's.
-import { GUEST } from '../../src/qemu/network/addresses.ts'
+import { GUEST } from '../../src/machines/network/addresses.ts'
 import {
   ACK,
   FIN,
@@ -13,7 +13,7 @@ import {
   type Segment,
   SYN,
   tcpFrame,
-} from '../../src/qemu/network/packets.ts'
+} from '../../src/machines/network/packets.ts'
 
 /** Turns a frame for a guest into one from it. Swapping the addresses changes no checksum. */
 export function reversed(frame: Buffer): Buffer {

@@ -4,10 +4,10 @@ import { Duplex } from 'node:stream'
 import type { GuestNetworkSite, Logger, MessageTransport, PlacedGuest, Principal } from '@dwcp/interface'
 import { ManualClock, settled } from '@dwcp/sim'
 import { onTestFinished } from 'vitest'
-import { Cable } from '../../src/qemu/network/cable.ts'
-import { FleetSwitch } from '../../src/qemu/network/fleet-switch.ts'
-import { LocalGuest } from '../../src/qemu/network/local-guest.ts'
-import { splitFrames } from '../../src/qemu/network/packets.ts'
+import { Cable } from '../../src/machines/network/cable.ts'
+import { FleetSwitch } from '../../src/machines/network/fleet-switch.ts'
+import { LocalGuest } from '../../src/machines/network/local-guest.ts'
+import { splitFrames } from '../../src/machines/network/packets.ts'
 
 type Receiver = Parameters<MessageTransport['receive']>[1]
 

@@ -3,8 +3,8 @@ import type { Socket } from 'node:net'
 import { Duplex } from 'node:stream'
 import { ManualClock, SeededRandom, settled, shareOf } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
-import { ACK, FIN, NO_DATA, RST, type Segment, SYN } from '../../src/qemu/network/packets.ts'
-import { TcpConnection } from '../../src/qemu/network/tcp-connection.ts'
+import { ACK, FIN, NO_DATA, RST, type Segment, SYN } from '../../src/machines/network/packets.ts'
+import { TcpConnection } from '../../src/machines/network/tcp-connection.ts'
 import { GuestStack, type StackOptions, segmentIn } from './guest-stack.ts'
 
 const MIB = 1 << 20

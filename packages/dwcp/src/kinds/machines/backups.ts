@@ -1,0 +1,60 @@
+import { withoutUndefined } from '@dwcp/base'
+import { DwcpError, type NodeId } from '@dwcp/interface'
+import type { MachineBackups } from '../../extensions/backup-types.js'
+import type { Checkpoints } from '../../fleet/checkpoints.js'
+import type { Needs } from '../../fleet/fleet-messages.js'
+import type { FleetView } from '../../fleet/fleet-view.js'
+import { MACHINE_KIND } from '../kind-names.js'
+import type { Kinds } from '../kinds.js'
+import { inspectArchive, rehearseArchives } from './archives.js'
+import type { FleetDisks } from './fleet-disks.js'
+import { noteText, parseNote } from './local-disks.js'
+
+interface BackupParts {
+  readonly self: NodeId
+  readonly kinds: Kinds
+  readonly checkpoints: Checkpoints
+  readonly disks: FleetDisks
+  readonly view: FleetView
+}
+
+export function machineBackups({ checkpoints, disks, kinds, self, view }: BackupParts): MachineBackups {
+  return {
+    list: () => disks.newest().flatMap(({ id, kind, node }) => (kind === MACHINE_KIND ? [{ id, node }] : [])),
+    async copy(workload, { isForFile, node, signal, since }, sink) {
+      if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
+      return (
+        (node === self || view.supports(node, 'archives')) &&
+        checkpoints.fetch(node, workload, sink, { signal, isForFile, archive: withoutUndefined({ since }) })
+      )
+    },
+    inspect: inspectArchive,
+    rehearse: rehearseArchives,
+    async holders(workload) {
+      const { all, answered, newest } = await disks.survey(workload)
+      return all
+        .filter(({ node }) => answered.has(node))
+        .map((one) => ({ node: one.node, isNewest: newest.includes(one), isOff: one.isOff, isStopped: one.isStopped }))
+    },
+    async restore(workload, archives, signal, inPlace) {
+      const store = kinds.require(MACHINE_KIND).archives
+      if (store === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${self} restores no backups`)
+      const { all, answered, newest } = await disks.survey(workload)
+      const holder = newest.find(({ node, sizeBytes }) => answered.has(node) && sizeBytes > 0)?.node
+      if (holder !== undefined && inPlace === undefined)
+        throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: delete them first, or choose another name with --as`)
+      // The list is cut off when it gets long, so the disks that exist come first.
+      const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
+      const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
+      const notes = await store.restore(workload, archives, { replaces, signal, ...(inPlace && { inPlace: { noteFor } }) })
+      await disks.local.read(workload)
+      return notes
+    },
+    async startOf(workload) {
+      const here = await disks.local.startOf(workload)
+      const { kind: _, ...needs }: Partial<Needs> = here?.needs ?? {}
+      const fields = (here ?? disks.newest().find(({ id }) => id === workload))?.fields
+      return { ...needs, machine: fields?.['machine'] ?? workload }
+    },
+  }
+}

@@ -1,0 +1,274 @@
+import { unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type BootOrder, DwcpError, type HostedWorkload, type HostingDriver, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkload, offWorkloads } from '../../fleet/disk-records.js'
+import type { FleetCalls } from '../../fleet/fleet-calls.js'
+import type { FleetView } from '../../fleet/fleet-view.js'
+import { type Launch, specOf } from '../../fleet/launches.js'
+import { NEWS_WAIT_MS } from '../../limits.js'
+import type { PeerDomains } from '../../links/peer-domains.js'
+import { nameTaken } from '../../workloads/free-name.js'
+import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
+
+interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
+  readonly domains: PeerDomains
+  /** Present on a member of a group. */
+  readonly group: object | undefined
+  readonly local: LocalDisks
+  readonly view: FleetView
+  readonly calls: FleetCalls
+}
+
+/** What the fleet knows of the disks of one name. */
+export interface DiskSurvey {
+  readonly all: readonly NodeDisks[]
+  readonly newest: readonly NodeDisks[]
+  /** The nodes that have spoken for themselves, this one included. What is known of any other is what it has published last. */
+  readonly answered: ReadonlySet<NodeId>
+}
+
+/** In a fleet of up to this many other nodes, all are asked. A larger one asks only those that gossip or ownership names. */
+const MAX_ASKED = 16
+const UseDisks = v.optional(v.picklist(['blank', 'force']))
+const Answer = v.array(NodeDisksSchema)
+const LOST_FOR_GOOD = 'If they are lost for good, start it with --force-disks on a node that has an older copy, or with --blank-disks'
+
+/** Knows which node has the newest disks of a workload, and lets it start nowhere else. */
+export class FleetDisks {
+  readonly local: LocalDisks
+  readonly #parts: FleetDiskParts
+  readonly #self: NodeId
+  readonly #isUntrusted: (node: NodeId) => boolean
+
+  constructor(parts: FleetDiskParts) {
+    this.#parts = parts
+    this.#self = parts.options.id
+    this.local = parts.local
+    this.#isUntrusted = (node) => parts.domains.isUntrusted(node)
+  }
+
+  /** What this node has, and what the others have published, whether they are gone or not. */
+  known(): readonly NodeDisks[] {
+    return [...this.local.records().map((record) => ({ ...record, node: this.#self })), ...this.#parts.view.disks()]
+  }
+
+  /** The newest disks of each name, whether their workload is on or off. */
+  newest(): readonly NodeDisks[] {
+    return newestOfEach(this.known(), this.#isUntrusted)
+  }
+
+  off(): readonly OffWorkload[] {
+    const { group, ownership } = this.#parts
+    // A group knows of an end before gossip does, and also of one on a node that was declared dead.
+    const hasEnded = (workload: WorkloadId): boolean => group !== undefined && ownership.known(workload)?.ended !== undefined
+    return offWorkloads(
+      this.known().map((one) => ({ ...one, isOff: one.isOff || hasEnded(one.id) })),
+      this.#isUntrusted,
+    )
+  }
+
+  /** Reads this node's disks of a name, and adds what it has heard of the others. */
+  async tell(workload: WorkloadId): Promise<readonly NodeDisks[]> {
+    await this.local.read(workload)
+    return this.known().filter(({ id }) => id === workload)
+  }
+
+  /** Asks the nodes themselves, since gossip may be a moment old. They also pass on what they have heard of those that are silent. */
+  async survey(workload: WorkloadId): Promise<DiskSurvey> {
+    const { calls, ownership, view } = this.#parts
+    const heard = await this.tell(workload)
+    const alive = view.alive()
+    const named = [...heard.map(({ node }) => node), ...[ownership.known(workload)?.owner ?? []].flat()]
+    const asked = [...new Set([...named, ...(alive.length <= MAX_ASKED ? alive : [])])].filter(
+      (node) => node !== this.#self && view.isMember(node) && view.supports(node, 'disks'),
+    )
+    const answers = new Map([[this.#self, heard]])
+    const ask = async (node: NodeId): Promise<void> => {
+      const answer = await calls.call(node, { kind: 'disks', workload }).catch(() => undefined)
+      const parsed = v.safeParse(Answer, answer)
+      if (parsed.success) answers.set(node, parsed.output)
+    }
+    await Promise.all(asked.map(ask))
+    const byNode = new Map<NodeId, NodeDisks>()
+    for (const [from, records] of answers)
+      for (const one of records) {
+        const isHearsay = !answers.has(one.node) && !this.#isUntrusted(from) && !byNode.has(one.node)
+        if (one.id === workload && (one.node === from || isHearsay)) byNode.set(one.node, one)
+      }
+    const all = [...byNode.values()].sort((one, other) => one.node.localeCompare(other.node))
+    return { all, newest: newestOf(all, this.#isUntrusted), answered: new Set(answers.keys()) }
+  }
+
+  /** Finds the newest disks of a workload that is off. @throws `ERR_CORE_DISKS` if their node is silent */
+  async findOff(workload: WorkloadId): Promise<NodeDisks | undefined> {
+    const home = this.#choose(workload, await this.survey(workload), this.#self)
+    return home?.isOff ? home : undefined
+  }
+
+  /**
+   * Says where a start has to go. Undefined if it is free to go where it was sent.
+   * @throws `ERR_CORE_DISKS`
+   */
+  async homeOf(launch: Launch, named: NodeId | undefined): Promise<NodeId | undefined> {
+    if (launch.hasDisks === undefined) return undefined
+    const use = useDisksOf(launch)
+    if (use === 'force' || (use === 'blank' && named !== undefined)) return undefined
+    const { workload } = launch
+    const survey = await this.survey(workload)
+    // A blank disk for one that is missing belongs beside the others.
+    if (use === 'blank') return survey.newest.find(({ isIncomplete, node }) => isIncomplete && survey.answered.has(node))?.node
+    // The name of a workload that is on is refused by the node that gets the start.
+    if (survey.newest.some(({ isOff, node }) => !isOff && survey.answered.has(node))) return undefined
+    const home = this.#homeIn(survey, launch, named ?? this.#self)
+    if (home !== undefined && named !== undefined && named !== home) throw elsewhere(workload, home, named)
+    return home
+  }
+
+  /**
+   * Frees a name that only its disks hold. Without a group, a name stays in use until the node that it was given to says that the workload has ended. That node may have said so
+   * already, before it was lost. Its word is taken only when an operator gives its disks up.
+   */
+  async freeName(launch: Launch): Promise<void> {
+    const { group, ownership, view } = this.#parts
+    await this.local.rest(launch.workload)
+    const given = ownership.known(launch.workload)
+    if (
+      group !== undefined ||
+      launch.hasDisks === undefined ||
+      useDisksOf(launch) === undefined ||
+      given === undefined ||
+      given.ended !== undefined
+    )
+      return
+    const wasOff = view
+      .disks()
+      .some(({ id, isOff, node, standing }) => id === given.workload && node === given.owner && isOff && standing === 'own')
+    if (wasOff && !view.isAlive(given.owner)) await ownership.end(given, `it was off on ${given.owner}, whose disks were given up`)
+  }
+
+  /**
+   * Checks that a workload may boot on this node, whatever its sender has checked. Call this while its name is claimed.
+   * @returns the function that makes it
+   * @throws `ERR_CORE_DISKS`
+   */
+  async maker(launch: Launch, driver: HostingDriver): Promise<() => Promise<HostedWorkload>> {
+    const { disks } = driver
+    if (disks !== undefined && launch.isOff) return () => disks.open(launch.workload)
+    const spec = { ...specOf(launch), ...(disks && { boot: await this.#bootOrder(launch) }) }
+    if (disks === undefined) return () => driver.run(spec)
+    return () =>
+      driver.run(spec).catch(async (error: unknown) => {
+        // The driver may have a problem to report now. The error of the start matters more than one of this read.
+        await this.local.read(launch.workload).catch(() => undefined)
+        throw error
+      })
+  }
+
+  async #bootOrder(launch: Launch): Promise<BootOrder> {
+    const { needs, workload } = launch
+    const use = useDisksOf(launch)
+    const survey = await this.survey(workload)
+    const { all, answered, newest } = survey
+    const grant = this.#parts.ownership.known(workload)
+    const running = newest.find(({ isOff, node }) => !isOff && answered.has(node))?.node
+    const owner = running ?? (grant?.ended === undefined && grant?.owner !== this.#self ? grant?.owner : undefined)
+    if (owner !== undefined) throw nameTaken(workload, `it is on ${owner}; end it there`)
+    const home = use === undefined ? this.#homeIn(survey, launch, this.#self) : undefined
+    if (home !== undefined && home !== this.#self) throw elsewhere(workload, home, this.#self)
+    const hasOwn = all.some(({ node, sizeBytes }) => node === this.#self && sizeBytes > 0)
+    const isIncomplete = newest.some((one) => one.node === this.#self && one.isIncomplete)
+    if (use === 'blank' && hasOwn && !isIncomplete)
+      throw refusal(
+        workload,
+        `${this.#self} has disks of ${workload}: delete them first (dwcp delete-disks ${workload} --on ${this.#self})`,
+      )
+    if (use === 'force' && !hasOwn) throw refusal(workload, `${this.#self} has no disks of ${workload} that could be forced`)
+    const isNewest = newest.length === 1 && newest[0]?.node === this.#self
+    const replaces =
+      use === undefined || (isNewest && use === 'force') ? [] : [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
+    return { note: noteText({ needs, isStopped: false }), replaces, isForced: use === 'force', isBlank: use === 'blank' }
+  }
+
+  /**
+   * Calls `move` for a workload of this node. If that is off, `open` first gives it an owner, and it has none again afterwards.
+   * @throws `ERR_CORE_DISKS` if the disks here are not its newest
+   */
+  async whileOpen<Report extends { readonly to: NodeId }>(
+    workload: WorkloadId,
+    { open, signal }: { readonly open: (launch: Launch) => Promise<unknown>; readonly signal: AbortSignal | undefined },
+    move: (isOff: boolean) => Promise<Report>,
+  ): Promise<Report & { readonly isOff?: boolean }> {
+    const { calls, table, view } = this.#parts
+    const stopping = this.local.stopping.get(workload)
+    if (stopping !== undefined) await unlessAborted(signal, Promise.allSettled([stopping]))
+    await this.local.rest(workload)
+    if (table.has(workload) || this.local.moving.has(workload) || (await this.local.read(workload)) === undefined) return move(false)
+    const [home, needs] = [await this.findOff(workload), this.local.needsOf(workload)]
+    if (home === undefined || needs === undefined || this.local.moving.has(workload)) return move(false)
+    if (home.node !== this.#self) throw refusal(workload, `${workload} is off, and its newest disks are on ${home.node}`, home.node)
+    this.local.moving.add(workload)
+    try {
+      await open({ workload, needs, fields: {}, isOff: true })
+      const report = await move(true)
+      // Best effort: the target gives the ownership up by itself a moment later.
+      await calls.call(report.to, { kind: 'rest', workload }).catch(() => undefined)
+      await view.until(
+        () => !view.isMember(report.to) || this.off().some(({ id, node }) => id === workload && node === report.to),
+        NEWS_WAIT_MS,
+      )
+      return { ...report, isOff: true }
+    } finally {
+      this.local.moving.delete(workload)
+      await this.local.rest(workload)
+    }
+  }
+
+  #homeIn(survey: DiskSurvey, { hasDisks, workload }: Launch, preferred: NodeId): NodeId | undefined {
+    const { ownership, view } = this.#parts
+    const home = this.#choose(workload, survey, preferred)
+    if (home !== undefined) return home.node
+    const last = ownership.known(workload)?.owner
+    if (last !== undefined && hasDisks && !survey.answered.has(last)) {
+      // A node of an earlier version says nothing of its disks.
+      if (view.isAlive(last) && !view.supports(last, 'disks')) return last
+      throw refusal(workload, `${workload} was last on ${last}, which may have its newest disks and does not answer. ${LOST_FOR_GOOD}`)
+    }
+    const others = survey.all.filter(({ sizeBytes }) => sizeBytes > 0).map(({ node }) => node)
+    if (others.length === 0) return undefined
+    throw refusal(
+      workload,
+      `no node has the newest disks of ${workload}; those on ${others.join(', ')} are a copy, or may be. ${LOST_FOR_GOOD}`,
+    )
+  }
+
+  #choose(workload: WorkloadId, { answered, newest }: DiskSurvey, preferred: NodeId): NodeDisks | undefined {
+    const home = newest.length === 1 ? newest[0] : newest.find(({ node }) => node === preferred)
+    if (home === undefined && newest.length > 1) {
+      const nodes = newest.map(({ node }) => node).join(' and ')
+      throw refusal(workload, `${nodes} each have disks of their own under the name ${workload}: name the node, or delete the wrong disks`)
+    }
+    if (home === undefined || answered.has(home.node)) return home
+    const what = home.isOff ? 'does not answer' : 'does not answer, and it may still run there'
+    throw refusal(
+      workload,
+      `the newest disks of ${workload} are on ${home.node}, which ${what}: start that node. ${LOST_FOR_GOOD}`,
+      home.node,
+    )
+  }
+}
+
+/** @throws RangeError */
+function useDisksOf({ fields }: Launch): v.InferOutput<typeof UseDisks> {
+  const { useDisks } = fields
+  if (v.is(UseDisks, useDisks)) return useDisks
+  throw new RangeError('useDisks must be "blank" or "force"')
+}
+
+function elsewhere(workload: WorkloadId, home: NodeId, named: NodeId): DwcpError {
+  const advice = `start it there, or move it first (dwcp migrate ${workload} --to ${named})`
+  return refusal(workload, `the newest disks of ${workload} are on ${home}: ${advice}`, home)
+}
+
+function refusal(workload: WorkloadId, message: string, node?: NodeId): DwcpError {
+  return new DwcpError('ERR_CORE_DISKS', message, { details: { workload, ...withoutUndefined({ node }) } })
+}

@@ -1,0 +1,264 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { OwnedMap } from '@dwcp/ass'
+import { SerialQueue } from '@dwcp/base'
+import type { PageCodec } from '@dwcp/hde'
+import {
+  type ArchiveOptions,
+  type ArchiveSink,
+  type Clock,
+  type DiskStore,
+  DwcpError,
+  decodeEnding,
+  type EndCause,
+  encodeEnding,
+  type HostedWorkload,
+  type Logger,
+  type NodeId,
+  type OwnershipLedger,
+  type WorkloadDisks,
+  type WorkloadId,
+} from '@dwcp/interface'
+import type { Migrator } from '@dwcp/migration'
+import * as v from 'valibot'
+import { Broadcast } from '../../broadcast.js'
+import { type DiskRecord, DiskRecordSchema } from '../../fleet/disk-records.js'
+import { type Needs, NeedsSchema } from '../../fleet/fleet-messages.js'
+import { NO_NEEDS, type Room, withKind } from '../../fleet/room.js'
+import type { WorkloadTable } from '../../workloads/workload-table.js'
+import type { Kinds } from '../kinds.js'
+
+/** What the disks use of their node. */
+export interface DiskParts {
+  readonly options: { readonly id: NodeId }
+  readonly kinds: Kinds
+  readonly room: Room
+  readonly table: WorkloadTable
+  readonly ownership: OwnershipLedger
+  readonly migrator: Pick<Migrator, 'arrival' | 'phase'>
+  readonly codec: Pick<PageCodec, 'forget'>
+  readonly changes: { follow(listener: (change: { readonly kind: string; readonly workload?: WorkloadId }) => void): void }
+  readonly closing: AbortSignal
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+/** What a node keeps with the disks of a workload. */
+interface Note {
+  readonly needs: Needs
+  readonly isStopped: boolean
+}
+
+interface Entry {
+  readonly record: DiskRecord
+  readonly note: Note
+}
+
+const NoteSchema = v.pipe(v.string(), v.parseJson(), v.object({ needs: NeedsSchema, isStopped: v.boolean() }))
+const Published = v.object({ disks: DiskRecordSchema })
+/** How long a workload that has arrived while it was off stays owned, unless its source says sooner that it knows the outcome. */
+const LINGER_MS = 15_000
+/** How often the disks are read again, since nothing tells when a file disappears. */
+const LOOK_MS = 2000
+/** How much of a problem is published. */
+const PROBLEM_LENGTH_MAX = 512
+/** The ends that nobody has asked for, neither an operator nor the workload. */
+const FAULTS: readonly EndCause[] = ['failed', 'lost', 'not-started']
+
+/** The text that a driver keeps for a workload with these needs. */
+export const noteText = (note: Note): string => JSON.stringify(note)
+
+/** Reads what {@link noteText} has written. Disks without a note need nothing. */
+export function parseNote(kind: string, text: string | undefined): Note {
+  const parsed = v.safeParse(NoteSchema, text)
+  return parsed.success ? parsed.output : { needs: withKind(NO_NEEDS, kind), isStopped: false }
+}
+
+/**
+ * The disks on this node, as its drivers report them. A workload that is off has no owner, except while it moves: it is then opened as a
+ * workload that never runs, so that the engine and the ownership protocol treat it as any other.
+ */
+export class LocalDisks implements Disposable {
+  /** Tells that a record has changed. */
+  readonly changes: Broadcast<WorkloadId> = new Broadcast()
+  /** The workloads that an order has opened for a move. */
+  readonly moving: Set<WorkloadId> = new Set()
+  /** The stops that are under way. A move waits for them. */
+  readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
+  readonly #parts: DiskParts
+  readonly #entries = new Map<WorkloadId, Entry>()
+  readonly #reads = new SerialQueue()
+  readonly #lingering = new Map<WorkloadId, Disposable>()
+  /** What an earlier process has published for a kind whose driver this one lacks. Those disks are still here. */
+  readonly #unread: readonly DiskRecord[]
+  #nextLook: Disposable | undefined
+
+  constructor(parts: DiskParts, published: OwnedMap<unknown>) {
+    this.#parts = parts
+    this.#unread = [...published.entries()].flatMap(({ owner, value }) =>
+      owner === parts.options.id && v.is(Published, value) && !parts.kinds.find(value.disks.kind) ? [{ ...value.disks, isOff: true }] : [],
+    )
+    parts.changes.follow(({ workload }) => {
+      // During a migration nothing is decided, and reading would lengthen the pause.
+      if (workload !== undefined && parts.migrator.phase(workload) === undefined) this.#follow(workload)
+    })
+  }
+
+  records(): readonly DiskRecord[] {
+    return [...this.#unread, ...[...this.#entries.values()].map(({ record }) => record)]
+  }
+
+  /** What a workload needed when it last ran. */
+  needsOf(workload: WorkloadId): Needs | undefined {
+    return this.#entries.get(workload)?.note.needs
+  }
+
+  /** What it takes to start a workload again. Unlike `records`, this also knows one that has no disks. */
+  async startOf(workload: WorkloadId): Promise<(Pick<Note, 'needs'> & Pick<WorkloadDisks, 'fields'>) | undefined> {
+    const found = await this.#find(workload)
+    return found && { needs: parseNote(found.kind, found.disks.note).needs, fields: found.disks.fields }
+  }
+
+  /** Reads all disks again, since their user may have deleted or restored some. */
+  async readAll(): Promise<void> {
+    await this.#reads.run(async () => {
+      const gone = new Set(this.#entries.keys())
+      for (const { disks: store, kind } of this.#parts.kinds.drivers)
+        for (const disks of (await store?.list()) ?? []) {
+          gone.delete(disks.id)
+          this.#set(disks.id, this.#entryOf(kind, disks))
+        }
+      for (const workload of gone) this.#set(workload, undefined)
+    })
+  }
+
+  /** Reads the disks of one workload again. */
+  read(workload: WorkloadId): Promise<DiskRecord | undefined> {
+    return this.#reads.run(async () => {
+      const found = await this.#find(workload)
+      this.#set(workload, found && this.#entryOf(found.kind, found.disks))
+      return this.#entries.get(workload)?.record
+    })
+  }
+
+  /** Records whether the control loop is to leave a workload off. @returns false if this node has nothing of it */
+  async setStopped(workload: WorkloadId, isStopped: boolean): Promise<boolean> {
+    const { room, table } = this.#parts
+    const found = await this.#find(workload)
+    if (found === undefined) return false
+    const needs = table.has(workload) ? room.needsOf(workload) : parseNote(found.kind, found.disks.note).needs
+    await found.store.writeNote(workload, noteText({ needs, isStopped }))
+    await this.read(workload)
+    return true
+  }
+
+  /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
+  async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
+    const { codec, kinds, migrator, options, table } = this.#parts
+    await this.rest(workload)
+    if (table.has(workload) || migrator.arrival(workload) !== undefined)
+      throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })
+    const found = await this.#find(workload)
+    if (found !== undefined && (found.disks.identity !== seen.identity || found.disks.generation !== seen.generation))
+      throw new DwcpError('ERR_CORE_DISKS', `the disks of ${workload} on ${options.id} have changed meanwhile`, { details: { workload } })
+    if (found === undefined) return void kinds.require(this.#unread.find(({ id }) => id === workload)?.kind)
+    await found.store.delete(workload)
+    // A baseline holds the guest's data too, and a node that the machine has left may never hear of its end.
+    await codec.forget([workload])
+    await this.read(workload)
+  }
+
+  /** Gives `sink` the archive of a workload, on or off. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
+  async archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
+    const { kinds, migrator, options: own, table } = this.#parts
+    const refusal = (why: string): DwcpError => new DwcpError('ERR_CORE_DISKS', why, { details: { workload } })
+    if (migrator.phase(workload) !== undefined) throw refusal('it is being sent to another node')
+    const running = table.find(workload)
+    if (running?.archive !== undefined) return running.archive(sink, options)
+    const found = await this.#find(workload)
+    const store = found?.disks.standing === 'own' ? kinds.find(found.kind)?.archives : undefined
+    if (store === undefined) throw refusal(`${own.id} does not have its disks`)
+    await store.take(workload, sink, options)
+  }
+
+  /** Gives up the ownership of a workload that is off, unless it is moving. */
+  async rest(workload: WorkloadId): Promise<void> {
+    const { migrator, table } = this.#parts
+    const isIdle = (): boolean => table.find(workload)?.isOff === true && !migrator.phase(workload) && !this.moving.has(workload)
+    if (!isIdle()) return
+    const isStopped = (await this.read(workload))?.isStopped
+    if (isIdle()) await table.end(workload, encodeEnding(isStopped ? 'stopped' : 'ordered', 'it is off'))
+  }
+
+  [Symbol.dispose](): void {
+    for (const timer of this.#lingering.values()) timer[Symbol.dispose]()
+    this.#nextLook?.[Symbol.dispose]()
+    this.changes.close()
+  }
+
+  async #look(): Promise<void> {
+    const { closing, migrator } = this.#parts
+    for (const workload of [...this.#entries.keys()]) {
+      const isMoving = migrator.phase(workload) !== undefined || migrator.arrival(workload) !== undefined
+      // An order that needs these disks is told why they cannot be read.
+      if (!isMoving && !closing.aborted) await this.read(workload).catch(() => undefined)
+    }
+    this.#nextLook = undefined
+    this.#lookLater()
+  }
+
+  #lookLater(): void {
+    const { clock, closing } = this.#parts
+    if (this.#entries.size > 0 && !closing.aborted) this.#nextLook ??= clock.after(LOOK_MS, () => void this.#look())
+  }
+
+  #follow(workload: WorkloadId): void {
+    const { clock, closing, kinds, logger, room, table } = this.#parts
+    const report = (error: unknown): void => logger.warn({ workload, error }, 'the disks of a workload could not be read')
+    if (closing.aborted || !(this.#entries.has(workload) || kinds.find(room.needsOf(workload).kind)?.disks)) return
+    this.read(workload).catch(report)
+    this.#lingering.get(workload)?.[Symbol.dispose]()
+    this.#lingering.delete(workload)
+    const rest = (): void => void this.rest(workload).catch(report)
+    if (table.find(workload)?.isOff) this.#lingering.set(workload, clock.after(LINGER_MS, rest))
+  }
+
+  async #find(workload: WorkloadId): Promise<{ kind: string; store: DiskStore<HostedWorkload>; disks: WorkloadDisks } | undefined> {
+    for (const { disks: store, kind } of this.#parts.kinds.drivers) {
+      const disks = await store?.find(workload)
+      if (store !== undefined && disks !== undefined) return { kind, store, disks }
+    }
+    return undefined
+  }
+
+  #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
+    const { room, table } = this.#parts
+    const { note: _text, problem: told, ...known } = disks
+    const note = parseNote(kind, disks.note)
+    // A workload without disks is bound to no node, so it is remembered only to stay off.
+    if (disks.sizeBytes === 0 && !note.isStopped && !disks.isIncomplete) return undefined
+    const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined
+    const isOff = here === undefined || here.isOff === true
+    const problem = (told ?? (isOff && !note.isStopped ? this.#faultOf(disks.id) : undefined))?.slice(0, PROBLEM_LENGTH_MAX)
+    return { record: { ...known, kind, isOff, isStopped: note.isStopped, ...(problem !== undefined && { problem }) }, note }
+  }
+
+  #faultOf(workload: WorkloadId): string | undefined {
+    const { options, ownership } = this.#parts
+    const { ended, owner } = ownership.known(workload) ?? {}
+    if (ended === undefined || owner !== options.id || !FAULTS.includes(decodeEnding(ended).cause)) return undefined
+    return `is off, although nobody has shut it down (${ended}): start it, or stop it to leave it off`
+  }
+
+  #set(workload: WorkloadId, entry: Entry | undefined): void {
+    const former = this.#entries.get(workload)?.record
+    // The disks of a running workload grow all the time, which is no news.
+    const next = entry && former && !entry.record.isOff ? { ...entry, record: { ...entry.record, sizeBytes: former.sizeBytes } } : entry
+    if (next === undefined) this.#entries.delete(workload)
+    else this.#entries.set(workload, next)
+    this.#lookLater()
+    const { problem, standing } = next?.record ?? {}
+    if (problem !== undefined && problem !== former?.problem && standing === 'own')
+      this.#parts.logger.warn({ workload }, `${workload} ${problem}`)
+    if (!isDeepStrictEqual(former, next?.record)) this.changes.send(workload)
+  }
+}

@@ -1,0 +1,227 @@
+import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { DwcpError, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
+import { Name } from '../../../links/message-parser.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { Count, Text } from '../../../operations/entry/schemas.js'
+import { callAsTenant } from '../../../rulebook.js'
+import type { RunOptions, StartedWorkload } from '../../../scheduling/run-options.js'
+import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
+import type { MachineSpec } from '../../run-spec.js'
+
+type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
+
+interface MachineStop {
+  readonly workload: WorkloadId
+  readonly timeoutMs: number
+  /** Leaves no mark on the disks, so that the control loop starts the machine as soon as its spec allows that. */
+  readonly isDeclared?: boolean | undefined
+}
+
+type Outcome = 'shut down' | 'plug pulled' | 'was off'
+
+const PRESS_AGAIN_MS = 5_000
+const Heard = v.object({ isHeard: v.literal(true) })
+const Killed = v.object({ hasShutDown: v.literal(true) })
+
+interface Chosen {
+  readonly disks: NodeDisks
+  readonly isNewest: boolean
+  readonly isUnrelated: boolean
+  readonly isSilent: boolean
+}
+
+const SILENT = 'its node does not answer'
+const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), sizeBytes: Count }
+
+/** The operation that deletes disks, on all nodes that have some. */
+export const DISK_OPERATIONS: Operations = {
+  'delete-disks': operation({
+    summary: 'Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object({ workload: Text, on: v.optional(Text) }),
+    result: v.object({ deleted: v.array(v.object(DISKS)), kept: v.array(v.object({ ...DISKS, reason: Text })) }),
+    async preview({ workload, on }, context) {
+      return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent, ...one }) => {
+        const which = isNewest ? 'the newest disks' : one.isUnrelated ? 'unrelated disks' : 'an old copy'
+        const warning = one.isUnrelated ? ', which may hold data that the newest lack' : ''
+        const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
+        return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
+      })
+    },
+    handle: ({ workload, on }, context) => deleteDisks(workload, on, context),
+  }),
+}
+
+/** The calls with which nodes look after disks together, by their names on the wire. */
+export const DISK_PEER_OPERATIONS: Operations = {
+  disks: operation({
+    summary: 'Says which disks of a workload this node has, and what it has heard of those of others.',
+    right: 'view',
+    args: v.object({ workload: Name }),
+    result: v.array(NodeDisksSchema),
+    handle: ({ workload }, { fleet }) => fleet.disks.tell(workload),
+  }),
+
+  rest: operation({
+    summary: 'Gives up the ownership of a workload that has arrived while it was off, since its source knows the outcome.',
+    right: 'send',
+    args: v.object({ workload: Name }),
+    result: v.void(),
+    handle: ({ workload }, { fleet }) => fleet.disks.local.rest(workload),
+  }),
+
+  'delete-disks': operation({
+    summary: "Deletes this node's disks of a workload, unless they are another generation than the caller has seen.",
+    right: 'deploy',
+    args: v.object({ workload: Name, identity: Name, generation: Count }),
+    result: v.void(),
+    handle: ({ workload, ...seen }, { fleet }) => fleet.disks.local.delete(workload, seen),
+  }),
+}
+
+/**
+ * Starts a machine. Without an `id`, `machine` may also be the name of one that is off or declared, which then gets its own definition.
+ * A declared one gets the needs of its spec, unless the order names others. A tenant can only start its declared machines, as declared.
+ */
+export async function startMachine({ machine, useDisks, ...given }: MachineStart, context: OperationContext): Promise<StartedWorkload> {
+  const { fleet, node, principal, role, tenant } = context
+  const { rules } = context.context
+  const id = given.id ?? machine
+  const isConfined = role !== undefined && tenant !== undefined
+  await rules.refresh(id, context.signal)
+  // A tenant learns nothing about the specs of others.
+  if (!isConfined || id.startsWith(`${tenant}/`)) await requireNotDeclaredStopped(rules, id, context.signal)
+  const { machine: declared, ...needs } = rules.machineOf(id) ?? {}
+  const start = (definition: string, options: RunOptions): Promise<StartedWorkload> =>
+    node.run(
+      { machine: definition, ...withoutUndefined({ useDisks }) },
+      {
+        ...needs,
+        ...options,
+        ...withoutUndefined({ id, onBehalfOf: principal }),
+      },
+    )
+  if (!isConfined) {
+    const former = fleet.disks.known().find((one) => one.id === id && one.standing === 'own')?.fields['machine']
+    return start(given.id === undefined ? (declared ?? former ?? machine) : machine, given)
+  }
+  if (declared === undefined || !id.startsWith(`${tenant}/`))
+    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${id}`, { details: { workload: id } })
+  const { placement: _placement, ...status } = await start(declared, { on: 'auto' }).catch((error: unknown) => {
+    // This error and the placement tell how full the nodes are.
+    throw isDwcpError(error, 'ERR_CORE_NO_ROOM') ? new DwcpError(error.code, `there is no place for ${id}`, { retryable: true }) : error
+  })
+  return status
+}
+
+/** Turns a machine of this node off. */
+export async function stopMachine(order: MachineStop, context: OperationContext): Promise<Outcome> {
+  const [{ workload }, { local }] = [order, context.fleet.disks]
+  if (local.stopping.has(workload))
+    throw new DwcpError('ERR_CORE_DISKS', `${workload} is being stopped already: wait for that, or end it`, { retryable: true })
+  const stopping = stop(order, context)
+  local.stopping.set(workload, stopping)
+  const outcome = await stopping.finally(() => local.stopping.delete(workload))
+  await local.read(workload)
+  return outcome
+}
+
+async function stop({ isDeclared, timeoutMs, workload }: MachineStop, context: OperationContext): Promise<Outcome> {
+  const { fleet, node, runtime, signal } = context
+  const { local } = fleet.disks
+  const details = { workload }
+  await local.rest(workload)
+  const running = runtime.table.find(workload)
+  if (runtime.table.has(workload) && running?.orders?.['power-button'] === undefined && !running?.isOff)
+    throw new DwcpError('ERR_CORE_UNSUPPORTED', `"stop" is for virtual machines and durable programs, and ${workload} is neither: end it`, {
+      details,
+    })
+  const requireAtRest = (): void => {
+    if (runtime.migrator.phase(workload) === undefined && !local.moving.has(workload)) return
+    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, { details, retryable: true })
+  }
+  requireAtRest()
+  // This comes first, so that the control loop knows of it when it sees the end.
+  const wasKnown = isDeclared || (await local.setStopped(workload, true))
+  if (running === undefined && wasKnown) return 'was off'
+  if (running === undefined) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} is not on ${node.id}`, { details })
+  let isClean = false
+  await runtime.table.stop(workload, async () => {
+    try {
+      requireAtRest()
+      isClean = timeoutMs > 0 && (await shutsDown(running, timeoutMs, context))
+      if (!isClean) signal.throwIfAborted()
+      // A guest that can kill what it runs loses nothing that it has not yet written to its disk.
+      isClean ||= v.is(Killed, await running.orders?.['kill']?.({}, context.context.closing).catch(() => undefined))
+      if (!isClean) context.context.closing.throwIfAborted()
+    } catch (error) {
+      if (!isDeclared) await local.setStopped(workload, false)
+      throw error
+    }
+    const how = isClean ? 'it has shut down' : 'its plug was pulled'
+    return isDeclared ? encodeEnding('ordered', `its spec says "stopped", and ${how}`) : encodeEnding('stopped', how)
+  })
+  return isClean ? 'shut down' : 'plug pulled'
+}
+
+/** Presses the power button, again and again, since a system that is still booting does not hear it. */
+async function shutsDown(workload: HostedWorkload, timeoutMs: number, { context, signal }: OperationContext): Promise<boolean> {
+  const { clock, closing } = context
+  using late = new LinkedAbort(signal, closing).abortAfter(clock, timeoutMs, () => undefined)
+  const press = async (): Promise<void> => {
+    while (v.is(Heard, await workload.orders?.['power-button']?.({}, late.signal).catch(() => ({ isHeard: true }))))
+      await sleep(clock, PRESS_AGAIN_MS, late.signal)
+    late.abort()
+  }
+  press().catch(() => undefined)
+  const end = await unlessAborted(late.signal, workload.finished).catch(() => undefined)
+  late.abort()
+  closing.throwIfAborted()
+  return end?.kind === 'exited'
+}
+
+/** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */
+function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role, tenant }: OperationContext): Promise<readonly Chosen[]> {
+  return callAsTenant(role && tenant, workload, async () => {
+    const { all, answered, newest } = await fleet.disks.survey(workload)
+    const chosen = all
+      .filter(({ node }) => node === (on ?? node))
+      .map((disks) => ({
+        disks,
+        isNewest: newest.includes(disks),
+        isUnrelated: isUnrelated(disks, newest),
+        isSilent: !answered.has(disks.node),
+      }))
+    const options = { details: { workload } }
+    if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, options)
+    for (const { disks, isNewest, isSilent } of chosen) {
+      // Without the newest disks, their copies are all that is left.
+      if (isNewest && isSilent)
+        throw new DwcpError('ERR_CORE_DISKS', `the newest disks of ${workload} are on ${disks.node}, which does not answer`, options)
+      if (!disks.isOff && !isSilent) throw new DwcpError('ERR_CORE_DISKS', `${workload} runs on ${disks.node}: stop it first`, options)
+    }
+    return chosen.sort((one, other) => Number(one.isNewest) - Number(other.isNewest))
+  })
+}
+
+async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context: OperationContext) {
+  const { fleet, node: self, principal, signal } = context
+  const remove = async ({ generation, identity, node }: NodeDisks): Promise<void> => {
+    signal.throwIfAborted()
+    if (node === self.id) return fleet.disks.local.delete(workload, { identity, generation })
+    const request = { kind: 'delete-disks', workload, identity, generation, ...withoutUndefined({ onBehalfOf: principal }) } as const
+    await fleet.calls.call(node, request, signal)
+  }
+  const outcomes: { node: NodeId; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string | undefined }[] = []
+  for (const { disks, isSilent, ...which } of await chooseDisks(workload, on, context)) {
+    const reason = isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
+    outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, reason })
+  }
+  return {
+    deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),
+    kept: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [] : [{ ...one, reason }])),
+  }
+}

@@ -1,0 +1,108 @@
+import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { FleetRequest } from '../../../fleet/fleet-messages.js'
+import { DEPLOY, type Operation, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { Amount, Base64, Count, NoResult, Text } from '../../../operations/entry/schemas.js'
+
+type Order = NonNullable<HostedWorkload['orders']>[string]
+
+/** How long a guest gets to shut down for a reboot. */
+const SHUTDOWN_MS = 90_000
+/** A timer cannot wait much longer than three weeks. */
+const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
+/** A reader of a console is answered within this time, so that its node is not taken for silent. */
+const MAX_WAIT_MS = 5_000
+/** The base64 of 3 KiB. */
+const MAX_TYPED_LENGTH = 4096
+/** `condition` is `running`, or the driver's name for the way in which the workload stands still. */
+const Outcome = v.object({ condition: Text })
+
+/** The operations that the driver of a workload carries out on its owner, on whichever node they are called. */
+export const ORDER_OPERATIONS: Operations = {
+  ...order('pause', {
+    summary: 'Pauses a virtual machine. It stays paused when it moves.',
+    args: v.object({ workload: Text }),
+    result: Outcome,
+  }),
+  ...order('resume', {
+    summary: 'Lets a virtual machine go on that is paused or asleep.',
+    args: v.object({ workload: Text }),
+    result: Outcome,
+  }),
+  ...order('reboot', {
+    summary: 'Asks a guest to shut down, and resets its machine when it has (`isClean`), or after `timeoutMs`.',
+    args: v.object({ workload: Text, timeoutMs: v.optional(Timeout, SHUTDOWN_MS) }),
+    result: v.object({ ...Outcome.entries, isClean: v.boolean() }),
+  }),
+  ...order('power-button', {
+    summary: 'Asks a guest to shut down, and does not wait for it. `isHeard` is false if the guest has crashed.',
+    args: v.object({ workload: Text }),
+    result: v.object({ ...Outcome.entries, isHeard: v.boolean() }),
+  }),
+  ...order('grow-disk', {
+    summary: 'Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0.',
+    // No quota bounds the disks of a tenant.
+    isForTenants: false,
+    audited: ['workload', 'disk', 'sizeBytes'],
+    args: v.object({ workload: Text, disk: v.optional(Count, 0), sizeBytes: Count }),
+    result: v.object({ ...Outcome.entries, sizeBytes: Count }),
+  }),
+  ...order('console.read', {
+    summary:
+      'Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first.',
+    isChange: false,
+    args: v.object({ workload: Text, from: v.optional(Count), waitMs: v.optional(v.pipe(Amount, v.maxValue(MAX_WAIT_MS)), 0) }),
+    result: v.object({ data: Base64, position: Count, next: Count }),
+    handle: (args, context) => orderOf('console.read', args.workload, context)(args, context.signal),
+  }),
+  ...order('console.type', {
+    summary: 'Types on the serial console of a virtual machine.',
+    args: v.object({ workload: Text, data: v.pipe(v.string(), v.base64(), v.maxLength(MAX_TYPED_LENGTH)) }),
+    result: NoResult,
+    async handle(args, context) {
+      const type = orderOf('console.type', args.workload, context)
+      // A guest runs on while its memory is copied, which may take hours.
+      if (context.runtime.migrator.phase(args.workload) !== 'copying') requireAtRest(args.workload, context)
+      return type(args, context.signal)
+    },
+  }),
+}
+
+/** Makes the operation that passes its arguments to the order of that name in `HostedWorkload.orders`. */
+function order<Args extends { readonly workload: WorkloadId }>(
+  name: string,
+  {
+    isForTenants = true,
+    ...entry
+  }: Pick<Operation<Args>, 'summary' | 'args' | 'result'> & Partial<Operation<Args>> & { readonly isForTenants?: boolean },
+): Operations {
+  const defaults = {
+    ...DEPLOY,
+    ...(isForTenants && ({ tenants: 'confined' } as const)),
+    forwarding: { feature: 'workload-orders', request: async (args: Args): Promise<FleetRequest> => ({ ...args, kind: `order.${name}` }) },
+    async handle(args: Args, context: OperationContext) {
+      const carryOut = orderOf(name, args.workload, context)
+      requireAtRest(args.workload, context)
+      const result = await carryOut(args, context.signal)
+      context.fleet.publisher.publish()
+      return result
+    },
+  } as const
+  return { [name]: operation<Args, unknown>({ ...defaults, ...entry }) }
+}
+
+function orderOf(name: string, workload: WorkloadId, { node, runtime: { table } }: OperationContext): Order {
+  const options = { details: { workload } }
+  if (!table.has(workload)) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} does not run on ${node.id}`, options)
+  const found = table.find(workload)?.orders?.[name]
+  if (found !== undefined) return found
+  throw new DwcpError('ERR_CORE_UNSUPPORTED', `"${name}" is for virtual machines that are on, and ${workload} is none`, options)
+}
+
+/** A workload that moves, or may have moved, must not be changed: another node may run it already. */
+function requireAtRest(workload: WorkloadId, { runtime: { table } }: OperationContext): void {
+  const { state } = table.status(workload)
+  if (state === 'running') return
+  const message = `${workload} is ${state}: try again when its move is over`
+  throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', message, { details: { workload }, retryable: true })
+}

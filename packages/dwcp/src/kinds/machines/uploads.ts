@@ -1,0 +1,113 @@
+import { createReadStream } from 'node:fs'
+import { appendFile, mkdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { KeyedSerialQueue } from '@dwcp/base'
+import { type Clock, DwcpError, type WorkloadImage } from '@dwcp/interface'
+import { digestOf } from '../image.js'
+
+/** A part of a file that is named by its SHA-256. */
+export interface Piece {
+  readonly digest: string
+  readonly lengthBytes: number
+  readonly offset: number
+  readonly bytes: Uint8Array
+}
+
+interface Upload {
+  readonly lengthBytes: number
+  receivedBytes: number
+  /** How many starts are reading it. */
+  readers: number
+  expiry?: Disposable
+}
+
+/** A file is kept this long after its last use, so that an upload can go on and a start can be repeated. */
+const KEEP_MS = 600_000
+const MAX_UPLOADS = 8
+
+/** The images that callers have sent to this node. A file counts only when all of it has the digest that names it. */
+export class Uploads implements AsyncDisposable {
+  readonly #directory: string
+  readonly #clock: Clock
+  readonly #uploads = new Map<string, Upload>()
+  readonly #turns = new KeyedSerialQueue<string>()
+  /** Settles when the files of an earlier process are removed. */
+  readonly #cleared: Promise<void>
+
+  constructor(directory: string, clock: Clock) {
+    this.#directory = directory
+    this.#clock = clock
+    this.#cleared = this.#remove('')
+  }
+
+  /** Takes a piece if it is the next one. @returns how many bytes the node has, which is where the next piece begins */
+  take({ bytes, digest, lengthBytes, offset }: Piece, signal: AbortSignal): Promise<number> {
+    return this.#turns.run(digest, async () => {
+      if (offset + bytes.length > lengthBytes) throw new RangeError(`this piece ends after the ${lengthBytes} bytes of the image`)
+      const upload = this.#uploads.get(digest) ?? (await this.#begin(digest, lengthBytes))
+      this.#keep(digest, upload)
+      if (upload.lengthBytes !== lengthBytes) throw new RangeError(`the upload of this digest has ${upload.lengthBytes} bytes in all`)
+      if (offset !== upload.receivedBytes || bytes.length === 0) return upload.receivedBytes
+      try {
+        await appendFile(join(this.#directory, digest), bytes, { mode: 0o600 })
+        const found = offset + bytes.length < lengthBytes ? digest : await digestOf(this.#imageOf(digest, upload), signal)
+        if (found !== digest) throw new DwcpError('ERR_CORE_NO_IMAGE', `what has arrived has the SHA-256 ${found}, not ${digest}`)
+      } catch (error) {
+        await this.#drop(digest)
+        throw error
+      }
+      upload.receivedBytes += bytes.length
+      return upload.receivedBytes
+    })
+  }
+
+  /** Calls `use` with a whole upload, which is kept meanwhile. @throws `ERR_CORE_NO_IMAGE` */
+  async read<Result>(digest: string, use: (image: WorkloadImage) => Promise<Result>): Promise<Result> {
+    const upload = this.#uploads.get(digest)
+    if (upload === undefined || upload.receivedBytes < upload.lengthBytes)
+      throw new DwcpError('ERR_CORE_NO_IMAGE', `this node does not have all of the image ${digest}: send it with image.upload`)
+    upload.readers++
+    try {
+      return await use(this.#imageOf(digest, upload))
+    } finally {
+      upload.readers--
+    }
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    for (const { expiry } of this.#uploads.values()) expiry?.[Symbol.dispose]()
+    await this.#remove('')
+  }
+
+  async #begin(digest: string, lengthBytes: number): Promise<Upload> {
+    await this.#cleared
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    const [oldest] = this.#uploads.size < MAX_UPLOADS ? [] : ([...this.#uploads].find(([, { readers }]) => readers === 0) ?? [])
+    if (oldest !== undefined) await this.#turns.run(oldest, () => this.#drop(oldest))
+    return { lengthBytes, receivedBytes: 0, readers: 0 }
+  }
+
+  /** Makes an upload the newest. */
+  #keep(digest: string, upload: Upload): void {
+    upload.expiry?.[Symbol.dispose]()
+    const expire = async (): Promise<void> => (upload.readers > 0 ? this.#keep(digest, upload) : this.#drop(digest))
+    upload.expiry = this.#clock.after(KEEP_MS, () => void this.#turns.run(digest, expire))
+    this.#uploads.delete(digest)
+    this.#uploads.set(digest, upload)
+  }
+
+  #drop(digest: string): Promise<void> {
+    this.#uploads.get(digest)?.expiry?.[Symbol.dispose]()
+    this.#uploads.delete(digest)
+    return this.#remove(digest)
+  }
+
+  #imageOf(digest: string, { lengthBytes }: Upload): WorkloadImage {
+    return { lengthBytes, stream: () => createReadStream(join(this.#directory, digest), { highWaterMark: 1 << 20 }) }
+  }
+
+  /** What cannot be removed now is removed at the next start. */
+  #remove(name: string): Promise<void> {
+    return rm(join(this.#directory, name), { recursive: true, force: true }).catch(() => undefined)
+  }
+}

@@ -1,0 +1,181 @@
+import { createHash } from 'node:crypto'
+import { setMaxListeners } from 'node:events'
+import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
+import { type Clock, DwcpError, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
+import {
+  decodeEffects,
+  type Effect,
+  encodeEffectResult,
+  encodeEffectsPoll,
+  encodeError,
+  encodeHttpResponse,
+  encodeResult,
+  MAX_MESSAGE_BYTES,
+} from '@dwcp/program/wire'
+import { RETRY_MS } from '../../../limits.js'
+import { callAsTenant, type Rulebook } from '../../../rulebook.js'
+import type { EffectUse, OwnedProgram } from '../../../workloads/owned-programs.js'
+import { programOfShard } from '../../../workloads/shard-count.js'
+import { allowedHosts } from './allowed-hosts.js'
+import { whyEffectsFail } from './effect-uses.js'
+import { fetchFor } from './outgoing-fetch.js'
+import type { EffectOptions } from './program-types.js'
+import type { ShardRouter } from './shard-router.js'
+
+export interface EffectParts {
+  readonly options: EffectOptions
+  readonly router: ShardRouter
+  readonly rules: Rulebook
+  /** The durable workloads that cannot be found now, since their nodes are away. */
+  readonly away: () => readonly WorkloadId[]
+  /** Resolves when no restore of the cluster is under way. */
+  readonly restored: (signal: AbortSignal) => Promise<void>
+  /** Aborted when the node begins to close. */
+  readonly closing: AbortSignal
+  readonly clock: Clock
+  readonly logger: Logger
+}
+
+const EFFECT_TIMEOUT_MS = 60_000
+const MAX_OPEN_EFFECTS = 64
+
+/**
+ * Carries out the effects of one program while it runs on this node. The program gives an effect only when the state that asked for it is
+ * durable, and gives it to each new runner until it has taken a result. So nothing is kept here that would have to survive.
+ */
+export class EffectRunner {
+  readonly #program: OwnedProgram
+  readonly #parts: EffectParts
+  readonly #isAllowed: (url: URL) => boolean
+  /** The effects that wait for a turn, oldest first. */
+  readonly #waiting = new Set<() => void>()
+  /** The calls to each of these workloads wait until it is back. */
+  readonly #awaited = new Map<WorkloadId, Promise<void>>()
+  #openCount = 0
+
+  constructor(program: OwnedProgram, parts: EffectParts) {
+    this.#program = program
+    this.#parts = parts
+    this.#isAllowed = allowedHosts(parts.options.allowFetch ?? [])
+    setMaxListeners(0, program.signal)
+  }
+
+  /** Resolves when the program has left. */
+  async run(): Promise<void> {
+    const { signal } = this.#program
+    let after = 0
+    let isRestored = false
+    while (!signal.aborted) {
+      try {
+        if (!isRestored) await this.#parts.restored(signal)
+        isRestored = true
+        // A program that has fallen asleep with nothing under way begins no effect before something else wakes it.
+        if (this.#program.sleep?.isBusy === false) await unlessAborted(signal, this.#program.sleep.ended)
+        // The program holds the request while it sleeps, and a small Buffer would keep its whole pool in memory.
+        const answer = await this.#program.request(new Uint8Array(encodeEffectsPoll(after)))
+        // An upgrade gives no bytes, and the new program may count from 1.
+        if (answer.length === 0) after = 0
+        const effects = answer.length === 0 ? [] : decodeEffects(answer)
+        if (after === 0) for (const effect of effects) if (effect.kind === 'call') this.#awaitIfAway(effect.workload)
+        for (const effect of effects) {
+          after = effect.id
+          void this.#settle(effect)
+        }
+      } catch (error) {
+        await this.#pauseAfter(error, 'its effects could not be read')
+      }
+    }
+  }
+
+  /** A former runner may have made this call. The program must get its answer, and not be told that there is no such workload. */
+  #awaitIfAway(workload: WorkloadId): void {
+    const { signal } = this.#program
+    const isAway = (): boolean => this.#parts.away().some((name) => name === workload || name.startsWith(`${workload}~`))
+    if (this.#awaited.has(workload) || !isAway()) return
+    const wait = async (): Promise<void> => {
+      while (!signal.aborted && isAway()) await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
+    }
+    this.#awaited.set(workload, wait())
+  }
+
+  async #settle(effect: Effect): Promise<void> {
+    const { signal } = this.#program
+    let result = encodeEffectResult(effect.id, await this.#carryOut(effect).catch(encodeError))
+    if (result.length > MAX_MESSAGE_BYTES)
+      result = encodeEffectResult(effect.id, encodeError(new RangeError(`it was carried out, but its result is larger than 1 MiB`)))
+    // What fails because this node closes has not failed for the program. The next runner carries it out again.
+    while (!signal.aborted && !this.#parts.closing.aborted) {
+      try {
+        return void (await this.#program.request(result))
+      } catch (error) {
+        // The same result would trap again.
+        if (isDwcpError(error, 'ERR_WORKLOAD_TRAPPED') || isDwcpError(error, 'ERR_WORKLOAD_LIMIT'))
+          result = encodeEffectResult(effect.id, encodeError(error))
+        await this.#pauseAfter(error, 'the result of an effect was not taken')
+      }
+    }
+  }
+
+  async #carryOut(effect: Effect): Promise<Uint8Array> {
+    const { id: workload, signal } = this.#program
+    const { clock, logger, options, router, rules } = this.#parts
+    const tenant = rules.tenantOf(workload)
+    if (effect.kind === 'call') {
+      // It is kept when it has resolved, so that no later call overtakes those that have waited.
+      await this.#awaited.get(effect.workload)
+      // There is no time limit, since the lane is free again only when the other workload has answered.
+      const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
+      // The shards of a program change clusters one by one. A call between them waits until both are in the same one again.
+      const isExpected = (): boolean => effect.workload === programOfShard(workload) && rules.isSplit(effect.workload)
+      const call = { caller, signal, timeoutMs: Infinity, isExpected }
+      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, call))
+    }
+    const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
+    // What this node refuses too is no reason to stay here.
+    using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined
+    const { effectTimeoutMs, maxOpenEffects } = options
+    if (this.#openCount < (maxOpenEffects ?? MAX_OPEN_EFFECTS)) this.#openCount++
+    else await new Promise<void>((resolve) => this.#waiting.add(resolve))
+    const timeoutMs = effectTimeoutMs ?? EFFECT_TIMEOUT_MS
+    const what = effect.kind === 'fetch' ? 'fetch' : effect.name
+    using abort = new LinkedAbort(signal).abortAfter(clock, timeoutMs, () =>
+      Object.assign(new Error(`${what} has not ended within ${timeoutMs} ms (effectTimeoutMs)`), { name: 'TimeoutError' }),
+    )
+    // The key goes to strangers, and must not tell them the name under which the program calls other workloads.
+    const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
+    try {
+      signal.throwIfAborted()
+      if (effect.kind === 'fetch') return encodeHttpResponse(await fetchFor(effect, { ...context, tenant, isAllowed: this.#isAllowed }))
+      if (tenant !== undefined && !tenant.effects?.includes(effect.name))
+        throw new DwcpError('ERR_CORE_DENIED', `the spec of the tenant ${tenant.name} has no function "${effect.name}" in "effects"`)
+      const functions = options.effects ?? {}
+      const run = Object.hasOwn(functions, effect.name) ? functions[effect.name] : undefined
+      if (run === undefined) throw new DwcpError('ERR_CORE_DENIED', `the node has no function "${effect.name}": give it one in "effects"`)
+      return encodeResult(await unlessAborted(abort.signal, Promise.resolve(Reflect.apply(run, context, effect.args))))
+    } catch (error) {
+      if (isDwcpError(error, 'ERR_CORE_DENIED')) logger.warn({ workload, error }, 'an effect was refused')
+      throw error
+    } finally {
+      this.#passTurn()
+    }
+  }
+
+  #passTurn(): void {
+    const [next] = this.#waiting
+    if (next === undefined) return void this.#openCount--
+    this.#waiting.delete(next)
+    next()
+  }
+
+  async #pauseAfter(error: unknown, what: string): Promise<void> {
+    const { id: workload, signal } = this.#program
+    if (!signal.aborted) this.#parts.logger.warn({ workload, error }, `${what}; trying again`)
+    await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
+  }
+}
+
+const originOf = (url: string): string => (URL.canParse(url) ? new URL(url).origin : '')
+
+/** The workload is part of it, since a copy that was restored under another name has the same incarnation, and counts on by itself. */
+const nameFor = (workload: WorkloadId, secret: string): string =>
+  createHash('sha256').update(`${secret} ${workload}`).digest('hex').slice(0, 32)

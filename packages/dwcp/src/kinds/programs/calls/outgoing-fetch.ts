@@ -1,0 +1,71 @@
+import { asError, messageOf, readStreamLimited } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import { type Effect, type HttpResponse, MAX_MESSAGE_BYTES } from '@dwcp/program/wire'
+import type { TenantRules } from '../../../rulebook.js'
+import { allowedHosts } from './allowed-hosts.js'
+
+interface FetchParts {
+  readonly isAllowed: (url: URL) => boolean
+  readonly tenant: TenantRules | undefined
+  readonly idempotencyKey: string
+  readonly signal: AbortSignal
+}
+
+/** As in the Fetch standard. */
+const MAX_REDIRECTS = 20
+const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]
+const CREDENTIALS = ['authorization', 'cookie', 'proxy-authorization']
+const BODY_HEADERS = ['content-encoding', 'content-language', 'content-location', 'content-type']
+
+/** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
+export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' }>, parts: FetchParts): Promise<HttpResponse> {
+  const { isAllowed, idempotencyKey, signal, tenant } = parts
+  const headers = new Headers(effect.headers)
+  if (!headers.has('idempotency-key')) headers.set('idempotency-key', idempotencyKey)
+  // A program often passes on the headers of a request that it got. These two belong to the connection and the body that are made here.
+  for (const name of ['host', 'content-length']) headers.delete(name)
+  let { method, body } = effect
+  let url = new URL(effect.url)
+  for (let redirects = 0; redirects <= MAX_REDIRECTS; redirects++) {
+    if (tenant !== undefined && !allowedHosts(tenant.allowFetch ?? [])(url)) throw notAllowed(url, redirects > 0, tenant)
+    if (!isAllowed(url)) throw notAllowed(url, redirects > 0)
+    const response = await fetch(url, {
+      method,
+      headers,
+      body: body.length > 0 ? Buffer.from(body) : null,
+      redirect: 'manual',
+      signal,
+    }).catch((error: unknown) => Promise.reject(signal.aborted ? error : failed(url, asError(error).cause ?? error)))
+    const location = REDIRECTS.includes(response.status) && effect.redirect !== 'manual' ? response.headers.get('location') : null
+    if (location === null) return read(response)
+    await response.body?.cancel()
+    if (effect.redirect === 'error') throw failed(url, 'it redirects, and the request has redirect: "error"')
+    const next = new URL(location, url)
+    if (next.origin !== url.origin) for (const name of CREDENTIALS) headers.delete(name)
+    if (response.status === 303 ? method !== 'HEAD' : response.status < 303 && method === 'POST') {
+      method = 'GET'
+      body = new Uint8Array(0)
+      for (const name of BODY_HEADERS) headers.delete(name)
+    }
+    url = next
+  }
+  throw failed(url, `there were more than ${MAX_REDIRECTS} redirects`)
+}
+
+async function read({ body, headers, status, statusText, url }: Response): Promise<HttpResponse> {
+  const limit = { maxBytes: MAX_MESSAGE_BYTES }
+  const bytes = body === null ? new Uint8Array(0) : await readStreamLimited(body, `the response of ${new URL(url).host}`, limit)
+  // The body is unpacked by now, so these two would be wrong.
+  const dropped = body !== null && headers.has('content-encoding') ? ['content-encoding', 'content-length'] : []
+  return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body: bytes }
+}
+
+function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: TenantRules): DwcpError {
+  const grant = tenant
+    ? `the spec of the tenant ${tenant.name} lacks it in "allowFetch"`
+    : `start the node with --allow-fetch ${host}, or with allowFetch`
+  const remedy = protocol.startsWith('http') ? grant : 'only http and https are fetched'
+  return new DwcpError('ERR_CORE_DENIED', `fetch may not ${isRedirect ? 'follow a redirect to' : 'reach'} ${protocol}//${host}: ${remedy}`)
+}
+
+const failed = ({ host }: URL, cause: unknown): TypeError => new TypeError(`fetch of ${host} failed: ${messageOf(cause)}`)

@@ -1,0 +1,206 @@
+import { randomUUID } from 'node:crypto'
+import { createReadStream } from 'node:fs'
+import { mkdir, open, readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
+import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import { type DurableWorkload, programDigest } from '@dwcp/migration/durable'
+import * as v from 'valibot'
+import type { DurableParts } from '../../../durable/durable-parts.js'
+import { splitHead } from '../../../stream-head.js'
+
+/** Describes the checkpoint that a workload had when it was upgraded. */
+export interface FormerState {
+  readonly workload: WorkloadId
+  /** Tells the workload from a later one of its name. */
+  readonly life: string
+  /** Its position in the workload's log, which tells the later of two upgrades. */
+  readonly index: number
+  /** The digests of the programs before and after the upgrade. */
+  readonly formerProgram: string
+  readonly program: string
+  readonly savedMs: number
+  readonly untilMs: number
+}
+
+type Parts = Pick<DurableParts, 'clock' | 'dataDirectory' | 'logger' | 'ownership' | 'peers' | 'self' | 'transport'> & {
+  /** The workload, if it runs here and is not being changed. */
+  readonly settled: (workload: WorkloadId) => DurableWorkload | undefined
+  readonly loaded: (workload: WorkloadId) => DurableWorkload | undefined
+}
+
+/** How long the state from before an upgrade is kept. A bad release usually shows within a day. */
+const KEEP_MS = 86_400_000
+const SWEEP_MS = 10_000
+const CHANNEL = 'former-states'
+/** A file is its description as JSON, padded to this length, and then the checkpoint. */
+const HEAD_BYTES = 4096
+const StateSchema: v.GenericSchema<FormerState> = v.object({
+  workload: v.string(),
+  life: v.string(),
+  index: v.number(),
+  formerProgram: v.string(),
+  program: v.string(),
+  savedMs: v.number(),
+  untilMs: v.number(),
+})
+
+/** Keeps the state from before each workload's last upgrade on the disk of its owner. After a move or a take-over it follows the workload. */
+export class FormerStates implements Disposable {
+  readonly #parts: Parts
+  readonly #directory: string
+  readonly #states = new Map<string, FormerState>()
+  readonly #sending = new Set<string>()
+  readonly #receiver: Disposable
+
+  constructor(parts: Parts) {
+    this.#parts = parts
+    this.#directory = join(parts.dataDirectory, 'former-states')
+    this.#receiver = parts.transport.receiveObject(CHANNEL, (from, { stream }) => this.#receive(from, stream))
+  }
+
+  /** Reads the descriptions, and deletes what a crash has left half written. */
+  async open(): Promise<void> {
+    for (const name of await readdir(this.#directory).catch(() => [])) {
+      const path = join(this.#directory, name)
+      const state = name.endsWith('.state') ? await readHead(path) : undefined
+      if (state === undefined) await rm(path, { force: true })
+      else this.#states.set(path, state)
+    }
+  }
+
+  /** Sweeps until the signal aborts. */
+  async run(signal: AbortSignal): Promise<void> {
+    while (!signal.aborted) {
+      for (const workload of new Set([...this.#states.values()].map((state) => state.workload))) this.review(workload, signal)
+      await sleepUntilAborted(this.#parts.clock, SWEEP_MS, signal)
+    }
+  }
+
+  /** Deletes what is too old or no longer fits, and sends the owner what it should have. A failure is tried again at the next sweep. */
+  review(id: WorkloadId, signal: AbortSignal): void {
+    const { clock, logger, ownership, self, settled } = this.#parts
+    const [grant, here] = [ownership.known(id), settled(id)]
+    for (const [path, { untilMs }] of this.#statesOf(id)) {
+      const isUseless = clock.nowMs() >= untilMs || grant?.ended !== undefined || (here !== undefined && this.#find(here)?.path !== path)
+      const work = isUseless ? this.#remove(path) : grant && grant.owner !== self ? this.#send(path, grant.owner, signal) : undefined
+      work?.catch((error: unknown) => logger.debug({ workload: id, error }, 'the state from before an upgrade stays here for now'))
+    }
+  }
+
+  /** @throws `ERR_CORE_NO_FORMER_STATE` */
+  require(workload: DurableWorkload): FormerState & { readonly path: string } {
+    const state = this.#find(workload)
+    if (state !== undefined) return state
+    const rule = 'That state is kept for 24 hours and for one revert, and not for a class that 3.0.0 has built'
+    const message = `${this.#parts.self} has no state of ${workload.id} from before its last upgrade. ${rule}. After a move or a take-over, it follows when the former owner is up`
+    throw new DwcpError('ERR_CORE_NO_FORMER_STATE', message, { details: { workload: workload.id } })
+  }
+
+  /** The state from before the upgrade that gave the workload its present program. */
+  #find(workload: DurableWorkload): (FormerState & { readonly path: string }) | undefined {
+    const fitting = this.#statesOf(workload.id).filter(
+      ([, { life, program, untilMs }]) =>
+        life === workload.position?.life && program === workload.program && this.#parts.clock.nowMs() < untilMs,
+    )
+    return fitting.map(([path, state]) => ({ ...state, path })).sort((one, other) => other.index - one.index)[0]
+  }
+
+  /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
+  async upgrade(workload: DurableWorkload, module: Uint8Array, interruptible?: string): Promise<UpgradeReport | undefined> {
+    const { clock, logger } = this.#parts
+    const { id, program: formerProgram } = workload
+    const earlier = this.#statesOf(id)
+    const path = this.#newPath()
+    const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {
+      const [life, savedMs] = [workload.position?.life ?? '', clock.nowMs()]
+      const state = { workload: id, life, index, formerProgram, program: programDigest(module), savedMs, untilMs: savedMs + KEEP_MS }
+      await this.#write(path, state, checkpoint).catch((error: unknown) =>
+        logger.warn({ workload: id, error }, 'the state from before this upgrade could not be kept, so it cannot be reverted'),
+      )
+    }
+    let report: UpgradeReport | undefined
+    await workload.upgrade(module, { keepFormer, interruptible, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
+      await this.#remove(path)
+      throw error
+    })
+    for (const [other] of earlier) await this.#remove(other)
+    return report
+  }
+
+  /** Lets a workload go on from a state that {@link FormerStates.require} has given, which is then used up. */
+  async revert(workload: DurableWorkload, { path }: { readonly path: string }): Promise<void> {
+    await workload.revert(() => createReadStream(path, { start: HEAD_BYTES }))
+    await this.forget(workload.id)
+  }
+
+  async forget(id: WorkloadId): Promise<void> {
+    for (const [path] of this.#statesOf(id)) await this.#remove(path)
+  }
+
+  [Symbol.dispose](): void {
+    this.#receiver[Symbol.dispose]()
+  }
+
+  #statesOf(id: WorkloadId): readonly (readonly [string, FormerState])[] {
+    return [...this.#states].filter(([, { workload }]) => workload === id)
+  }
+
+  #newPath(): string {
+    return join(this.#directory, `${randomUUID()}.state`)
+  }
+
+  async #write(path: string, state: FormerState, checkpoint: AsyncIterable<Uint8Array>): Promise<void> {
+    await mkdir(this.#directory, { recursive: true, mode: 0o700 })
+    await replaceFile(path, async (file) => {
+      const head = Buffer.alloc(HEAD_BYTES, ' ')
+      head.write(JSON.stringify(state))
+      await writeAll(file, head)
+      for await (const bytes of checkpoint) await writeAll(file, bytes)
+    })
+    this.#states.set(path, state)
+  }
+
+  async #remove(path: string): Promise<void> {
+    this.#states.delete(path)
+    await rm(path, { force: true })
+  }
+
+  async #send(path: string, owner: NodeId, signal: AbortSignal): Promise<void> {
+    const { peers, transport } = this.#parts
+    if (this.#sending.has(path) || !peers.supports(owner, 'revert')) return
+    this.#sending.add(path)
+    const stream = createReadStream(path)
+    try {
+      await transport.sendObject(owner, CHANNEL, { stream }, { class: 'migration', signal })
+      await this.#remove(path)
+    } finally {
+      stream.destroy()
+      this.#sending.delete(path)
+    }
+  }
+
+  async #receive(from: Principal, stream: AsyncIterable<Uint8Array>): Promise<void> {
+    const { loaded, peers, self } = this.#parts
+    peers.authorize(from)
+    const { head, rest } = await splitHead(stream, HEAD_BYTES)
+    const state = parseHead(head)
+    if (state === undefined || loaded(state.workload)?.position?.life !== state.life)
+      throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${self} does not run the workload to which this state belongs`)
+    await this.#write(this.#newPath(), state, rest)
+  }
+}
+
+async function readHead(path: string): Promise<FormerState | undefined> {
+  const file = await open(path)
+  try {
+    return parseHead((await file.read({ buffer: Buffer.alloc(HEAD_BYTES) })).buffer)
+  } finally {
+    await file.close()
+  }
+}
+
+function parseHead(bytes: Uint8Array): FormerState | undefined {
+  const read = v.safeParse(v.pipe(v.string(), v.parseJson(), StateSchema), new TextDecoder().decode(bytes))
+  return read.success ? read.output : undefined
+}

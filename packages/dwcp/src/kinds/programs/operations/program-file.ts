@@ -1,0 +1,34 @@
+import { basename, extname } from 'node:path'
+import { messageOf, readFileLimited } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
+import { loadWorkload } from '@dwcp/migration'
+import { type OperationContext, operationError } from '../../../operations/entry/operation.js'
+
+const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const
+
+/**
+ * Loads the `module` in base64, or else the `program`, which is bundled or a file of this node. It also gives the default name of its
+ * workload. @throws `ERR_CORE_FILE`, `ERR_CORE_DENIED`
+ */
+export async function loadProgram(
+  { module: uploaded, program: source }: { readonly module?: string | undefined; readonly program?: string | undefined },
+  { context: { kinds, rights }, principal, role }: OperationContext,
+): Promise<{ readonly module: Uint8Array; readonly name?: string }> {
+  if (uploaded !== undefined) return { module: new Uint8Array(Buffer.from(uploaded, 'base64')) }
+  if (source === undefined) throw operationError('"program" is missing')
+  const bundled = BUNDLED.find((name) => name === source)
+  if (bundled !== undefined) return { module: await loadWorkload(bundled), name: bundled }
+  if (role !== undefined)
+    throw new DwcpError(
+      'ERR_CORE_DENIED',
+      `a caller from afar names no file of the node: send "module", or name one of ${BUNDLED.join(', ')}`,
+    )
+  if (principal !== undefined) rights.require(principal, 'administer')
+  try {
+    const module = await readFileLimited(source, { maxBytes: kinds.require().maxImageBytes ?? 0 })
+    return { module: new Uint8Array(module), name: basename(source, extname(source)) }
+  } catch (cause) {
+    const message = `${source}: give a WebAssembly file that can be read, or one of ${BUNDLED.join(', ')} (${messageOf(cause)})`
+    throw new DwcpError('ERR_CORE_FILE', message, { cause })
+  }
+}

@@ -1,0 +1,82 @@
+import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { DurableWorkloads } from '../../../durable/durable-workloads.js'
+import { DryRunSchema } from '../../../operations/entry/dry-run.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { Count, Status, Text } from '../../../operations/entry/schemas.js'
+import { shardedModule } from '../../../workloads/shard-count.js'
+import { laterShards } from '../calls/shards.js'
+import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
+
+const Tried = v.object({ upgrade: v.optional(v.custom<UpgradeReport>((report) => typeof report === 'object')) })
+
+/** The way back from an upgrade. The owner of the workload carries it out. */
+export const UPGRADE_OPERATIONS: Operations = {
+  revert: operation({
+    summary: 'Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost.',
+    ...DEPLOY,
+    args: v.object({ workload: Text, epoch: v.optional(Count) }),
+    result: Status,
+    forwarding: { feature: 'revert', request: async ({ workload }) => ({ kind: 'revert', workload }) },
+    async preview({ workload }, context) {
+      const { savedMs, formerProgram } = (await durableOf(workload, context)).formerState(workload)
+      const later = await shardsToRevert(workload, formerProgram, context)
+      const what = `${workload} would go back to its program and state of ${new Date(savedMs).toISOString()}`
+      return [`${what}, and lose all that was written since`, ...later.flatMap(({ effects }) => effects)]
+    },
+    async handle({ workload }, context) {
+      const { fleet, node, runtime, signal } = context
+      const durable = await durableOf(workload, context)
+      // The first shard goes last, so that an order which has failed half-way is completed by giving it again.
+      for (const { shard } of await shardsToRevert(workload, durable.formerState(workload).formerProgram, context))
+        await node.operations.call('revert', { workload: shard }, { signal, user: `node:${node.id}` })
+      await durable.revert(workload)
+      fleet.publisher.publish()
+      return runtime.table.status(workload)
+    },
+  }),
+}
+
+/** Tries a new program on a copy of the state of a workload of this node, and of its other shards. */
+export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, context: OperationContext): Promise<UpgradedWorkload> {
+  const { node, runtime, signal } = context
+  const count = countOf(workload, context)
+  const { loaded } = await durableOf(workload, context)
+  const reports = [await loaded.require(workload).tryUpgrade(count > 1 ? shardedModule(workload, module, count) : module)]
+  for (const shard of laterShards(workload, count)) {
+    const args = { workload: shard, module: Buffer.from(module).toString('base64'), dryRun: true }
+    reports.push(v.parse(Tried, await node.operations.call('upgrade', args, { signal })).upgrade)
+  }
+  const upgrade = joinReports(reports)
+  return { ...runtime.table.status(workload), ...(upgrade && { upgrade }) }
+}
+
+/** @throws `ERR_CORE_NOT_DURABLE`, `ERR_CORE_UNKNOWN_WORKLOAD` */
+async function durableOf(workload: WorkloadId, { fleet, runtime }: OperationContext): Promise<DurableWorkloads> {
+  if (runtime.table.isDurable(workload)) return runtime.durable.open()
+  fleet.mover.localWorkload(workload)
+  throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable, so it has no upgrades`, { details: { workload } })
+}
+
+/** The later shards that have to go back too. It fails if one of them cannot, unless that runs the former program already. */
+async function shardsToRevert(
+  workload: WorkloadId,
+  formerProgram: string,
+  context: OperationContext,
+): Promise<readonly { readonly shard: WorkloadId; readonly effects: readonly string[] }[]> {
+  const { node, signal } = context
+  const found = []
+  for (const shard of laterShards(workload, countOf(workload, context))) {
+    try {
+      const { effects } = v.parse(DryRunSchema, await node.operations.call('revert', { workload: shard, dryRun: true }, { signal }))
+      found.push({ shard, effects })
+    } catch (error) {
+      const isBack = node.fleet.workloads().some(({ id, durable }) => id === shard && durable?.program === formerProgram)
+      if (!isBack || !isDwcpError(error, 'ERR_CORE_NO_FORMER_STATE')) throw error
+    }
+  }
+  return found
+}
+
+const countOf = (workload: WorkloadId, { node }: OperationContext): number =>
+  node.workloads().find(({ id }) => id === workload)?.shards ?? 1

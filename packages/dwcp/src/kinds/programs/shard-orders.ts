@@ -1,0 +1,91 @@
+import { types } from 'node:util'
+import { messageOf } from '@dwcp/base'
+import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import type { NodeFleet } from '../../fleet/fleet-types.js'
+import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
+import { shardedModule } from '../../workloads/shard-count.js'
+import type { Runnable } from '../run-spec.js'
+import type { ShardRouter } from './calls/shard-router.js'
+import { isLaterShard, laterShards } from './calls/shards.js'
+
+interface ShardOrderParts {
+  readonly starter: { run(what: Runnable, options: RunOptions): Promise<StartedWorkload> }
+  readonly router: ShardRouter
+  readonly orders: Pick<NodeFleet, 'end' | 'upgrade'>
+  /** Whether the workload was last on a node that is away. */
+  readonly isAway: (workload: WorkloadId) => boolean
+}
+
+/** Starts, upgrades and ends all shards of a program, one after the other. An order that fails half-way is completed by giving it again. */
+export class ShardOrders {
+  readonly #parts: ShardOrderParts
+
+  constructor(parts: ShardOrderParts) {
+    this.#parts = parts
+  }
+
+  async run(what: Runnable, count: number, options: RunOptions): Promise<StartedWorkload> {
+    const { orders, router, starter } = this.#parts
+    const { id, durable, signal } = options
+    if (id === undefined || isLaterShard(id)) throw new RangeError('a program with shards needs an id that does not end in ~ and a number')
+    const module = shardedModule(id, types.isUint8Array(what) ? what : undefined, count)
+    const first = await starter.run(module, options)
+    // A start script must work while the owner is down or the program has failed. The other shards are then left as they are.
+    if (first.isNew === false && (first.reason !== undefined || first.state === 'waiting')) return first
+    const found = first.isNew === false ? await router.count(id, signal ? { signal } : {}) : count
+    if (found !== count) {
+      const message = `${id} exists with ${found} shard${found === 1 ? '' : 's'}, and that number cannot change: run it so, or end it first`
+      throw new DwcpError('ERR_CORE_OTHER_PROGRAM', message, { details: { workload: id, shards: found } })
+    }
+    const started = [id]
+    for (const shard of laterShards(id, count)) {
+      try {
+        await starter.run(module, { ...options, id: shard })
+        started.push(shard)
+      } catch (error) {
+        // Durable shards may have answered a client by now, so they stay.
+        if (!durable) await Promise.allSettled(started.toReversed().map((name) => orders.end(name)))
+        throw explained(error, `${shard} could not start`, durable ? `run ${id} again to start the rest` : `${id} was ended again`)
+      }
+    }
+    return { ...first, shards: count }
+  }
+
+  /** Call this when the first shard has the new program. */
+  async upgradeLater(workload: WorkloadId, count: number, module: Uint8Array, isDeclared: boolean): Promise<(UpgradeReport | undefined)[]> {
+    const reports: (UpgradeReport | undefined)[] = []
+    for (const shard of laterShards(workload, count)) {
+      const { upgrade } = await this.#parts.orders.upgrade(shard, module, { isDeclared }).catch((error: unknown) => {
+        throw explained(error, `${shard} could not be upgraded`, `only the shards before it run the new program: upgrade ${workload} again`)
+      })
+      reports.push(upgrade)
+    }
+    return reports
+  }
+
+  /** The first shard ends last, since only it says how many there are. A node that may never come back does not keep it alive. */
+  async end(
+    workload: WorkloadId,
+    count: number,
+    { reason, endFirst }: { readonly reason: string; endFirst(this: void): Promise<void> },
+  ): Promise<void> {
+    const { isAway, orders } = this.#parts
+    const away: WorkloadId[] = []
+    for (const shard of laterShards(workload, count)) {
+      await orders.end(shard, { reason }).catch((error: unknown) => {
+        if (!isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD')) throw explained(error, `${shard} could not be ended`, `end ${workload} again`)
+        if (isAway(shard)) away.push(shard)
+      })
+    }
+    await endFirst()
+    if (away.length === 0) return
+    const message = `${workload} has ended, except for shards on nodes that are gone: end ${away.join(', ')} when those are back`
+    throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workloads: away } })
+  }
+}
+
+function explained(cause: unknown, what: string, remedy: string): unknown {
+  if (!isDwcpError(cause)) return cause
+  const { code, details, retryable } = cause
+  return new DwcpError(code, `${what} (${remedy}): ${messageOf(cause)}`, { cause, details, retryable })
+}

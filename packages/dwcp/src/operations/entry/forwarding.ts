@@ -1,0 +1,93 @@
+import { unlessAborted, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
+import { NEWS_WAIT_MS } from '../../limits.js'
+import { DryRunSchema, isDryRun } from './dry-run.js'
+import { type Operation, type OperationContext, operationError } from './operation.js'
+
+const Subject = v.object({ workload: v.string(), epoch: v.optional(Epoch) })
+
+/** Carries an operation out here, unless it names another `epoch` than its workload has. @throws `ERR_OWNERSHIP_EPOCH` */
+export async function handleAsOwner(entry: Operation, args: unknown, context: OperationContext): Promise<unknown> {
+  const { epoch, workload = '' } = entry.forwarding === undefined ? {} : v.parse(Subject, args)
+  const now = context.runtime.ownership.known(workload)?.epoch
+  if (epoch === undefined || epoch === now) return entry.handle(args, context)
+  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the order is for epoch ${epoch} of ${workload}, which has moved or begun anew since`)
+}
+
+/** Carries an operation out here, or has the owner of its workload do it. */
+export async function forwardOrHandle(
+  entry: Operation,
+  args: unknown,
+  { origin, ...context }: OperationContext & { readonly origin: Origin },
+): Promise<unknown> {
+  const { forwarding } = entry
+  if (forwarding === undefined) return entry.handle(args, context)
+  const { fleet, node, signal } = context
+  context.context.closing.throwIfAborted()
+  const { workload, ...guard } = v.parse(Subject, args)
+  const owner =
+    context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
+      ? node.id
+      : await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))
+  let result: unknown
+  if (owner === node.id) result = await handleAsOwner(entry, args, context)
+  else {
+    const request = await forwarding.request(args, context, owner)
+    if (request.kind !== 'migrate' && !fleet.view.supports(owner, forwarding.feature ?? 'forwarded-orders')) {
+      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or give the order there'}`
+      throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
+    }
+    const added = newArgumentsFor(owner, entry, args, context)
+    result = await fleet.calls.call(owner, { ...added, ...request, ...withoutUndefined(guard), ...origin }, signal)
+    if (!v.is(entry.preview !== undefined && isDryRun(args) ? DryRunSchema : entry.result, result))
+      throw operationError(`${owner} has answered "${request.kind}" in a form that this node does not know`)
+  }
+  if (isDryRun(args)) return result
+  await fleet.view.until(() => forwarding.isPublished?.(result, { ...context, owner, workload }) ?? true, NEWS_WAIT_MS)
+  return result
+}
+
+/** What a request gains if the call has `newArguments`: those, and the demand that the owner knows them. @throws `ERR_CORE_OLDER_NODE` */
+function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: unknown, { fleet }: OperationContext): object {
+  const given = Object.entries(args ?? {}).filter(([name, value]) => newArguments.includes(name) && value !== undefined && value !== false)
+  if (given[0] === undefined) return {}
+  if (fleet.view.supports(owner, 'strict-calls')) return { ...Object.fromEntries(given), isStrict: true }
+  const message = `the workload is on ${owner}, whose older version would ignore "${given[0][0]}": upgrade it. Nothing was done`
+  throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, argument: given[0][0] } })
+}
+
+/** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
+async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
+  const { disks, names, view } = context.fleet
+  const unknown = (message: string): DwcpError => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload } })
+  const namesakes = await findNamesakes(workload, context)
+  if (namesakes.length > 1)
+    throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
+  const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
+  if (found !== undefined) return found.node
+  const off = disks.off().find(({ id }) => id === workload)
+  if (off !== undefined) throw unknown(`no node of the fleet runs ${workload}: it is off, on ${off.node}. Start it first`)
+  const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
+  const fate = context.runtime.ownership.known(workload)?.ended
+  if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`)
+  if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`)
+  const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
+  const why = isOlder ? 'whose older version takes no orders from other nodes' : 'which is gone'
+  const message = `no node of the fleet says that it runs ${workload}: it was on ${last}, ${why}`
+  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last } })
+}
+
+/** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */
+async function findNamesakes(workload: WorkloadId, { fleet: { calls, view }, context }: OperationContext): Promise<readonly NodeId[]> {
+  const listed = view.workloads().filter(({ id, migration }) => id === workload && migration === undefined)
+  if (listed.length < 2 || context.group !== undefined) return []
+  const isThere = async (node: NodeId): Promise<boolean> =>
+    calls.call(node, { kind: 'find', workload, isStarting: false }).then(
+      (epoch) => v.is(Epoch, epoch),
+      () => true,
+    )
+  const answers = await Promise.all(listed.map(({ node }) => isThere(node)))
+  return listed.filter((_, at) => answers[at]).map(({ node }) => node)
+}

@@ -1,0 +1,73 @@
+import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { Feature } from '../../fleet/features.js'
+import type { FleetRequest } from '../../fleet/fleet-messages.js'
+import type { FleetParts } from '../../node/node-fleet.js'
+import type { DwcpNode } from '../../node/node-options.js'
+import type { ProgramParts } from '../../node/node-programs.js'
+import type { AddedOperation, OperationCall, ReadonlyResult } from '../../node/operation-types.js'
+import type { NodeContext, Runtime } from '../../node/runtime.js'
+import { withDryRun } from './dry-run.js'
+
+/** The parts of a node that its operations work with. */
+export interface OperationParts {
+  readonly node: DwcpNode
+  readonly context: NodeContext
+  readonly runtime: Runtime
+  readonly fleet: FleetParts
+  readonly programs: ProgramParts
+}
+
+/** What an operation can use while it runs. */
+export interface OperationContext extends OperationParts, OperationCall {}
+
+/** An entry of the table. */
+export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle' | 'preview'> {
+  readonly args: v.GenericSchema<unknown, Args>
+  readonly result: v.GenericSchema<unknown, Result>
+  /** Present if the owner of the argument `workload` carries it out. */
+  readonly forwarding?: {
+    /** What the owner must understand, if that is more than the orders of 3.0.0. */
+    readonly feature?: Feature
+    /** Whether it is also for a workload that is off. The node with the newest disks then carries it out. */
+    readonly isForOff?: boolean
+    /** Whether the node that is asked carries it out itself, since the name has no owner. */
+    needsNoOwner?(workload: WorkloadId, context: OperationContext): boolean
+    /** Makes the call to the owner, for which `PEER_CALLS` must name this operation. */
+    request(args: Args, context: OperationContext, owner: NodeId): Promise<FleetRequest>
+    /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */
+    isPublished?(result: Result, context: OperationContext & { readonly owner: NodeId; readonly workload: WorkloadId }): boolean
+  }
+  preview?(args: Args, context: OperationContext): ReturnType<NonNullable<AddedOperation['preview']>>
+  handle(args: Args, context: OperationContext): Promise<ReadonlyResult<Result>>
+}
+
+export type Operations = Readonly<Record<string, Operation>>
+
+type Access = Pick<Operation, 'right' | 'role'> & { readonly isChange?: false }
+
+// Who may call an operation: the right that a peer needs, and the least role of a caller from afar.
+export const VIEW: Access = { right: 'view', role: 'viewer' }
+export const DEPLOY: Access = { right: 'deploy', role: 'deployer' }
+export const ADMINISTER: Access = { right: 'administer', role: 'admin' }
+/** Only an administrator may see what it gives, but it changes nothing that the audit log would record. */
+export const INSPECT: Access = { ...ADMINISTER, isChange: false }
+
+/** Has the compiler check a handler against its schemas. */
+export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
+  return withDryRun(entry)
+}
+
+/** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */
+export function parseArguments<Args>(schema: v.GenericSchema<unknown, Args>, args: unknown): Args {
+  const parsed = v.safeParse(schema, args, { abortEarly: true })
+  if (parsed.success) return parsed.output
+  const [issue] = parsed.issues
+  const name = v.getDotPath(issue)
+  if (name === null) throw operationError('the arguments must be an object')
+  throw operationError(
+    issue.input === undefined ? `"${name}" is missing` : `"${name}" has an invalid value: ${issue.message.slice(0, 160)}`,
+  )
+}
+
+export const operationError = (message: string): DwcpError => new DwcpError('ERR_CORE_OPERATION', message)

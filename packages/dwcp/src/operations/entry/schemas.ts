@@ -1,0 +1,52 @@
+// The schemas that several operations share. None uses `transform` or `check`, which JSON Schema cannot express.
+
+import * as v from 'valibot'
+import type { RunOptions } from '../../scheduling/run-options.js'
+
+type Maybe<T> = v.OptionalSchema<v.GenericSchema<unknown, T>, undefined>
+
+export const Text: v.GenericSchema<string> = v.pipe(v.string(), v.minLength(1), v.maxLength(4096))
+export const Amount: v.GenericSchema<number> = v.pipe(v.number(), v.minValue(0))
+export const Count: v.GenericSchema<number> = v.pipe(v.number(), v.integer(), v.minValue(0), v.maxValue(Number.MAX_SAFE_INTEGER))
+export const Flag: Maybe<boolean> = v.optional(v.boolean())
+export const Base64: v.GenericSchema<string> = v.pipe(v.string(), v.description('base64'))
+/** Its messages do not repeat a value, which may be a secret. */
+export const EnvValues: v.GenericSchema<Record<string, string>> = v.record(
+  v.string(),
+  v.string('it must be a string'),
+  'it must be an object of names and values',
+)
+export const NoArguments: v.GenericSchema<unknown, object> = v.object({})
+export const NoResult: v.GenericSchema<null> = v.null()
+/** An object whose fields the reference of the SDK describes. */
+export const Described = (type: string): v.GenericSchema<unknown, object> => v.pipe(v.object({}), v.description(type))
+const STATUS = {
+  id: Text,
+  state: Text,
+  epoch: Count,
+  owner: v.optional(Text),
+  durable: v.optional(Described('DurableStatus')),
+}
+export const Status: v.GenericSchema<unknown, { readonly id: string }> = v.object(STATUS)
+export const UpgradedStatus: v.GenericSchema<unknown, { readonly id: string; readonly isDryRun?: boolean | undefined }> = v.object({
+  ...STATUS,
+  upgrade: v.optional(Described('UpgradeReport')),
+  note: v.optional(Text),
+  isDryRun: Flag,
+})
+
+type PlacementEntries = {
+  readonly [Name in 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain']: v.OptionalSchema<
+    v.GenericSchema<unknown, NonNullable<RunOptions[Name]>>,
+    undefined
+  >
+}
+
+/** The name of a new workload, and where it may run. */
+export const Placement: v.ObjectSchema<PlacementEntries, undefined> = v.object({
+  id: v.optional(Text),
+  on: v.optional(Text),
+  demand: v.optional(v.record(v.string(), Amount)),
+  nodeLabels: v.optional(v.record(v.string(), v.string())),
+  domain: v.optional(v.picklist(['trusted', 'any'])),
+})

@@ -1,0 +1,66 @@
+import { availableParallelism } from 'node:os'
+import type { LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
+import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
+import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
+
+const MAX_THREADS = 4
+
+interface BaselineContext {
+  readonly closing: AbortSignal
+  readonly codec: StateCodec
+  readonly logger: Logger
+}
+
+interface Departure {
+  readonly workload: Workload
+  /** Undefined if the target is on this host. */
+  readonly link: NodeId | undefined
+  readonly regions: readonly Region[]
+  /** Resolves to whether the workload runs on its target. */
+  readonly hasLeft: Promise<boolean>
+}
+
+/** The baselines that are being made of workloads that have left through a pipe. No migration waits for its own. */
+export class LeftBaselines {
+  readonly #context: BaselineContext
+  readonly #making = new Map<string, Promise<unknown>>()
+
+  constructor(context: BaselineContext) {
+    this.#context = context
+  }
+
+  /** Resolves when the workload may be released. A baseline only saves bytes, so a failure is only logged. */
+  async begin(departure: Departure): Promise<void> {
+    const { id } = departure.workload
+    const log = (error: unknown): undefined => {
+      this.#context.logger.debug({ workload: id, error }, 'no baseline could be made; the way back will send everything')
+    }
+    const memory = await departure.workload.readMemory?.().catch(log)
+    if (memory === undefined) return
+    const making = Promise.all([this.made(id), this.#make(departure, memory).catch(log)])
+    this.#making.set(id, making)
+    void making.then(() => this.#making.get(id) === making && this.#making.delete(id))
+  }
+
+  /** Resolves when no baseline of this workload is being made. */
+  async made(workload: string): Promise<void> {
+    await this.#making.get(workload)
+  }
+
+  /** Call this when the node is closing, which ends the copies. */
+  async close(): Promise<void> {
+    await Promise.all(this.#making.values())
+  }
+
+  async #make({ hasLeft, link, regions, workload }: Departure, memory: LeftMemory): Promise<void> {
+    await using held = memory
+    if (!(await hasLeft)) return
+    const { closing, codec } = this.#context
+    const { pages, source } = held
+    // The other cores stay with the workloads that run here.
+    const threads = Math.min(MAX_THREADS, Math.ceil(availableParallelism() / 2))
+    await codec.makeBaseline?.({ workload: workload.id, regions, link, lengthBytes: pages.length * PIPE_PAGE_BYTES }, async (image) => {
+      for await (const _ of copyRuns(source, imageSink(image), { pages, threads, signal: closing }));
+    })
+  }
+}

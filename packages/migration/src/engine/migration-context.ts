@@ -1,0 +1,87 @@
+import { sleep } from '@dwcp/base'
+import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
+import { isDwcpError } from '@dwcp/interface'
+import type { LeftBaselines } from './left-baselines.js'
+import type { RequestClient } from './request-client.js'
+
+/** The channel of the state streams; questions go over `migration`. */
+export const STATE_CHANNEL = 'migration/state'
+
+/** How long a question about the outcome of a migration waits for its answer. */
+export const OUTCOME_TIMEOUT_MS = 5_000
+
+/** How long to wait before asking again who may run a workload. */
+export const SETTLE_RETRY_MS = 250
+
+/** What a migration uses of a `RateAdvisor`: forecasts and, where it has them, requests for other traffic to make way. */
+export type MigrationAdvisor = Pick<RateAdvisor, 'forecast'> & Partial<Pick<RateAdvisor, 'demand'>>
+
+/** What the source's and the target's side of a migration have in common. */
+export interface MigrationContext {
+  readonly self: NodeId
+  readonly transport: MessageTransport
+  readonly codec: StateCodec
+  readonly ownership: Ownership
+  readonly drivers: ReadonlyMap<string, WorkloadDriver>
+  readonly advisor: MigrationAdvisor | undefined
+  /** See `MigratorOptions.linkNamed`. */
+  readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
+  /** See `MigratorOptions.usesPipe`. */
+  readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
+  /** The node from which each workload has come through a pipe. */
+  readonly pipedFrom: WeakMap<object, NodeId>
+  readonly leftBaselines: LeftBaselines
+  readonly requestClient: RequestClient
+  readonly clock: Clock
+  readonly logger: Logger
+  /** Aborted when the node closes. */
+  readonly closing: AbortSignal
+  readonly limits: MigrationLimits
+}
+
+/** Limits on the memory and the waiting times of migrations. */
+export interface MigrationLimits {
+  /** How long the target may take to prepare. @defaultValue 10000 */
+  readonly prepareTimeoutMs: number
+  /** How long a target waits without hearing from the source before it cancels the incoming migration. @defaultValue 30000 */
+  readonly idleTimeoutMs: number
+  /** How long a closing target stays reachable, so that sources learn the outcome of their migrations. @defaultValue 2000 */
+  readonly partingTimeoutMs: number
+  /** How long the source waits without any progress at the target before it gives up. @defaultValue 10000 */
+  readonly stallTimeoutMs: number
+  /** The most workloads that migrate to this node at the same time. @defaultValue 16 */
+  readonly maxArrivals: number
+  /** The longest encoded frame that a node accepts, in bytes. @defaultValue 16777216 */
+  readonly maxFrameBytes: number
+  /** How much encoded state may wait for the transport, in bytes. @defaultValue 2097152 */
+  readonly queueBytes: number
+}
+
+/** The default limits. */
+export const MIGRATION_LIMITS: MigrationLimits = {
+  prepareTimeoutMs: 10_000,
+  idleTimeoutMs: 30_000,
+  stallTimeoutMs: 10_000,
+  partingTimeoutMs: 2_000,
+  maxArrivals: 16,
+  maxFrameBytes: 16 * 1024 * 1024,
+  queueBytes: 2 * 1024 * 1024,
+}
+
+/** Repeats a call of ownership while it fails with an error that may pass. */
+export async function untilAnswered<T>(
+  { clock, closing }: MigrationContext,
+  ask: () => Promise<T>,
+  onRetry: (error: unknown, attempt: number) => void,
+): Promise<T> {
+  // Repeats until ownership has answered, or this node closes.
+  for (let attempt = 0; ; attempt++) {
+    try {
+      return await ask()
+    } catch (error) {
+      if (!isDwcpError(error) || !error.retryable) throw error
+      onRetry(error, attempt)
+    }
+    await sleep(clock, SETTLE_RETRY_MS, closing)
+  }
+}

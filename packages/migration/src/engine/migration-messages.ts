@@ -1,0 +1,138 @@
+import type { Digest, Grant, NodeId, WorkloadId, WorkloadManifest } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Count, DigestSchema, Name, type Parser, parserOf, Reason } from './parser.js'
+
+/** What a source asks a target in the course of one migration. */
+export type MigrationQuestion =
+  | { readonly question: 'prepare'; readonly migration: string; readonly epoch: number; readonly manifest: WorkloadManifest }
+  /** Gets the answer to `prepare` ahead of time, when a refusal has become unlikely. */
+  | { readonly question: 'preview'; readonly migration: string }
+  /** The same as `prepare`, for a prefetch. The target keeps what it gets as the baseline `name`. */
+  | { readonly question: 'prefetch'; readonly migration: string; readonly name: Digest; readonly manifest: WorkloadManifest }
+  /** The answer is the number of frames that the target has taken so far. */
+  | { readonly question: 'taken'; readonly migration: string }
+  /** The target answers when so many frames of the state are in place: for a durable workload, on its disk. */
+  | { readonly question: 'sync'; readonly migration: string; readonly frames: number }
+  /** The target answers when it runs the workload, or when it is certain that it will not. */
+  | { readonly question: 'outcome'; readonly workload: WorkloadId; readonly epoch: number }
+  /** The source confirms that it knows of the takeover: a closing target need not wait for it. The answer is a {@link Whereabouts}. */
+  | { readonly question: 'heard'; readonly workload: WorkloadId }
+  | { readonly question: 'cancel'; readonly migration: string }
+
+/** Whether the target must have the state on its disk before it takes the workload over. */
+export function isDurable({ requires }: WorkloadManifest): boolean {
+  return 'durable' in requires
+}
+
+/** The most baselines that a target names to a source. */
+const MAX_BASELINES = 64
+
+/** With this before its digest, a target names among its baselines the state of the workload that it still has from when it left. */
+export const FORMER = 'former-'
+
+/** An extension of a target's format is named as a former state that never was, since earlier sources refuse any further field. */
+const EXTENSION = /^former-with-([a-z]{1,16}):0{8}$/
+
+/** What a target names to a source: its baselines of a workload, newest first, and the entries for its former state and its extensions. */
+export function statesHeld(
+  baselines: readonly Digest[],
+  former: Digest | undefined,
+  extensions: readonly string[] = [],
+): readonly string[] {
+  const others = [...(former === undefined ? [] : [FORMER + former]), ...extensions.map((name) => `${FORMER}with-${name}:00000000`)]
+  return [...baselines.slice(0, MAX_BASELINES - others.length), ...others]
+}
+
+export function extensionsIn(states: readonly string[]): readonly string[] {
+  return states.flatMap((state) => EXTENSION.exec(state)?.[1] ?? [])
+}
+
+export type Outcome =
+  | { readonly outcome: 'running' }
+  /** The workload never ran on the target: the source may take it back. */
+  | { readonly outcome: 'not-started'; readonly reason: string }
+  /** The target took the workload over, and it has ended there: nobody runs it again. */
+  | { readonly outcome: 'lost'; readonly reason: string }
+
+/** The owner of a workload, as far as a node could find out. `ended` is the reason why nobody runs it any more. */
+export interface Whereabouts {
+  readonly owner: NodeId
+  readonly epoch: number
+  readonly ended?: string
+}
+
+/** Tells from the current grant what became of a workload that `from` gave to `to` under `epoch`. */
+export function outcomeOf(
+  now: Grant,
+  { epoch, from, to }: { readonly epoch: number; readonly from: NodeId; readonly to: NodeId },
+): Outcome {
+  const { active, ended, owner } = now
+  if (now.epoch === epoch && owner === to) {
+    if (ended !== undefined) return { outcome: 'lost', reason: ended }
+    if (!active) return { outcome: 'not-started', reason: `${to} has not begun to run it` }
+  }
+  // The workload was given back, and `from` may not know that yet. It cannot have run on `to` and moved back since: `from` accepts it
+  // only when this migration is settled.
+  if (owner === from && now.epoch === epoch + 1) return { outcome: 'not-started', reason: 'it has been given back' }
+  return { outcome: 'running' }
+}
+
+const Pages = v.pipe(
+  v.number(),
+  v.safeInteger(),
+  v.minValue(512),
+  v.maxValue(2 ** 30),
+  v.check((bytes) => Number.isInteger(Math.log2(bytes)), 'a power of two'),
+)
+
+const Manifest: v.GenericSchema<WorkloadManifest> = v.strictObject({
+  workload: Name,
+  kind: Name,
+  version: Count,
+  regions: v.pipe(
+    v.array(
+      v.pipe(
+        v.strictObject({ pageBytes: Pages, lengthBytes: Count, maxLengthBytes: Count, image: v.exactOptional(v.literal(false)) }),
+        v.check(
+          (region) => region.lengthBytes <= region.maxLengthBytes && region.lengthBytes % region.pageBytes === 0,
+          'whole pages within the bound',
+        ),
+      ),
+    ),
+    v.maxLength(256),
+  ),
+  requires: v.pipe(
+    v.record(Name, v.pipe(v.string(), v.maxLength(1024))),
+    v.check((requires) => Object.keys(requires).length <= 64, 'at most 64 requirements'),
+  ),
+})
+
+export const parseMigrationQuestion: Parser<MigrationQuestion> = parserOf(
+  v.variant('question', [
+    v.strictObject({ question: v.literal('prepare'), migration: Name, epoch: Count, manifest: Manifest }),
+    v.strictObject({ question: v.literal('prefetch'), migration: Name, name: DigestSchema, manifest: Manifest }),
+    v.strictObject({ question: v.literal('preview'), migration: Name }),
+    v.strictObject({ question: v.literal('taken'), migration: Name }),
+    v.strictObject({ question: v.literal('sync'), migration: Name, frames: Count }),
+    v.strictObject({ question: v.literal('outcome'), workload: Name, epoch: Count }),
+    v.strictObject({ question: v.literal('heard'), workload: Name }),
+    v.strictObject({ question: v.literal('cancel'), migration: Name }),
+  ]),
+)
+export const parsePrepared: Parser<{ readonly have: readonly Digest[] }> = parserOf(
+  v.strictObject({ have: v.pipe(v.array(DigestSchema), v.maxLength(MAX_BASELINES)) }),
+)
+export const parseOutcome: Parser<Outcome> = parserOf(
+  v.variant('outcome', [
+    v.strictObject({ outcome: v.literal('running') }),
+    v.strictObject({ outcome: v.literal('not-started'), reason: Reason }),
+    v.strictObject({ outcome: v.literal('lost'), reason: Reason }),
+  ]),
+)
+/** Undefined if the node did not say: its answer is then an empty map. */
+export const parseWhereabouts: Parser<Whereabouts> = parserOf(v.object({ owner: Name, epoch: Count, ended: v.exactOptional(Reason) }))
+
+/** The first frame of the state stream names the migration it belongs to. */
+export function streamHeader(migration: string): Uint8Array {
+  return new TextEncoder().encode(migration)
+}

@@ -1,0 +1,65 @@
+import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
+import type { MigrationContext } from './migration-context.js'
+import { openPeerLanes } from './pages/peer-pipe.js'
+import { PIPE_EXTENSION } from './pages/pipe-frame.js'
+
+interface WantedLanes {
+  readonly workload: Workload
+  readonly manifest: WorkloadManifest
+  readonly to: NodeId
+  readonly migration: string
+}
+
+/** The session carries a smaller workload in less time than lanes take to open. */
+const LEAST_BYTES = 8 << 20
+
+/** The lanes of one migration. They are opened while the target prepares, if the link is known by then. */
+export class OutgoingLanes implements Disposable {
+  /** Whether the lanes could be opened as soon as the link was known. */
+  readonly opensEarly: Promise<boolean>
+  readonly #context: MigrationContext
+  readonly #wanted: WantedLanes
+  #opening: Promise<Lanes | undefined> | undefined
+  #isOver = false
+
+  /** Call this when the target has been asked to prepare. @param classified - Resolves when the link has been measured. */
+  constructor(context: MigrationContext, wanted: WantedLanes, classified: Promise<unknown>) {
+    this.#context = context
+    this.#wanted = wanted
+    // `take` tells of a failure, since a target that takes no lanes refuses them too.
+    this.opensEarly = classified.then(async () => !this.#isOver && (await this.#open()) !== undefined).catch(() => false)
+  }
+
+  /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
+  async take(extensions: readonly string[]): Promise<Lanes | undefined> {
+    if (!extensions.includes(PIPE_EXTENSION)) return undefined
+    try {
+      return await this.#open()
+    } catch (error) {
+      const { to, workload } = this.#wanted
+      this.#context.logger.warn(
+        { workload: workload.id, to, error },
+        'no lanes could be opened; the pages go through the session, which is slower',
+      )
+      return undefined
+    }
+  }
+
+  [Symbol.dispose](): void {
+    this.#isOver = true
+    this.#opening?.then((lanes) => lanes?.[Symbol.dispose]()).catch(() => undefined)
+  }
+
+  #open(): Promise<Lanes | undefined> {
+    const { manifest, migration, to, workload } = this.#wanted
+    const open = async (): Promise<Lanes | undefined> => {
+      const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
+      const usesPipe = (): boolean => this.#context.usesPipe(to, this.#context.pipedFrom.get(workload) === to)
+      return isLarge && usesPipe() && (await workload.canPipe?.())
+        ? openPeerLanes({ ...this.#context, usesPipe }, to, { name: migration, class: 'migration' })
+        : undefined
+    }
+    this.#opening ??= open()
+    return this.#opening
+  }
+}

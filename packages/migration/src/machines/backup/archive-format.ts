@@ -1,0 +1,262 @@
+// The archive of a machine, as a backup keeps it. docs/wire/backup.md describes the bytes.
+import { withoutUndefined } from '@dwcp/base'
+import type { ArchiveBytes, ArchiveReport, DurableSettings, RunSender, StoredBytes } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { type FileExtent, hasFileHashes } from '@dwcp/native-rdma/pipe'
+import * as v from 'valibot'
+import { PAGE_BYTES, PIPED_PAGES } from '../../engine/pages/page-lists.js'
+import type { DiskRange } from '../stream/nbd-client.js'
+import { ARCHIVE_THREADS, type ArchiveStep, type PipedPieces, sendSteps, writeSteps } from './archive-file.js'
+import { type ArchiveInput, FileInput, invalid, openInput } from './archive-input.js'
+
+/** A part of a file or a disk. One without bytes holds zeros. */
+export interface Piece extends DiskRange {
+  readonly bytes?: Uint8Array
+}
+
+/** What is read of a file or a disk in one step. */
+export type Pieces = readonly Piece[] | PipedPieces
+
+/** Tells those who read for an archive what they may give it. */
+export interface ArchiveWriting {
+  /** The threads of the pipe that takes {@link PipedPieces}, or 0 if there is none. It is set before the first piece is asked for. */
+  threads: number
+  readonly signal?: AbortSignal
+}
+
+/** Pieces of one disk, which is counted from 0. */
+export interface Batch {
+  readonly disk: number
+  readonly pieces: Pieces
+}
+
+/** A file that a definition names. Its path is relative to the folder of definitions if it lies in there. */
+export interface ArchivedFile {
+  readonly path: string
+  readonly sizeBytes: number
+  readonly digest: string
+}
+
+/** A disk, by the name of its file. The archive has only what lies above its base. */
+export interface ArchivedDisk {
+  readonly name: string
+  readonly sizeBytes: number
+  readonly base?: { readonly path: string; readonly digest: string } | undefined
+}
+
+/** What an archive says before its content. */
+export interface ArchiveHead {
+  readonly machine: string
+  readonly cpu: string
+  readonly note?: string | undefined
+  /** As in its definition. */
+  readonly durable?: Partial<DurableSettings> | undefined
+  readonly isFlat?: boolean | undefined
+  readonly isOff: boolean
+  /** The name under which QEMU records the writes that follow this archive. */
+  readonly state?: string | undefined
+  /** Set if the archive has only what was written since that state. */
+  readonly since?: string | undefined
+  readonly files: readonly ArchivedFile[]
+  readonly disks: readonly ArchivedDisk[]
+  readonly leftOut: readonly string[]
+}
+
+/** The length of the longest piece. */
+export const PIECE_BYTES: number = 1 << 20
+const MAGIC = 'DWCPmac1'
+const MAX_HEAD_BYTES = 1 << 20
+const RECORD = { end: 0, bytes: 1, zeros: 2 } as const
+const RECORD_BYTES = 15
+const DIGEST_BYTES = 16
+
+const Size = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
+const Path = v.pipe(v.string(), v.regex(/^[^\0]+$/))
+const Maybe = v.optional(v.string())
+const Head = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({
+    machine: v.string(),
+    cpu: v.string(),
+    note: Maybe,
+    // A restore checks them.
+    durable: v.optional(v.looseObject({})),
+    isFlat: v.optional(v.boolean()),
+    isOff: v.boolean(),
+    state: Maybe,
+    since: Maybe,
+    files: v.array(v.object({ path: Path, sizeBytes: Size, digest: v.string() })),
+    disks: v.array(
+      v.object({
+        name: v.pipe(v.string(), v.regex(/^[a-z][a-z0-9-]*\.qcow2$/)),
+        sizeBytes: Size,
+        base: v.optional(v.object({ path: Path, digest: v.string() })),
+      }),
+    ),
+    leftOut: v.array(v.string()),
+  }),
+)
+
+/** Adds the numbers of a range's pages to a list. @returns false, and adds none, unless it has whole pages that a pipe can number */
+export function addPages(pages: number[], { lengthBytes, offsetBytes }: DiskRange): boolean {
+  const [firstPage, endPage] = [offsetBytes / PAGE_BYTES, (offsetBytes + lengthBytes) / PAGE_BYTES]
+  if (!Number.isInteger(firstPage) || !Number.isInteger(endPage) || endPage === firstPage || endPage >= 2 ** 32) return false
+  for (let page = firstPage; page < endPage; page++) pages.push(page)
+  return true
+}
+
+/** What a backup has to know of a head. */
+export function reportOf({ isOff, leftOut, since, state }: ArchiveHead): ArchiveReport {
+  return { isOff, leftOut, ...withoutUndefined({ since, state }) }
+}
+
+/**
+ * Writes an archive: the files, and then the disks. A later piece of a disk overwrites an earlier one. Each buffer that it yields is new,
+ * so the reader may keep it.
+ */
+export function writeArchive(
+  head: ArchiveHead,
+  piecesOfFile: (file: ArchivedFile) => AsyncIterable<Pieces>,
+  batches: AsyncIterable<Batch>,
+  writing: ArchiveWriting = { threads: 0 },
+): ArchiveBytes {
+  async function* steps(): AsyncGenerator<ArchiveStep> {
+    const text = Buffer.from(JSON.stringify(head))
+    const length = Buffer.alloc(4)
+    length.writeUInt32BE(text.length)
+    yield Buffer.concat([Buffer.from(MAGIC), length, text])
+    for (const [entry, file] of head.files.entries()) for await (const pieces of piecesOfFile(file)) yield* recordsOf(entry, pieces)
+    for await (const { disk, pieces } of batches) yield* recordsOf(head.files.length + disk, pieces)
+    yield Buffer.alloc(RECORD_BYTES)
+  }
+  async function* stream(): AsyncGenerator<Uint8Array> {
+    const hash = (await loadHash()).stream()
+    for await (const step of steps()) {
+      if ('source' in step) throw new TypeError('pages that were left to a pipe need one')
+      hash.update(step)
+      yield step
+    }
+    yield Buffer.from(hash.digest())
+  }
+  const writeTo = (path: string): AsyncIterable<number> => {
+    writing.threads = ARCHIVE_THREADS
+    return writeSteps(path, steps(), writing.signal)
+  }
+  const sendThrough = (pipe: RunSender): AsyncIterable<Uint8Array> => {
+    writing.threads = pipe.threads
+    return sendSteps(steps(), pipe)
+  }
+  const bytes = stream()
+  return { [Symbol.asyncIterator]: () => bytes, report: reportOf(head), ...(hasFileHashes() && { writeTo, sendThrough }) }
+}
+
+function* recordsOf(entry: number, pieces: Pieces): Generator<ArchiveStep> {
+  if ('source' in pieces) yield { ...pieces, entry }
+  else if (pieces.length > 0)
+    yield Buffer.concat(pieces.flatMap((piece) => [recordOf(entry, piece), ...(piece.bytes ? [piece.bytes] : [])]))
+}
+
+function recordOf(entry: number, { bytes, lengthBytes, offsetBytes }: Piece): Buffer {
+  const record = Buffer.alloc(RECORD_BYTES)
+  record.writeUInt8(bytes ? RECORD.bytes : RECORD.zeros)
+  record.writeUInt16BE(entry, 1)
+  record.writeBigUInt64BE(BigInt(offsetBytes), 3)
+  record.writeUInt32BE(lengthBytes, 11)
+  return record
+}
+
+/** Writes pages in the place of their pieces. It is called in the order of the archive, between the pieces that are yielded. */
+type Carry = (index: number, pieces: PipedPieces) => Promise<void>
+
+/** Reads an archive once, from its beginning to its end. All its methods throw `ERR_MIGRATION_STATE_INVALID`. */
+export class ArchiveReader implements AsyncDisposable {
+  readonly head: ArchiveHead
+  readonly #input: ArchiveInput
+  /** The record that was read too far. */
+  #next: Buffer | undefined
+
+  private constructor(head: ArchiveHead, input: ArchiveInput) {
+    this.head = head
+    this.#input = input
+  }
+
+  static async open(bytes: StoredBytes): Promise<ArchiveReader> {
+    const input = await openInput(bytes)
+    try {
+      const start = await input.read(MAGIC.length + 4)
+      const length = start.readUInt32BE(MAGIC.length)
+      if (start.toString('latin1', 0, MAGIC.length) !== MAGIC || length > MAX_HEAD_BYTES) throw invalid('it is none, or of a later version')
+      const head = v.safeParse(Head, String(await input.read(length)))
+      if (!head.success) throw invalid('its head is malformed')
+      return new ArchiveReader(head.output, input)
+    } catch (error) {
+      await input.close()
+      throw error
+    }
+  }
+
+  /** Yields the pieces of a file of the head, and passes over those before it. A piece is valid until the next one. */
+  async *piecesOf(file: ArchivedFile, carry?: Carry): AsyncGenerator<Piece, void, undefined> {
+    const wanted = this.head.files.indexOf(file)
+    for await (const { piece } of this.#between(wanted, wanted, carry)) yield piece
+  }
+
+  /** Yields the pieces of all disks. If the archive is in a file, `carry` gets those that have whole pages. */
+  async *diskPieces(carry?: Carry): AsyncGenerator<{ readonly disk: number; readonly piece: Piece }, void, undefined> {
+    for await (const { index, piece } of this.#between(this.head.files.length, Number.POSITIVE_INFINITY, carry))
+      yield { disk: index, piece }
+  }
+
+  /** Reads the records up to those of the entry `last`. Indexes count from the entry `first`, and earlier ones are passed over. */
+  async *#between(first: number, last: number, carry?: Carry): AsyncGenerator<{ readonly index: number; readonly piece: Piece }> {
+    const entries = [...this.head.files, ...this.head.disks]
+    const file = this.#input instanceof FileInput ? this.#input : undefined
+    const [extents, pages]: [FileExtent[], number[]] = [[], []]
+    let gatheredEntry = 0
+    const flush = async (): Promise<void> => {
+      if (file === undefined || pages.length === 0) return
+      await carry?.(gatheredEntry - first, { source: file.sourceOf(extents.splice(0)), pages: Uint32Array.from(pages.splice(0)) })
+      await file.catchUp()
+    }
+    // It ends with the archive at the latest.
+    for (;;) {
+      const record = this.#next ?? Buffer.from(await this.#input.read(RECORD_BYTES))
+      const [kind, entry] = [record.readUInt8(), record.readUInt16BE(1)]
+      this.#next = kind === RECORD.end || entry > last ? record : undefined
+      if (this.#next !== undefined) return await flush()
+      const range = { offsetBytes: Number(record.readBigUInt64BE(3)), lengthBytes: record.readUInt32BE(11) }
+      if (
+        kind > RECORD.zeros ||
+        range.lengthBytes > PIECE_BYTES ||
+        range.offsetBytes + range.lengthBytes > (entries[entry]?.sizeBytes ?? -1)
+      )
+        throw invalid('a piece lies outside its file')
+      if (entry < first) {
+        if (kind === RECORD.bytes) await (file?.skip(range.lengthBytes) ?? this.#input.read(range.lengthBytes))
+        continue
+      }
+      const firstPage = range.offsetBytes / PAGE_BYTES
+      if (entry !== gatheredEntry || firstPage <= (pages.at(-1) ?? -1) || pages.length >= PIPED_PAGES) await flush()
+      gatheredEntry = entry
+      if (file !== undefined && carry !== undefined && kind === RECORD.bytes && addPages(pages, range)) {
+        extents.push({ firstPage, offsetBytes: file.skip(range.lengthBytes) })
+        continue
+      }
+      await flush()
+      yield { index: entry - first, piece: kind === RECORD.bytes ? { ...range, bytes: await this.#input.read(range.lengthBytes) } : range }
+    }
+  }
+
+  /** Reads the rest, and verifies all that was read. */
+  async finish(): Promise<void> {
+    for await (const _ of this.#between(Number.POSITIVE_INFINITY, Number.POSITIVE_INFINITY)) continue
+    const digest = Buffer.from(await this.#input.digest())
+    if (!digest.equals(await this.#input.read(DIGEST_BYTES))) throw invalid('it does not have the digest that its end names')
+    if (await this.#input.hasMore()) throw invalid('bytes follow its end')
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.#input.close()
+  }
+}

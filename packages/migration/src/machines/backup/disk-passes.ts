@@ -1,0 +1,101 @@
+import { join } from 'node:path'
+import { disposable, LinkedAbort } from '@dwcp/base'
+import type { MachineDefinition } from '../definition.js'
+import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { machineError } from '../errors.js'
+import type { MachineFiles } from '../machine-files.js'
+import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { NbdClient } from '../stream/nbd-client.js'
+import type { ArchiveWriting, Batch } from './archive-format.js'
+import { DEPTH, readPieces } from './disk-pieces.js'
+import { PassSpool } from './pass-spool.js'
+
+/** A running machine. */
+export interface Running {
+  readonly qemu: QemuProcess
+  readonly files: MachineFiles
+  readonly definition: MachineDefinition
+}
+
+interface PassOptions {
+  readonly disks: readonly DiskStatus[]
+  /** A bitmap. If it is given, the first pass has only what that has marked. */
+  readonly since: string | undefined
+  /** Does the work while the guest stands still. */
+  readonly whileStopped: (work: () => Promise<void>) => Promise<void>
+  readonly writing: ArchiveWriting
+  readonly signal: AbortSignal
+}
+
+/** The bitmaps of the writes since the last pass began, and of those that the present pass reads. */
+const [LIVE, PASS] = [`${OWN_PREFIX}backup-live`, `${OWN_PREFIX}backup-pass`]
+/** So much is read in a few milliseconds. A guest that keeps writing more is stopped after the last of `MAX_PASSES` all the same. */
+const STOP_BYTES = 2 << 20
+const MAX_PASSES = 6
+
+/**
+ * Reads the disks of a running guest so that the pieces, applied in their order, give all disks as they were at one moment. The first pass
+ * goes as fast as its reader. Later ones copy what the guest has written meanwhile into a local file, the last one while the guest stands
+ * still. QEMU's own snapshots are jobs, and it allows none beside the mirror of a durable machine.
+ */
+export async function* readDisksAtOneMoment(machine: Running, options: PassOptions): AsyncGenerator<Batch, void, undefined> {
+  const { definition, files, qemu } = machine
+  const { disks, since, whileStopped } = options
+  const writtenBytes = async (): Promise<number> => {
+    const now = await readDisks(qemu.qmp, definition)
+    if (now.some(({ sizeBytes }, index) => sizeBytes !== disks[index]?.sizeBytes))
+      throw machineError('ERR_MACHINE_STATE', 'a disk was resized while it was read')
+    return now.reduce((sum, disk) => sum + (disk.writtenBytes.get(LIVE) ?? 0), 0)
+  }
+  // A killed process may have left them.
+  await removeBitmaps(qemu.qmp, definition, [LIVE, PASS])
+  await using _bitmaps = {
+    [Symbol.asyncDispose]: async () => void (qemu.qmp.closed.aborted || (await removeBitmaps(qemu.qmp, definition, [LIVE, PASS]))),
+  }
+  await addBitmap(qemu.qmp, definition, LIVE)
+  await addBitmap(qemu.qmp, definition, PASS, true)
+  yield* pass(machine, options, since)
+
+  await using spool = await PassSpool.open(join(files.directory, '.dwcp-backup.part'))
+  const spoolPass = async (): Promise<void> => {
+    const copying = { threads: options.writing.threads, signal: options.signal }
+    for await (const batch of pass(machine, options, LIVE)) await spool.add(batch, copying)
+  }
+  for (let passes = 0; passes < MAX_PASSES && (await writtenBytes()) > STOP_BYTES; passes++) await spoolPass()
+  // If nothing was written since the last pass began, what has been read is of one moment already.
+  if ((await writtenBytes()) > 0)
+    await whileStopped(async () => {
+      await spoolPass()
+      // Its user may have let the guest run meanwhile.
+      if ((await writtenBytes()) > 0) throw machineError('ERR_MACHINE_STATE', 'its disks have changed during the last pass')
+    })
+  yield* spool.batches()
+}
+
+/** Reads what a bitmap has marked, or else all that the disks have above their bases. */
+async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions, bitmap: string | undefined): AsyncGenerator<Batch> {
+  const { threads } = writing
+  for (const [disk, { base, node, sizeBytes }] of disks.entries()) {
+    const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
+    const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: PASS, bitmaps: [bitmap] } }
+    // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
+    if (bitmap !== undefined) await qemu.qmp.call('transaction', { actions: [clear(PASS), merge, clear(LIVE)] })
+    const id = `${OWN_PREFIX}backup-${disk}`
+    await using _export = await exportDisk(qemu, {
+      id,
+      node,
+      ...(bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [PASS] }),
+    })
+    const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
+    using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), id, context)
+    // A signal of their own keeps the listeners of many sockets off the caller's.
+    using piping = new LinkedAbort(signal)
+    const sockets = threads > 0 ? await NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, piping.signal), id, threads) : undefined
+    using _sockets = disposable(() => {
+      for (const socket of sockets ?? []) socket.destroy()
+    })
+    for await (const pieces of readPieces(client, { sizeBytes, sockets, keepsZeros: bitmap !== undefined || base !== undefined }))
+      yield { disk, pieces }
+  }
+}

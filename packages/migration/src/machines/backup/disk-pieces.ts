@@ -1,0 +1,76 @@
+import type { Socket } from 'node:net'
+import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { PIPED_PAGES } from '../../engine/pages/page-lists.js'
+import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
+import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
+
+interface ReadOptions {
+  readonly sizeBytes: number
+  /** Whether something lies below the pieces, so that zeros must be said too. */
+  readonly keepsZeros: boolean
+  /** The connections of a pipe. If they are given, whole pages are left to that. */
+  readonly sockets?: readonly Socket[] | undefined
+}
+
+/** The context that says in which image of a chain a part lies, counted from 1. */
+export const DEPTH = 'qemu:allocation-depth'
+/** qcow2 takes room in clusters, so shorter runs of zeros are not worth telling apart. */
+const ZEROS = Buffer.alloc(64 << 10)
+
+/**
+ * Reads in batches the parts of a disk for which the client's context says 1: those that a bitmap marks, or with `DEPTH` those of the top
+ * image. A batch is valid until the next one is asked for.
+ */
+export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes, sockets }: ReadOptions): AsyncGenerator<Pieces> {
+  const buffer = Buffer.allocUnsafeSlow(PIECE_BYTES)
+  let ranges: DiskRange[] = []
+  let filledBytes = 0
+  const pages: number[] = []
+  const pipedBatch = (): Pieces => ({ source: nbdSource(sockets ?? []), pages: Uint32Array.from(pages.splice(0)), keepsZeros })
+  const readBatch = async (): Promise<readonly Piece[]> => {
+    await client.read(ranges, buffer)
+    let at = 0
+    const pieces = ranges.flatMap(({ lengthBytes, offsetBytes }) => {
+      at += lengthBytes
+      return splitAtZeros(offsetBytes, buffer.subarray(at - lengthBytes, at))
+    })
+    ranges = []
+    filledBytes = 0
+    return pieces.filter(({ bytes }) => keepsZeros || bytes !== undefined)
+  }
+  for (let position = 0; position < sizeBytes; ) {
+    for (const extent of await client.extents({ offsetBytes: position, lengthBytes: sizeBytes - position }, false)) {
+      const end = Math.min(sizeBytes, extent.offsetBytes + extent.lengthBytes)
+      while (extent.flags === 1 && position < end) {
+        // Pieces end at the same places in each archive, so that a delta finds them again.
+        const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
+        const range = { offsetBytes: position, lengthBytes }
+        position += lengthBytes
+        if (pages.length >= PIPED_PAGES) yield pipedBatch()
+        if (sockets !== undefined && addPages(pages, range)) continue
+        if (filledBytes + lengthBytes > PIECE_BYTES) yield await readBatch()
+        ranges.push(range)
+        filledBytes += lengthBytes
+      }
+      position = end
+    }
+  }
+  if (pages.length > 0) yield pipedBatch()
+  if (ranges.length > 0) yield await readBatch()
+}
+
+/** Cuts bytes into runs with content and runs of zeros. */
+export function splitAtZeros(offsetBytes: number, bytes: Buffer): readonly Piece[] {
+  const isZerosAt = (at: number): boolean => {
+    const part = bytes.subarray(at, at + ZEROS.length)
+    return part.equals(ZEROS.subarray(0, part.length))
+  }
+  const pieces: Piece[] = []
+  for (let first = 0, end = 0; first < bytes.length; first = end) {
+    const isZeros = isZerosAt(first)
+    do end = Math.min(bytes.length, end + ZEROS.length)
+    while (end < bytes.length && isZerosAt(end) === isZeros)
+    pieces.push({ offsetBytes: offsetBytes + first, lengthBytes: end - first, ...(!isZeros && { bytes: bytes.subarray(first, end) }) })
+  }
+  return pieces
+}

@@ -1,0 +1,111 @@
+import { hash, randomUUID } from 'node:crypto'
+import { dirname } from 'node:path'
+import { LinkedAbort, SerialQueue } from '@dwcp/base'
+import type { ArchiveOptions, ArchiveSink } from '@dwcp/interface'
+import { addBitmap, OWN_PREFIX, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { readDrives } from '../disks/open-drives.js'
+import { machineError } from '../errors.js'
+import { GuestPause } from '../guest/guest-pause.js'
+import { type ArchiveHead, writeArchive } from './archive-format.js'
+import { type Running, readDisksAtOneMoment } from './disk-passes.js'
+import { describeMachine, readNamedFile } from './named-files.js'
+
+/** Begins the name of a bitmap that records the writes since a whole backup. */
+const SINCE = `${OWN_PREFIX}since-`
+/** Each of them is updated by every write. So many schedules can build on theirs. */
+const MAX_STATES = 4
+
+/** Takes the archives of one running machine, one at a time. */
+export class LiveBackups {
+  /** Whether the guest stands still for the last pass. */
+  isHolding = false
+  readonly #id: string
+  readonly #machine: () => Running
+  readonly #isMoving: () => boolean
+  readonly #turns = new SerialQueue()
+  #interrupted = new AbortController()
+
+  constructor(id: string, machine: () => Running, isMoving: () => boolean) {
+    this.#id = id
+    this.#machine = machine
+    this.#isMoving = isMoving
+  }
+
+  take(sink: ArchiveSink, { signal, since }: ArchiveOptions): Promise<void> {
+    const interrupted = this.#interrupted.signal
+    return this.#turns.run(async () => {
+      const machine = this.#machine()
+      using ending = new LinkedAbort(signal, interrupted, machine.qemu.qmp.closed)
+      ending.signal.throwIfAborted()
+      if (this.#isMoving()) throw isMoving()
+      await this.#take(machine, sink, since, ending.signal).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
+    })
+  }
+
+  /** Ends the backups that were asked for until now. A move goes first, since its host may be about to fail. */
+  giveWay(): Promise<void> {
+    this.#interrupted.abort(isMoving())
+    this.#interrupted = new AbortController()
+    return this.#turns.idle()
+  }
+
+  async #take(machine: Running, sink: ArchiveSink, wanted: string | undefined, signal: AbortSignal): Promise<void> {
+    const { definition, files, qemu } = machine
+    const disks = await readDisks(qemu.qmp, definition)
+    const added = await addedDrives(machine, this.#id)
+    const described = await describeMachine(files, { id: this.#id, definition }, disks)
+    // The bitmap's name covers the files and the sizes, so after a change of those the next archive is whole.
+    const bitmapOf = (state: string): string => SINCE + hash('sha256', JSON.stringify([state, described.files, described.disks]))
+    const isKnown = wanted !== undefined && disks.length > 0 && disks.every(({ writtenBytes }) => writtenBytes.has(bitmapOf(wanted)))
+    // A whole archive that was asked for as changes is stored as a delta, on which no later one builds.
+    const state = wanted === undefined && disks.length > 0 ? randomUUID() : undefined
+    if (state !== undefined) await addBitmap(qemu.qmp, definition, bitmapOf(state))
+    const head: ArchiveHead = {
+      ...described,
+      leftOut: [...described.leftOut, ...added],
+      isOff: false,
+      state,
+      ...(isKnown && { since: wanted, files: [] }),
+    }
+    const whileStopped = async (work: () => Promise<void>): Promise<void> => {
+      const pause = new GuestPause(qemu.qmp, files, '')
+      this.isHolding = true
+      try {
+        await pause.during(work)
+      } finally {
+        this.isHolding = false
+        await pause.close()
+      }
+    }
+    const writing = { threads: 0, signal }
+    const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
+    const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))
+    let unused = state === undefined ? [] : [bitmapOf(state)]
+    try {
+      await sink(
+        writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), batches, writing),
+        signal,
+      )
+      if (state !== undefined) unused = former.slice(MAX_STATES - 1)
+    } finally {
+      // A sink that has failed may have left the passes unfinished.
+      await batches.return()
+      if (!qemu.qmp.closed.aborted) await removeBitmaps(qemu.qmp, definition, unused)
+    }
+  }
+}
+
+/**
+ * Names the drives that the guest writes to and that were added through a monitor.
+ * @throws `ERR_MACHINE_DISKS` if one has taken the place of a disk, as an external snapshot does, since that disk is then out of date
+ */
+async function addedDrives({ definition, qemu }: Running, id: string): Promise<readonly string[]> {
+  const drives = await readDrives(qemu.qmp, definition)
+  const written = drives.flatMap(({ image, isReadOnly, kind }) => (kind === 'other' && !isReadOnly ? [image.filename] : []))
+  if (written.length > 0 && drives.filter(({ kind }) => kind === 'disk').length < definition.disks.length)
+    throw machineError('ERR_MACHINE_DISKS', `it writes to ${written.join(' and ')} in the place of a disk: merge that with block-commit`)
+  const added = written.filter((path) => !definition.args.some((argument) => argument.includes(path)))
+  return added.map((path) => `the drive ${path} of ${id}, which is not among its "disks"`)
+}
+
+const isMoving = (): Error => machineError('ERR_MACHINE_STATE', 'it is being sent to another node')

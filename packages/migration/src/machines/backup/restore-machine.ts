@@ -1,0 +1,185 @@
+import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { mkdir, rename, rm } from 'node:fs/promises'
+import { basename, dirname, join, resolve } from 'node:path'
+import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
+import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
+import { fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
+import * as v from 'valibot'
+import { durableSettings } from '../../replication/settings.js'
+import { type MachineDefinition } from '../definition.js'
+import { digestOfBase } from '../disks/disk-images.js'
+import { nextGeneration, writeLineage } from '../disks/lineage.js'
+import { asFlat } from '../durable-definition.js'
+import { machineError } from '../errors.js'
+import { digestOfFile } from '../file-content.js'
+import { runTool } from '../host.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import { withSizes } from '../recorded-settings.js'
+import { ARCHIVE_THREADS, copyPieces, type PipedPieces, pipeRefusal } from './archive-file.js'
+import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader, PIECE_BYTES } from './archive-format.js'
+import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
+import { type ServedImage, serveImage } from './image-server.js'
+import { within } from './named-files.js'
+
+const Format = v.pipe(v.string(), v.parseJson(), v.object({ format: v.string() }))
+
+/**
+ * Makes a machine that is off from its archives. Of the files that its definition names, it writes those that the folder of definitions
+ * lacks. It overwrites none, and writes nothing outside that folder.
+ *
+ * @returns what its user has to know
+ */
+export async function restoreMachine(
+  { folder, site }: { readonly site: MachineSite; readonly folder: string },
+  id: WorkloadId,
+  archives: ArchiveChain,
+  options: ArchiveRestoreOptions,
+): Promise<string[]> {
+  using _claim = site.claim(id)
+  const { inPlace, replaces } = options
+  const own = site.filesOf(id)
+  if (inPlace) await settleSwap(own)
+  const files = inPlace ? stageOf(own) : own
+  if (files.hasDisks && !(await files.readMark())?.isArriving)
+    throw machineError('ERR_MACHINE_DISKS', `this node has disks of ${id}: delete them first (dwcp delete-disks ${id})`)
+  const [whole, ...changes] = archives
+  if (whole === undefined) throw new RangeError('a restore needs an archive')
+  await using archive = await ArchiveReader.open(whole)
+  if (archive.head.since !== undefined) throw mismatch()
+  const aside = await placeFiles(archive, folder, options.signal)
+  const notes = [...aside].map(
+    ([path, copy]) => `${path} ${existsSync(path) ? 'differs and stays as it is' : 'is missing'}, so that of the backup is in ${copy}`,
+  )
+  // A trial needs no definition that suits this host.
+  const definition = options.isTrial ? undefined : await definitionFor(archive.head, site)
+  const partOf = ({ name }: ArchivedDisk): string => join(files.directory, `${name}.part`)
+  try {
+    await files.create()
+    // What a crash leaves must not boot.
+    await files.writeMark({ disks: 'copy', isArriving: true })
+    for (const path of files.presentDisks()) await rm(path)
+    for (const disk of archive.head.disks) {
+      // A trial reads back only what it writes. A base may build on a file at a path that only its own host has.
+      const base =
+        definition &&
+        (await baseFor(disk, files, definition).catch((error: unknown) => {
+          throw machineError('ERR_MACHINE_DISKS', [`${id} cannot be restored: ${messageOf(error)}`, ...notes].join('; '), error)
+        }))
+      const backing = base
+        ? ['-b', base, '-F', v.parse(Format, await runTool('qemu-img', ['info', '-U', '--output=json', base])).format]
+        : []
+      await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, partOf(disk), `${disk.sizeBytes}`])
+    }
+    let head = await writeDisks(archive, partOf, options)
+    for (const read of changes) {
+      await using later = await ArchiveReader.open(read)
+      if (later.head.since === undefined || later.head.since !== archive.head.state) throw mismatch()
+      head = await writeDisks(later, partOf, options)
+    }
+    for (const disk of head.disks) await rename(partOf(disk), join(files.directory, disk.name))
+    if (definition !== undefined)
+      await adopt(files, id, definition, inPlace ? { ...head, note: inPlace.noteFor(head.note) } : head, replaces)
+  } catch (error) {
+    for (const path of files.presentDisks()) await rm(path)
+    await files.remove()
+    throw options.signal.reason ?? error
+  }
+  if (inPlace) await swapDisks(own)
+  return notes
+}
+
+/** This node's definition, with what the machine had from its start. */
+async function definitionFor({ durable, isFlat, machine }: ArchiveHead, site: MachineSite): Promise<MachineDefinition> {
+  const { definition } = await site.plan(machine)
+  return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
+}
+
+/** @returns for each file that could not take its place, where it is instead */
+async function placeFiles(archive: ArchiveReader, folder: string, signal: AbortSignal): Promise<ReadonlyMap<string, string>> {
+  const aside = new Map<string, string>()
+  const holds = async (path: string, { digest }: ArchivedFile): Promise<boolean> =>
+    existsSync(path) && (await digestOfFile(path)) === digest
+  for (const file of archive.head.files) {
+    const wanted = resolve(folder, file.path)
+    if (await holds(wanted, file)) continue
+    const isFree = within(folder, wanted) !== undefined && !existsSync(wanted)
+    const path = isFree ? wanted : join(folder, 'restored', `${file.digest.replace(/\W/g, '').slice(-8)}-${basename(wanted)}`)
+    if (!isFree) aside.set(wanted, path)
+    if (await holds(path, file)) continue
+    await mkdir(dirname(path), { recursive: true })
+    await replaceFile(path, async (handle) => {
+      await handle.truncate(file.sizeBytes)
+      const sink = fileSink(handle.fd, { offsetBytes: 0, lengthBytes: file.sizeBytes }, pipeRefusal)
+      for await (const { bytes, offsetBytes } of archive.piecesOf(file, (_, pieces) => copyPieces(pieces, sink, signal)))
+        if (bytes) await writeAll(handle, bytes, offsetBytes)
+    })
+    if (await holds(path, file)) continue
+    await rm(path)
+    throw new DwcpError('ERR_MIGRATION_STATE_INVALID', `${file.path} does not have the digest that its archive names`)
+  }
+  return aside
+}
+
+/** The base over which a disk is made. It is that of this node's definition, which may have it at another path. */
+async function baseFor({ base, name }: ArchivedDisk, files: MachineFiles, definition: MachineDefinition): Promise<string | undefined> {
+  const defined = definition.disks[files.disksOf(definition).findIndex((path) => basename(path) === name)]
+  if (defined === undefined) throw new Error(`${definition.file} does not list the disk ${name}`)
+  const path = defined.base
+  if ((path && (await digestOfBase(path, definition))) === base?.digest) return path
+  throw new Error(
+    `${name} was made over ${base?.path ?? 'no base'}, and ${definition.file} gives it ${path ? `other bytes in ${path}` : 'none'}`,
+  )
+}
+
+/** Writes the disks of an archive and flushes them. A trial reads each piece back. */
+async function writeDisks(
+  archive: ArchiveReader,
+  pathOf: (disk: ArchivedDisk) => string,
+  options: ArchiveRestoreOptions,
+): Promise<ArchiveHead> {
+  const { isTrial, signal } = options
+  const images: ServedImage[] = []
+  const [found, zeros] = [Buffer.allocUnsafeSlow(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
+  const isPiped = !isTrial && hasFileHashes()
+  const writePiped = (disk: number, pieces: PipedPieces): Promise<void> =>
+    copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
+  try {
+    for (const disk of archive.head.disks)
+      images.push(await serveImage(pathOf(disk), 'write', { threads: isPiped ? ARCHIVE_THREADS : 0, signal }))
+    for await (const { disk, piece } of archive.diskPieces(isPiped ? writePiped : undefined)) {
+      await images[disk]?.client.write([piece])
+      if (!isTrial) continue
+      await images[disk]?.client.read([piece], found)
+      if (!found.subarray(0, piece.lengthBytes).equals(piece.bytes ?? zeros.subarray(0, piece.lengthBytes)))
+        throw machineError('ERR_MACHINE_DISKS', `the restored disk ${disk} has other bytes at ${piece.offsetBytes}`)
+    }
+    await archive.finish()
+    for (const { client } of images) await client.flush()
+    return archive.head
+  } finally {
+    for (const image of images) await image[Symbol.asyncDispose]()
+  }
+}
+
+/** Makes the disks the machine's own, under a new identity. */
+async function adopt(
+  files: MachineFiles,
+  id: string,
+  read: MachineDefinition,
+  head: ArchiveHead,
+  replaces: readonly string[],
+): Promise<void> {
+  const sizes = files.disksOf(read).map((path) => head.disks.find(({ name }) => name === basename(path))?.sizeBytes ?? 0)
+  // A disk that was added to the definition is made at the next boot, so the record must not take it for lost.
+  const disks = withSizes(read, sizes).disks.filter((_, index) => sizes[index] !== 0)
+  const definition = { ...read, disks, cpu: head.cpu }
+  await files.writeRecord({ id, run: randomUUID(), definition })
+  await writeLineage(files, { id, machine: head.machine, ...nextGeneration(undefined, replaces), ...withoutUndefined({ note: head.note }) })
+  await files.removeMark()
+}
+
+function mismatch(): DwcpError {
+  return new DwcpError('ERR_MIGRATION_STATE_INVALID', 'the changes of a machine do not build on the archive before them')
+}

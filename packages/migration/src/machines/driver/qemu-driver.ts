@@ -1,0 +1,154 @@
+import { randomUUID } from 'node:crypto'
+import { readdir, rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { checkString, messageOf } from '@dwcp/base'
+import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
+import * as v from 'valibot'
+import { RESTORING, settleSwap } from '../backup/disk-swap.js'
+import { MachineArchives } from '../backup/machine-archives.js'
+import { definitionNameOf, ImageStart, MAX_IMAGE_BYTES, type SecretsOf } from '../containers/image-start.js'
+import { readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
+import { createDisks, growDisks, requireFormerDisks } from '../disks/disk-images.js'
+import { nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
+import { machineError } from '../errors.js'
+import { MachineFiles } from '../machine-files.js'
+import { MachineSite } from '../machine-site.js'
+import { Arrival } from '../off/arrival.js'
+import { MachineDisks } from '../off/machine-disks.js'
+import { OffMachine } from '../off/off-machine.js'
+import { QemuProcess } from '../qemu-process.js'
+import { planDurability, prepareDurability, requireKeptDrives } from '../replica/durable-start.js'
+import { machineKeeping } from '../replica/machine-durability.js'
+import { KIND, Machine } from '../running/machine.js'
+
+/** Where a node keeps what its virtual machines are, and what they have. */
+export interface QemuDriverOptions {
+  /** The folder of definitions, such as `db.json`. Each is read when it is used, and QEMU runs with this as its working directory. */
+  readonly definitions: string
+  /** The folder for disks, logs and sockets, with a directory for each machine. */
+  readonly directory: string
+  /** Gives the machine of an image its secrets at each start. @defaultValue it has only those that it was given while it ran */
+  readonly secretsOf?: SecretsOf | undefined
+}
+
+/** What the node adds to a spec. A driver that is used without a node gets none. */
+const Boot = v.optional(
+  v.object({ note: v.exactOptional(v.string()), replaces: v.array(v.string()), isForced: v.boolean(), isBlank: v.optional(v.boolean()) }),
+  {
+    replaces: [],
+    isForced: false,
+  },
+)
+/** The directories in which a move or an image is prepared, beside that of its machine. */
+const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image)$/
+
+/**
+ * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
+ * that started it, and its disks stay when it ends.
+ */
+export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
+  checkString('definitions', definitions)
+  checkString('directory', directory)
+  const site = new MachineSite(definitions, directory)
+  // A take-over does not wait for secrets. The copy has those that the machine was given.
+  const keeping = machineKeeping(site, (spec) => run(site, spec))
+  return {
+    ...{ keeping },
+    kind: KIND,
+    // A peer's stream reaches QEMU's loader.
+    capabilities: { requests: false, durable: false, upgrade: false, trustedOnly: true },
+    disks: new MachineDisks(site),
+    archives: new MachineArchives(site, definitions),
+    maxImageBytes: MAX_IMAGE_BYTES,
+    async inspect(spec) {
+      const { disks, memory } = (await site.plan(definitionNameOf(spec))).definition
+      return { memoryBytes: memory, hasDisks: disks.length > 0 }
+    },
+    run: (spec) => run(site, spec, secretsOf),
+    target: () => new Arrival(site),
+    openNetwork: (fleet) => site.network.open(fleet),
+    recover: () => recover(site),
+  }
+}
+
+async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf): Promise<HostedWorkload> {
+  await using image = new ImageStart(site, spec)
+  await image.prepare()
+  const launch = planDurability(await site.planFor(spec.id, image.name), spec)
+  const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
+  using _claim = site.claim(spec.id)
+  using _ports = await site.network.reserve(record)
+  const files = site.filesOf(spec.id)
+  const { isBlank, isForced, replaces, ...noted } = v.parse(Boot, spec['boot'])
+  const [mark, former] = await Promise.all([files.readMark(), readLineage(files)])
+  if (files.hasDisks && mark !== undefined && !isForced) {
+    const what =
+      mark.disks === 'copy'
+        ? 'are a copy, and it has run on another node since. After a prefetch or a failed move, a copy mixes several moments'
+        : 'were being handed to another node, which may have newer ones'
+    const advice = 'Start it on that node, or here with --force-disks'
+    throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
+  }
+  const isNew = !files.hasDisks
+  // What a crash has left of a first start or of an arrival has a mark, and has lost nothing.
+  if (!isBlank && (mark === undefined || !isNew)) await requireFormerDisks(files, spec.id, record.definition)
+  let qemu: QemuProcess | undefined
+  try {
+    await files.create()
+    await prepareDurability(files, record.definition, spec)
+    // New disks count as a copy until the guest starts. Otherwise a start that is refused would leave disks that keep the machine out.
+    if (isNew) await files.writeMark({ disks: 'copy' }).then(() => files.writeRecord(record))
+    await createDisks(files, image.withContent(record.definition), false)
+    if (!isNew) {
+      // The record says which disks the machine has had, so it names a new one only when that exists.
+      await files.writeRecord(record)
+      await growDisks(files, record.definition)
+    }
+    qemu = await QemuProcess.launch(files, launch)
+    requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
+    await requireKeptDrives(qemu.qmp, record.definition)
+    await image.configure(qemu, secretsOf)
+    await writeLineage(files, {
+      id: spec.id,
+      machine: record.definition.name,
+      ...nextGeneration(isNew ? undefined : former, replaces),
+      ...noted,
+    })
+    // A start that fails from here on must not take forced disks for an arrival, and drop them.
+    if (!isNew && mark !== undefined) await files.removeMark()
+    return new Machine(record, files, qemu, site.network)
+  } catch (error) {
+    await qemu?.end()
+    if (isNew) await files.remove()
+    // Best effort: the disk may be full, and the caller gets the error anyway.
+    else if (former !== undefined) await writeLineage(files, { ...former, failure: messageOf(error) }).catch(() => undefined)
+    throw error
+  }
+}
+
+async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
+  const machines: (Machine | OffMachine)[] = []
+  try {
+    for (const name of await readdir(site.directory)) {
+      const files = new MachineFiles(join(site.directory, name))
+      const qemu = await QemuProcess.find(files)
+      if (name.endsWith(RESTORING)) await settleSwap(new MachineFiles(files.directory.slice(0, -RESTORING.length)))
+      else if (SCRATCH.test(name)) {
+        await qemu?.end()
+        await rm(files.directory, { recursive: true })
+      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site.network))
+      else machines.push(...(await unsettledIn(site, files)))
+    }
+  } catch (error) {
+    await Promise.all(machines.map((machine) => machine.detach()))
+    throw error
+  }
+  return machines
+}
+
+/** Disks that were changing hands are settled by the ownership record, as those of a machine that still runs. */
+async function unsettledIn(site: MachineSite, files: MachineFiles): Promise<readonly OffMachine[]> {
+  const [mark, lineage] = await Promise.all([files.readMark(), readLineage(files).catch(() => undefined)])
+  if (mark?.run === undefined || lineage === undefined || site.filesOf(lineage.id).directory !== files.directory) return []
+  return [new OffMachine(site, lineage.id, site.claim(lineage.id))]
+}

@@ -1,0 +1,98 @@
+import { DwcpError, type HostedWorkload } from '@dwcp/interface'
+import * as v from 'valibot'
+import { killCommand } from '../containers/command-end.js'
+import { imageOrders } from '../containers/image-orders.js'
+import type { MachineDefinition } from '../definition.js'
+import { machineError } from '../errors.js'
+import { isImageName } from '../image-definition.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { growDisk } from './disk-growth.js'
+import type { GuestCondition } from './guest-condition.js'
+import { pressPowerButton, rebootGuest, resumeGuest } from './guest-power.js'
+import type { SerialConsole } from './serial-console.js'
+
+export interface OrderParts {
+  readonly id: string
+  readonly qemu: QemuProcess
+  readonly files: MachineFiles
+  readonly condition: GuestCondition
+  readonly serial: SerialConsole
+  readonly definition: () => MachineDefinition
+  readonly isMoving: () => boolean
+  /** Present if the machine is durable. It resolves when the keepers have all writes so far. */
+  readonly gate: (() => Promise<void> | undefined) | undefined
+}
+
+type Order = NonNullable<HostedWorkload['orders']>[string]
+
+const Reboot = v.object({ timeoutMs: v.number() })
+const Growth = v.object({ disk: v.number(), sizeBytes: v.number() })
+const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
+const Typed = v.object({ data: v.string() })
+
+/** What a running machine can be told. The orders that change it exclude each other, and a move. */
+export class GuestOrders {
+  readonly table: Readonly<Record<string, Order>>
+  readonly #parts: OrderParts
+  #busyWith: string | undefined
+
+  constructor(parts: OrderParts) {
+    this.#parts = parts
+    const { qmp } = parts.qemu
+    const isImage = isImageName(parts.definition().name)
+    const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
+    this.table = {
+      ...(isImage && imageOrders(parts, (work) => this.#change('taking its env', work))),
+      ...(isImage && { kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await kill(signal) }) }),
+      pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
+      resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),
+      'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
+      reboot: (args, signal) =>
+        this.#change('rebooting', async () => ({
+          isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal, isImage ? kill : undefined),
+        })),
+      'grow-disk': (args) =>
+        this.#change('being given a larger disk', async () => {
+          const { disk, sizeBytes } = v.parse(Growth, args)
+          return { sizeBytes: await growDisk(qmp, parts.definition(), disk, sizeBytes) }
+        }),
+      async 'console.read'(args, signal) {
+        const { from, waitMs } = v.parse(Read, args)
+        const { bytes, position } = await parts.serial.read(from, waitMs, signal)
+        return { data: bytes.toString('base64'), position, next: position + bytes.length }
+      },
+      async 'console.type'(args) {
+        // The keys would wait in a socket, which no move takes along.
+        await parts.condition.look()
+        const { name } = parts.condition.current ?? {}
+        if (name !== undefined)
+          throw machineError('ERR_MACHINE_STATE', `${parts.id} stands still (${name}), so nothing was typed: let it run first`)
+        await parts.serial.type(Buffer.from(v.parse(Typed, args).data, 'base64'))
+        return null
+      },
+    }
+  }
+
+  /** @throws `ERR_MACHINE_STATE`, which is retryable, while an order is being carried out */
+  requireIdle(): void {
+    if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
+  }
+
+  async #change(what: string, work: () => Promise<object>): Promise<object> {
+    this.requireIdle()
+    if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
+    this.#busyWith = what
+    try {
+      const result = await work()
+      // QEMU may have ended meanwhile, since the guest has shut down.
+      return { ...result, condition: await this.#parts.condition.look().catch(() => 'shutdown') }
+    } finally {
+      this.#busyWith = undefined
+    }
+  }
+
+  #busy(what: string): DwcpError {
+    return new DwcpError('ERR_MACHINE_STATE', `${this.#parts.id} is ${what}: try again when that is over`, { retryable: true })
+  }
+}

@@ -1,0 +1,112 @@
+import { mkdirSync } from 'node:fs'
+import { resolve } from 'node:path'
+import { disposable } from '@dwcp/base'
+import type { WorkloadId } from '@dwcp/interface'
+import type { MachineDefinition } from './definition.js'
+import { differs, machineError } from './errors.js'
+import { inspectHost, isBefore, type MachineHost } from './host.js'
+import { definitionOf } from './image-definition.js'
+import { MachineFiles, machineDirectory } from './machine-files.js'
+import { MachineSwitch } from './machine-switch.js'
+import { type Launch, livingPid } from './qemu-process.js'
+import { asSent, asStored } from './recorded-settings.js'
+
+/** Under emulation, QEMU before 9.0 loses writes during a migration if the memory is a multiple of this. */
+const CORRUPTED_MULTIPLE_BYTES = 256 << 10
+
+/** What a node has for machines: its definitions, its QEMU, and a directory for each machine. */
+export class MachineSite {
+  readonly directory: string
+  readonly network: MachineSwitch = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [])
+  readonly #definitions: string
+  readonly #claimed = new Set<WorkloadId>()
+  #host: Promise<MachineHost> = inspectHost()
+
+  constructor(definitions: string, directory: string) {
+    this.#definitions = resolve(definitions)
+    this.directory = resolve(directory)
+    mkdirSync(this.directory, { recursive: true, mode: 0o700 })
+  }
+
+  filesOf(id: WorkloadId): MachineFiles {
+    return new MachineFiles(machineDirectory(this.directory, id))
+  }
+
+  /** This node's definition of a name, as it is now. */
+  read(name: unknown): Promise<MachineDefinition> {
+    return definitionOf(this.#definitions, name)
+  }
+
+  /** Keeps others out of a machine's directory until its QEMU has been handed to the node, or has ended. */
+  claim(id: WorkloadId): Disposable {
+    const pid = livingPid(this.filesOf(id))
+    if (this.#claimed.has(id) || pid !== undefined)
+      throw machineError(
+        'ERR_MACHINE_DISKS',
+        `a machine named ${id} is starting, arriving or running here${pid ? ` (process ${pid})` : ''}`,
+      )
+    this.#claimed.add(id)
+    let isHeld = true
+    return disposable(() => {
+      if (isHeld) this.#claimed.delete(id)
+      isHeld = false
+    })
+  }
+
+  /**
+   * Decides how a definition runs here.
+   *
+   * @param source - What an arriving machine runs with. It can only choose among what this QEMU lists and the definition allows.
+   */
+  async plan(name: unknown, source?: Readonly<Record<string, string>>): Promise<Launch> {
+    const read = await this.read(name)
+    const definition = source === undefined ? read : asSent(read, source)
+    const { file } = definition
+    const host = await this.#hostWith(source?.['type'] ?? definition.type)
+    if (host.problem !== undefined) throw machineError('ERR_MACHINE_HOST', host.problem)
+    const [defined] = Object.entries(host.types).flatMap(([alias, type]) => (alias === definition.type ? [type] : []))
+    if (defined === undefined)
+      throw machineError(
+        'ERR_MACHINE_DEFINITION',
+        `${file}: "type" is ${definition.type}, which QEMU ${host.version} does not have; try "pc" or "q35"`,
+      )
+    const type = source?.['type'] ?? defined
+    if (!Object.values(host.types).includes(type)) {
+      const advice = 'upgrade QEMU there, or start the machine with a "type" that both have'
+      throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on the target does not have the machine type ${type}: ${advice}`)
+    }
+    // An alias such as "pc" allows each version of its family.
+    if (defined === definition.type ? type !== defined : familyOf(type) !== familyOf(defined))
+      throw differs(file, 'the machine type is', defined, type)
+    const allowed = definition.accelerator === 'auto' ? [host.accelerator, 'tcg'] : [definition.accelerator]
+    const accelerator = source?.['accelerator'] ?? allowed[0] ?? 'tcg'
+    if (accelerator === 'kvm' && host.whyNoKvm !== undefined)
+      throw machineError('ERR_MACHINE_HOST', `${definition.name} needs KVM, which this node lacks: ${host.whyNoKvm}`)
+    if (!allowed.some((each) => each === accelerator)) throw differs(file, '"accelerator" is', allowed[0], accelerator)
+    if (accelerator === 'tcg' && isBefore(host.version ?? '0', '9.0') && definition.memory % CORRUPTED_MULTIPLE_BYTES === 0) {
+      const advice = `add 8 KiB ("memory": "${definition.memory / 1024 + 8}KiB"), or install QEMU 9.0 or later`
+      throw machineError(
+        'ERR_MACHINE_HOST',
+        `${file}: under emulation, QEMU ${host.version} corrupts memory of this size when it moves: ${advice}`,
+      )
+    }
+    return { definition, type, accelerator, isIncoming: source !== undefined }
+  }
+
+  /** Decides how the machine of a name runs here, with what its disks and its former run have settled. */
+  async planFor(id: WorkloadId, name: unknown): Promise<Launch> {
+    const launch = await this.plan(name)
+    return { ...launch, definition: await asStored(launch.definition, this.filesOf(id)) }
+  }
+
+  /** Asks QEMU again only where the last answer would lead to a refusal, since it may have been installed or upgraded meanwhile. */
+  async #hostWith(type: string): Promise<MachineHost> {
+    const host = await this.#host
+    if (host.problem !== undefined || !Object.hasOwn(host.types, type) || isBefore(host.version ?? '0', '9.0')) this.#host = inspectHost()
+    return this.#host
+  }
+}
+
+function familyOf(type: string): string {
+  return /^pc-[^-]+/.exec(type)?.[0] ?? type
+}

@@ -1,0 +1,125 @@
+import { randomUUID } from 'node:crypto'
+import type { Socket } from 'node:net'
+import { disposable } from '@dwcp/base'
+import type { PageSource } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { nbdSource } from '@dwcp/native-rdma/pipe'
+import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
+import { protocolError } from '../../replication/messages.js'
+import { type DiskStatus, granularityFor } from '../disks/disk-bitmaps.js'
+import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { type DiskRange, diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { PAGE_BYTES } from '../stream/stream-format.js'
+import type { DiskWrite } from './changes.js'
+import { BLOCK_BYTES, type BlockHashes, HASH_BYTES, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
+
+/** Begins the names of the bitmaps and exports with which a keeper catches up. */
+export const CATCH_UP_PREFIX = 'dwcp-catch-up-'
+
+/** Pages that a pipe is to read and send before the next read begins. */
+interface PipedRead {
+  readonly pipe: PeerPipe
+  readonly disk: number
+  readonly source: PageSource
+  readonly pages: Uint32Array
+}
+
+type Reads = AsyncGenerator<readonly DiskWrite[] | PipedRead, void, undefined>
+
+export interface MissingParts {
+  readonly qemu: QemuProcess
+  readonly disks: readonly DiskStatus[]
+  /** A bitmap that has all places in which the keeper's copy may differ. Without one, the copies are compared. */
+  readonly since: string | undefined
+  readonly askHashes: (disk: number, fromBytes: number) => Promise<BlockHashes>
+  /** Gives the pipe to the keeper, if there can be one. */
+  readonly pipe: () => Promise<PeerPipe | undefined>
+  readonly signal: AbortSignal
+}
+
+const ZEROS = Buffer.alloc(BLOCK_BYTES)
+/** The guest's writes are held while a pipe reads, so it gets only 8 MiB at a time. */
+const PIPED_PAGES = 2048
+
+/**
+ * Reads from a running guest's disks what a keeper lacks, and yields the result of each read before it begins the next. The result mixes
+ * moments. It becomes one moment if all writes of the guest from before the first read on are put between and after the reads.
+ */
+export async function* missingWrites(parts: MissingParts): Reads {
+  for (const [index, disk] of parts.disks.entries()) {
+    if (parts.since === undefined) yield* compared(parts, index, disk)
+    else if (disk.writtenBytes.get(parts.since) !== 0) yield* written(parts, index, disk)
+  }
+}
+
+async function* written({ qemu, signal, since }: MissingParts, disk: number, { node, sizeBytes }: DiskStatus): Reads {
+  const name = `${CATCH_UP_PREFIX}${randomUUID()}`
+  const add = { type: 'block-dirty-bitmap-add', data: { node, name, granularity: granularityFor(sizeBytes), disabled: true } }
+  await qemu.qmp.call('transaction', {
+    actions: [add, { type: 'block-dirty-bitmap-merge', data: { node, target: name, bitmaps: [since] } }],
+  })
+  try {
+    await using _export = await exportDisk(qemu, { id: name, node, bitmaps: [name] })
+    using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), name, `qemu:dirty-bitmap:${name}`)
+    for await (const range of rangesOf(client, { isChosen: (flags) => (flags & 1) !== 0, stepBytes: PAGE_BYTES }, 0, sizeBytes))
+      yield blocksOf(disk, range, await readRange(client, range)).map(thinned)
+  } finally {
+    // Best effort: QEMU may have ended.
+    await qemu.qmp.call('block-dirty-bitmap-remove', { node, name }).catch(() => undefined)
+  }
+}
+
+async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingParts, disk: number, { node, sizeBytes }: DiskStatus): Reads {
+  const [name, hash] = [`${CATCH_UP_PREFIX}${randomUUID()}`, await loadHash()]
+  await using _export = await exportDisk(qemu, { id: name, node })
+  const connect = (): Promise<Socket> => qemu.connect(DISK_SOCKET, signal)
+  using client = await NbdClient.open(await connect(), name)
+  const sockets: Socket[] = []
+  using _sockets = disposable(() => {
+    for (const socket of sockets) socket.destroy()
+  })
+  const gathered: number[] = []
+  const piped = async (pipe: PeerPipe): Promise<PipedRead> => {
+    if (sockets.length === 0) sockets.push(...(await NbdClient.openForPipe(connect, name, pipe.threads)))
+    return { pipe, disk, source: nbdSource(sockets, diskRefusal), pages: Uint32Array.from(gathered.splice(0)) }
+  }
+  for (let fromBytes = 0; fromBytes < sizeBytes; ) {
+    const { endBytes, hashes, offsets, takesRuns } = await askHashes(disk, fromBytes)
+    const isOutside = (offset: number): boolean => offset < fromBytes || offset >= endBytes || offset % BLOCK_BYTES !== 0
+    if (endBytes <= fromBytes || endBytes > sizeBytes || offsets.some(isOutside)) throw protocolError('a keeper describes other blocks')
+    const theirs = new Map(offsets.map((offset, index) => [offset, hashes.subarray(index * HASH_BYTES, (index + 1) * HASH_BYTES)]))
+    const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> =>
+      blocksOf(disk, range, await readRange(client, range)).flatMap((block) => {
+        const their = theirs.get(block.offsetBytes)
+        theirs.delete(block.offsetBytes)
+        const isSame = their === undefined ? isZero(block.bytes) : Buffer.compare(their, hash.xxh3_128(block.bytes)) === 0
+        return isSame ? [] : [thinned(block)]
+      })
+    const isLacking = ({ lengthBytes, offsetBytes }: DiskRange): boolean => {
+      for (let at = 0; at < lengthBytes; at += BLOCK_BYTES) if (theirs.has(offsetBytes + at)) return false
+      return lengthBytes % PAGE_BYTES === 0
+    }
+    const pipe = takesRuns ? await openPipe() : undefined
+    for await (const range of rangesOf(client, WITH_DATA, fromBytes, endBytes)) {
+      if (pipe === undefined || !isLacking(range)) yield await differing(range)
+      else for (let at = 0; at < range.lengthBytes; at += PAGE_BYTES) gathered.push((range.offsetBytes + at) / PAGE_BYTES)
+      if (pipe !== undefined && gathered.length >= PIPED_PAGES) yield await piped(pipe)
+    }
+    if (pipe !== undefined && gathered.length > 0) yield await piped(pipe)
+    // These held no data here a moment ago, but the guest may have written to them since.
+    for (const offsetBytes of [...theirs.keys()])
+      yield await differing({ offsetBytes, lengthBytes: Math.min(BLOCK_BYTES, sizeBytes - offsetBytes) })
+    fromBytes = endBytes
+  }
+}
+
+function blocksOf(disk: number, { offsetBytes }: DiskRange, all: Buffer): readonly Required<DiskWrite>[] {
+  return Array.from({ length: Math.ceil(all.length / BLOCK_BYTES) }, (_, index) => {
+    const bytes = all.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES)
+    return { disk, offsetBytes: offsetBytes + index * BLOCK_BYTES, lengthBytes: bytes.length, bytes }
+  })
+}
+
+const isZero = (bytes: Uint8Array): boolean => ZEROS.subarray(0, bytes.length).equals(bytes)
+const thinned = ({ bytes, ...range }: Required<DiskWrite>): DiskWrite => (isZero(bytes) ? range : { ...range, bytes })

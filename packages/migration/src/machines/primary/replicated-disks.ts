@@ -1,0 +1,403 @@
+import { randomBytes, randomUUID } from 'node:crypto'
+import { Deferred, every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
+import type { AddDiskOptions, DurableSettings } from '@dwcp/interface'
+import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
+import { announcedRuns, type PeerPipe } from '../../engine/pages/peer-pipe.js'
+import { encodePipeRun } from '../../engine/pages/pipe-frame.js'
+import { frameHeader } from '../../engine/pages/state-framing.js'
+import type { Replica } from '../../replication/keeping.js'
+import type { StateDisk } from '../../replication/state-disk.js'
+import type { MachineDefinition } from '../definition.js'
+import { firstPassBytes, granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { lineageRequirements } from '../disks/lineage.js'
+import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import { diskNode, type QemuProcess } from '../qemu-process.js'
+import { CATCH_UP_BYTE, type Change, type DiskWrite, encodeChange } from './changes.js'
+import { writeCopyRecord } from './copy-record.js'
+import type { BlockHashes } from './disk-blocks.js'
+import { KeeperFeed } from './keeper-feed.js'
+import { CATCH_UP_PREFIX, type MissingParts, missingWrites } from './missing-writes.js'
+import { tapWrites } from './write-tap.js'
+
+/** Asks a keeper for the hashes of its copy, during the catch-up that has this token. */
+export type AskHashes = (
+  node: string,
+  question: { token: string; disk: number; fromBytes: number },
+  signal: AbortSignal,
+) => Promise<BlockHashes>
+
+interface ReplicaParts {
+  readonly record: MachineRecord
+  readonly settings: DurableSettings
+  readonly files: MachineFiles
+  readonly qemu: QemuProcess
+  readonly finished: Promise<HostedEnd>
+  /** What the definition of a keeper must agree with. */
+  readonly requirements: () => Promise<Readonly<Record<string, string>>>
+  readonly isMoving: () => boolean
+}
+
+/** The guest's writes wait while a keeper lacks more than this. */
+const WINDOW_BYTES = 16 << 20
+const TICK_MS = 250
+/** How often a new mark is set while the guest writes. A keeper that comes back gets what was written since its last one. */
+const MARK_TICKS = 20
+/** Marks have the form of the states that a move can build on. This tells them from the digests of transfers. */
+const MARK_PREFIX = 'xxh3-128:00000000'
+const MAX_REMEMBERED_KEEPERS = 8
+/** How long the last writes of a machine that ends may take to reach its keepers. */
+const LAST_WRITES_MS = 2_000
+
+/** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
+export class ReplicatedDisks implements Replica {
+  readonly id: string
+  readonly settings: DurableSettings
+  readonly finished: Promise<HostedEnd>
+  readonly #parts: ReplicaParts
+  readonly #definition: MachineDefinition
+  readonly #closing = new AbortController()
+  readonly #changed = new Notifier()
+  readonly #stores = new SerialQueue()
+  /** The keepers whose last catch-up has used a pipe and failed. */
+  readonly #failedPipes = new Set<string>()
+  readonly #feeds = new Map<string, { readonly feed: KeeperFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
+  /** The keepers that answers wait for, each with the token of its last demand. */
+  readonly #required = new Map<string, object>()
+  /** The last mark of each keeper, also of one that is away. */
+  readonly #marks = new Map<string, string>()
+  readonly #waiting: { readonly index: number; readonly passed: Deferred }[] = []
+  #lead: { readonly epoch: number; readonly askHashes: AskHashes } | undefined
+  #tap: { readonly signal: AbortSignal; readonly ready: Promise<void> } | undefined
+  #index = 0
+  #mark = ''
+  #hasWritten = false
+  #isOpen = false
+  #isShut = false
+  #isHeld = false
+  #isHandingOver = false
+
+  constructor(parts: ReplicaParts) {
+    this.id = parts.record.id
+    this.settings = parts.settings
+    this.finished = parts.finished
+    this.#parts = parts
+    this.#definition = parts.record.definition
+  }
+
+  /** @throws `ERR_MACHINE_STATE`, which is retryable, until this process has given the machine to its keepers */
+  requireOpen(): void {
+    if (!this.#isOpen) throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
+  }
+
+  /** Makes these disks this node's copy in an epoch. A second call does nothing. */
+  async begin(epoch: number, askHashes: AskHashes): Promise<void> {
+    if (this.#lead !== undefined) return
+    this.#lead = { epoch, askHashes }
+    await this.#store()
+    let ticks = 0
+    const timer = every(systemClock, TICK_MS, () => this.#tick(++ticks))
+    onAbort(this.#closing.signal, () => timer[Symbol.dispose]())
+  }
+
+  open(): void {
+    this.#isOpen = !this.#isShut
+    this.#release()
+  }
+
+  /**
+   * Resolves when all keepers have the writes so far, and have followed this owner since the call. A former owner therefore cannot even
+   * answer a read. Undefined if there is nothing to wait for.
+   */
+  readonly gate = (): Promise<void> | undefined => {
+    if (this.#closing.signal.aborted) return Promise.reject(this.#closing.signal.reason)
+    const index = ++this.#index
+    if (this.#waiting.length === 0 && index <= this.#safeIndex()) return undefined
+    const passed = new Deferred()
+    this.#waiting.push({ index, passed })
+    for (const { feed } of this.#feeds.values()) feed.hurry()
+    return passed.promise
+  }
+
+  durableStats(): ReturnType<Replica['durableStats']> {
+    return { state: 'running', unsafeBytes: this.#unsyncedBytes(), isStoppedForMove: this.#isHandingOver && this.#parts.isMoving() }
+  }
+
+  requireDisk(name: string): void {
+    this.#required.set(name, {})
+  }
+
+  async addDisk(name: string, disk: StateDisk, { content, onError }: AddDiskOptions): Promise<void> {
+    this.#feeds.get(name)?.ending.abort(this.#error('its link was replaced'))
+    const tap = this.#tapped()
+    const ending = new LinkedAbort(this.#closing.signal)
+    let lastIndex = Number.POSITIVE_INFINITY
+    // Until it has the writes that were answered without it, a keeper must not look newer than these disks.
+    let requiredIndex = Number.POSITIVE_INFINITY
+    const feed = new KeeperFeed({
+      disk,
+      index: () => Math.min(this.#index, lastIndex),
+      position: (index) => (index >= requiredIndex ? encodeChange({ kind: 'position', term: this.#epoch, index }) : undefined),
+      onSynced: (mark) => {
+        if (mark !== undefined) this.#remember(name, mark)
+        this.#release()
+      },
+      onError: (error) => ending.abort(error),
+    })
+    this.#feeds.set(name, { feed, ending, tap: tap.signal })
+    // The keeper still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
+    const tapEnd = onAbort(tap.signal, () => {
+      lastIndex = this.#index
+      void this.#flush([feed]).then(() => ending.abort(tap.signal.reason))
+    })
+    onAbort(ending.signal, () => {
+      tapEnd[Symbol.dispose]()
+      ending[Symbol.dispose]()
+      if (this.#feeds.get(name)?.feed === feed) this.#feeds.delete(name)
+      this.#changed.notify()
+      void this.#unlessEnding().then(() => onError?.(ending.signal.reason))
+    })
+    try {
+      await tap.ready
+      const mark = this.#mark
+      using reading = new LinkedAbort(ending.signal, tap.signal)
+      let opening: Promise<PeerPipe | undefined> | undefined
+      // After a catch-up with a pipe has failed, the next one goes without.
+      const pipe = async (): Promise<PeerPipe | undefined> => (this.#failedPipes.has(name) ? undefined : (opening ??= disk.openPipe?.()))
+      try {
+        await disk.checkpoint(this.#catchUp(name, feed, { theirMark: content?.checkpointDigest, pipe }, reading.signal), reading.signal)
+        this.#failedPipes.delete(name)
+      } catch (error) {
+        if (opening !== undefined) this.#failedPipes.add(name)
+        throw error
+      } finally {
+        void opening?.then((opened) => opened?.[Symbol.dispose]())
+      }
+      reading.signal.throwIfAborted()
+      this.#remember(name, mark)
+      this.requireDisk(name)
+      requiredIndex = this.#index
+      feed.start()
+      while (feed.syncedIndex < requiredIndex) await unlessAborted(ending.signal, this.#changed.wait())
+    } catch (error) {
+      ending.abort(error)
+      await this.#unlessEnding()
+      throw error
+    }
+  }
+
+  /** Answers go on without the keeper only when these disks are known to be ahead of its copy, which may be compared with them later. */
+  removeDisk(name: string): void {
+    this.#feeds.get(name)?.ending.abort(this.#error('its copy is not needed'))
+    const demand = this.#required.get(name)
+    const drop = async (): Promise<void> => {
+      while (
+        !(await this.#store().then(
+          () => true,
+          () => false,
+        ))
+      )
+        await sleep(systemClock, TICK_MS, this.#closing.signal)
+      if (this.#required.get(name) === demand) this.#required.delete(name)
+      this.#release()
+    }
+    // This fails only when the machine has ended.
+    if (demand !== undefined) drop().catch(() => undefined)
+  }
+
+  holdAnswers(isHeld: boolean): void {
+    this.#isHeld = isHeld
+    this.#release()
+  }
+
+  /** Gives the keepers the last writes of a guest that has stopped for a move, and the mark from which its target goes on. */
+  async handOver(digest: string, signal: AbortSignal): Promise<void> {
+    this.#isHandingOver = true
+    await this.#setMark(digest)
+    await unlessAborted(signal, Promise.resolve(this.gate()))
+  }
+
+  /** Lets the guest's writes go on without the keepers, so that QEMU can end. Nothing passes the gate any more. */
+  shut(): void {
+    this.#isShut = true
+    this.#isOpen = false
+    this.#changed.notify()
+  }
+
+  /** @param leftAs - The digest of the move after which the guest has stayed stopped. */
+  async close(leftAs?: string): Promise<void> {
+    this.shut()
+    await this.#flush([...this.#feeds.values()].map(({ feed }) => feed))
+    this.#closing.abort(this.#error('it no longer runs on this node'))
+    for (const { passed } of this.#waiting.splice(0)) passed.reject(this.#closing.signal.reason)
+    // Best effort: without the mark, this copy catches up by a comparison.
+    await (leftAs === undefined ? this.#stores.idle() : this.#store(leftAs).catch(() => undefined))
+  }
+
+  /** A keeper whose link fails is dropped. So the end of the machine must be known first, or it would cost the copies that boot it again. */
+  async #unlessEnding(): Promise<void> {
+    const isAlive = await this.#parts.qemu.qmp.status().then(
+      () => !this.#isShut,
+      () => false,
+    )
+    if (!isAlive) await this.finished
+  }
+
+  async #flush(feeds: readonly KeeperFeed[]): Promise<void> {
+    const isBehind = (): boolean =>
+      [...this.#feeds.values()].some(({ feed }) => feeds.includes(feed) && feed.isStarted && feed.unsyncedBytes > 0)
+    for (const feed of feeds) feed.hurry()
+    await this.#changed.until(() => !isBehind(), systemClock, LAST_WRITES_MS)
+  }
+
+  get #epoch(): number {
+    return this.#lead?.epoch ?? 0
+  }
+
+  /** The position is ahead of each that a keeper has, since a keeper that is level could be taken for a copy with all answers. */
+  #store(mark?: string): Promise<void> {
+    const { id, settings } = this
+    return this.#stores.run(() =>
+      writeCopyRecord(this.#parts.files, { id, settings, position: { term: this.#epoch, index: ++this.#index }, mark }),
+    )
+  }
+
+  /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
+  #tapped(): { readonly signal: AbortSignal; readonly ready: Promise<void> } {
+    if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
+    const { qemu } = this.#parts
+    const [ending, former] = [new LinkedAbort(this.#closing.signal), this.#tap?.ready]
+    const start = async (): Promise<void> => {
+      await former?.catch(() => undefined)
+      const left = [...((await readDisks(qemu.qmp, this.#definition))[0]?.writtenBytes.keys() ?? [])]
+      if (former === undefined)
+        await removeBitmaps(
+          qemu.qmp,
+          this.#definition,
+          left.filter((name) => name.startsWith(CATCH_UP_PREFIX)),
+        )
+      await tapWrites(qemu, this.#definition, (write) => this.#onWrite(write, ending.signal), ending)
+      await this.#setMark()
+    }
+    this.#tap = { signal: ending.signal, ready: start() }
+    this.#tap.ready.catch((error: unknown) => ending.abort(error))
+    onAbort(ending.signal, () => ending[Symbol.dispose]())
+    return this.#tap
+  }
+
+  #onWrite(write: DiskWrite, signal: AbortSignal): Promise<void> | undefined {
+    this.#hasWritten = true
+    this.#push({ kind: 'write', ...write })
+    const isFull = (): boolean => this.#isOpen && this.#unsyncedBytes() > WINDOW_BYTES
+    const wait = async (): Promise<void> => {
+      while (isFull()) await unlessAborted(signal, this.#changed.wait())
+    }
+    return isFull() ? wait() : undefined
+  }
+
+  #push(change: Change): void {
+    const index = ++this.#index
+    if (this.#feeds.size === 0) return
+    const queued = { index, bytes: encodeChange(change), ...(change.kind === 'mark' && { mark: change.mark }) }
+    for (const { feed, tap } of this.#feeds.values()) if (!tap.aborted) feed.push(queued)
+  }
+
+  async *#catchUp(
+    name: string,
+    feed: KeeperFeed,
+    { pipe, theirMark }: Pick<MissingParts, 'pipe'> & { readonly theirMark: string | undefined },
+    signal: AbortSignal,
+  ): AsyncGenerator<Uint8Array> {
+    const { files, qemu, record } = this.#parts
+    const definition = this.#definition
+    const framed = (batch: Uint8Array): readonly Uint8Array[] => [frameHeader(batch), batch]
+    const drained = (): readonly Uint8Array[] => {
+      this.#changed.notify()
+      return feed.drain().flatMap(framed)
+    }
+    const disks = await readDisks(qemu.qmp, definition)
+    const [since, token] = [knownStates(disks).find((state) => state === theirMark), randomUUID()]
+    const requires = {
+      definition: definition.name,
+      run: record.run,
+      ...(await this.#parts.requirements()),
+      ...(await lineageRequirements(files)),
+    }
+    yield Uint8Array.of(CATCH_UP_BYTE)
+    yield* framed(Buffer.from(JSON.stringify({ token, since, fileBytes: firstPassBytes(disks, undefined), requires })))
+    const askHashes = (disk: number, fromBytes: number): Promise<BlockHashes> =>
+      this.#lead?.askHashes(name, { token, disk, fromBytes }, signal) ?? Promise.reject(this.#error('it has not begun'))
+    for await (const read of missingWrites({ qemu, disks, since, askHashes, pipe, signal })) {
+      if ('pipe' in read) {
+        const run = { region: read.disk, lengthBytes: disks[read.disk]?.sizeBytes ?? 0, usesBaseline: false }
+        yield* announcedRuns(read.pipe, read, framed(encodePipeRun(run)))
+      } else yield* framed(Buffer.concat(read.map((write) => encodeChange({ kind: 'write', ...write }))))
+      yield* drained()
+    }
+    // A write that the tap has missed would be in no stream.
+    signal.throwIfAborted()
+    yield* [...drained(), ...framed(encodeChange({ kind: 'mark', mark: this.#mark }))]
+  }
+
+  #tick(ticks: number): void {
+    for (const { feed } of this.#feeds.values()) if (feed.unsyncedBytes > 0) feed.hurry()
+    // A move builds on the bitmaps that there were when it began.
+    if (this.#parts.isMoving()) return
+    this.#isHandingOver = false
+    if (ticks % MARK_TICKS !== 0 || !this.#hasWritten || !this.#isOpen || this.#unsyncedBytes() > WINDOW_BYTES / 2) return
+    // Best effort: an older mark only makes a keeper fetch more.
+    this.#setMark()
+      .then(() => this.#pruneMarks())
+      .catch(() => undefined)
+  }
+
+  /** The transaction waits for the writes that are under way, so each one is either before the mark or in its bitmap. */
+  async #setMark(mark = `${MARK_PREFIX}${randomBytes(12).toString('hex')}`): Promise<void> {
+    this.#hasWritten = false
+    const actions = this.#definition.disks.map(({ size }, index) => ({
+      type: 'block-dirty-bitmap-add',
+      data: { node: diskNode(index), name: mark, granularity: granularityFor(size) },
+    }))
+    await this.#parts.qemu.qmp.call('transaction', { actions })
+    this.#mark = mark
+    this.#push({ kind: 'mark', mark })
+  }
+
+  async #pruneMarks(): Promise<void> {
+    const { qmp } = this.#parts.qemu
+    if ([...this.#feeds.values()].some(({ feed }) => !feed.isStarted)) return
+    const older = knownStates(await readDisks(qmp, this.#definition))
+      .filter((state) => state.startsWith(MARK_PREFIX))
+      .slice(2)
+    const used = new Set(this.#marks.values())
+    await removeBitmaps(
+      qmp,
+      this.#definition,
+      older.filter((mark) => !used.has(mark)),
+    )
+  }
+
+  #remember(name: string, mark: string): void {
+    this.#marks.delete(name)
+    this.#marks.set(name, mark)
+    for (const oldest of [...this.#marks.keys()].slice(0, -MAX_REMEMBERED_KEEPERS)) this.#marks.delete(oldest)
+  }
+
+  #safeIndex(): number {
+    if (!this.#isOpen || this.#isHeld) return -1
+    return Math.min(...[...this.#required.keys()].map((name) => this.#feeds.get(name)?.feed.syncedIndex ?? -1))
+  }
+
+  #unsyncedBytes(): number {
+    return Math.max(0, ...[...this.#feeds.values()].map(({ feed }) => feed.unsyncedBytes))
+  }
+
+  #release(): void {
+    const safeIndex = this.#safeIndex()
+    while (this.#waiting[0] !== undefined && this.#waiting[0].index <= safeIndex) this.#waiting.shift()?.passed.resolve()
+    this.#changed.notify()
+  }
+
+  #error(reason: string): DwcpError {
+    return new DwcpError('ERR_MIGRATION_CANCELLED', `${this.id} is not copied to a keeper: ${reason}`)
+  }
+}

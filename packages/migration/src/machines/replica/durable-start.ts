@@ -1,0 +1,42 @@
+// What a start does beside the usual if its machine is durable, or was so.
+
+import type { WorkloadSpec } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
+import { requireSameBases } from '../disks/disk-images.js'
+import { readDrives } from '../disks/open-drives.js'
+import { asDurable, hasBase, notDurable } from '../durable-definition.js'
+import { runTool } from '../host.js'
+import type { MachineFiles } from '../machine-files.js'
+import { removeCopyRecord } from '../primary/copy-record.js'
+import type { Launch } from '../qemu-process.js'
+import type { Qmp } from '../qmp.js'
+
+const FromCopy = v.object({ isKept: v.literal(true) })
+
+/** The spec alone says whether the machine is durable from now on. */
+export function planDurability(launch: Launch, spec: WorkloadSpec): Launch {
+  const settings = v.parse(v.optional(v.looseObject({})), spec['durable'])
+  const { durable: _former, ...definition } = launch.definition
+  return { ...launch, definition: settings === undefined ? definition : asDurable(definition, settings) }
+}
+
+/** Readies the disks that are there. Call this before the machine's record is written anew. */
+export async function prepareDurability(files: MachineFiles, definition: MachineDefinition, spec: WorkloadSpec): Promise<void> {
+  if (!v.is(FromCopy, spec['boot'])) await removeCopyRecord(files)
+  if (!definition.isFlat) return
+  for (const path of files.disksOf(definition).filter((each) => files.presentDisks().includes(each))) {
+    if (!(await hasBase(path))) continue
+    await requireSameBases(files, (await files.readRecord()).definition)
+    await runTool('qemu-img', ['rebase', '-q', '-f', 'qcow2', '-b', '', path])
+  }
+}
+
+/** @throws `ERR_MACHINE_DEFINITION` if a durable machine has a writable drive of which keepers would get no copy */
+export async function requireKeptDrives(qmp: Qmp, definition: MachineDefinition): Promise<void> {
+  if (definition.durable === undefined) return
+  const drive = (await readDrives(qmp, definition)).find(({ isReadOnly, kind }) => kind !== 'disk' && !isReadOnly)
+  if (drive === undefined) return
+  const advice = drive.kind === 'flash' ? 'use "firmware": "uefi" instead' : 'list it among the "disks"'
+  throw notDurable(definition, `its keepers would get no copy of ${drive.image.filename}, to which it writes: ${advice}`)
+}

@@ -1,0 +1,354 @@
+import { existsSync } from 'node:fs'
+import { readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { codeOf, messageOf, SerialQueue, syncDirectory } from '@dwcp/base'
+import type { LogRecord } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
+import { decodePipeRun } from '../../engine/pages/pipe-frame.js'
+import { readFrames } from '../../engine/pages/state-framing.js'
+import { Count } from '../../engine/parser.js'
+import { protocolError } from '../../replication/messages.js'
+import type { StateDisk } from '../../replication/state-disk.js'
+import { createDisks, growDisks } from '../disks/disk-images.js'
+import { arrivingLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
+import { inspectOldCopy } from '../disks/old-copy.js'
+import { hasBase } from '../durable-definition.js'
+import { machineError } from '../errors.js'
+import { MachineFiles } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import { MAX_BATCH_BYTES } from '../primary/changes.js'
+import { type CopyRecord, readCopyRecord, removeCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
+import type { BlockHashes } from '../primary/disk-blocks.js'
+import { livingPid } from '../qemu-process.js'
+import { sizeOfDisk } from '../recorded-settings.js'
+import { requirementsOf, requireSameDefinition } from '../running/requirements.js'
+import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
+
+const Head = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ token: v.string(), since: v.optional(v.string()), fileBytes: Count, requires: v.record(v.string(), v.string()) }),
+)
+
+/**
+ * This node's copy of one durable machine. Disks that have run here are in the machine's directory. Those that an owner writes to are in
+ * `<directory>.kept`, so that the machine can arrive beside them. One rename turns either into the other.
+ */
+export class KeptCopy implements StateDisk {
+  /** As it was last read or written. */
+  record: CopyRecord | undefined
+  /** The token of the catch-up that is under way. */
+  token: string | undefined
+  readonly #site: MachineSite
+  readonly #id: string
+  readonly #own: MachineFiles
+  readonly #kept: MachineFiles
+  readonly #journal: string
+  readonly #turns = new SerialQueue()
+  #open: OpenCopy | undefined
+  /** The number of the last batch since a catch-up. Undefined while another catch-up is needed. */
+  #sequence: number | undefined
+  /** The room that the owner's disks took when the last catch-up began. */
+  #ownerBytes = 0
+  /** The definitions that were last found to agree. Comparing them may start QEMU, so it is not repeated. */
+  #agreed = ''
+
+  constructor(site: MachineSite, id: string) {
+    this.#site = site
+    this.#id = id
+    this.#own = site.filesOf(id)
+    this.#kept = new MachineFiles(`${this.#own.directory}.kept`)
+    this.#journal = join(this.#kept.directory, 'kept.journal')
+  }
+
+  /** Whether a QEMU has these disks, and so they cannot have come back from a snapshot. */
+  get isRunning(): boolean {
+    return livingPid(this.#own) !== undefined
+  }
+
+  /** A copy that has lost a disk, or cannot be read, is not whole. */
+  read(): Promise<CopyRecord | undefined> {
+    return this.#inTurn(async () => {
+      const own = await readCopyRecord(this.#own)
+      if (own === undefined && existsSync(this.#journal) && this.#open === undefined) await this.#opened().catch(() => undefined)
+      const record = own ?? this.#open?.record ?? (await readCopyRecord(this.#kept))
+      const files = own === undefined ? this.#kept : this.#own
+      const isUnread = own === undefined && this.#open === undefined && existsSync(this.#journal)
+      const isWhole = !isUnread && (await files.missingDisks()).length === 0
+      this.record = record && (isWhole ? record : { ...record, position: undefined })
+      return this.record
+    })
+  }
+
+  /** Compares this node's definition with the one for which the copy was made. */
+  async whyUnfit(): Promise<string | undefined> {
+    // The directory may be changing its name.
+    const made = await this.#kept.readRecord().catch(() => this.#own.readRecord().catch(() => undefined))
+    if (made === undefined) return undefined
+    try {
+      const { name } = made.definition
+      const both = JSON.stringify([made.definition, await this.#site.read(name)])
+      if (both === this.#agreed) return undefined
+      const requires = await requirementsOf(made.definition)
+      await requireSameDefinition((await this.#site.plan(name, requires)).definition, requires)
+      this.#agreed = both
+      return undefined
+    } catch (error) {
+      return messageOf(error)
+    }
+  }
+
+  append(records: readonly LogRecord[]): Promise<void> {
+    const [record] = records
+    const logged = this.#inTurn(async () => {
+      if (this.#open === undefined || records.length !== 1 || record?.index !== (this.#sequence ?? Number.NaN) + 1)
+        throw protocolError('a batch of writes does not follow the last one')
+      if (record.data.length > MAX_BATCH_BYTES) throw protocolError('a batch of writes is too long')
+      this.#sequence = record.index
+      if (record.data.length > 0) await this.#open.log(record.data)
+    })
+    // The owner does not wait for this. After a failure its next batch is refused, and the journal is repeated.
+    this.#inTurn(async () => record && this.#open?.apply(record.data)).catch(() => undefined)
+    return logged
+  }
+
+  async checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void> {
+    let copy: OpenCopy | undefined
+    const step = (work: (open: OpenCopy) => Promise<void>): Promise<void> =>
+      this.#inTurn(async () => {
+        signal?.throwIfAborted()
+        if (copy === undefined || copy !== this.#open) throw protocolError('a catch-up has no copy to write to')
+        await work(copy)
+      })
+    try {
+      for await (const frame of readFrames(withoutFirstByte(bytes), MAX_BATCH_BYTES)) {
+        const run = decodePipeRun(frame)
+        if (copy !== undefined) await step((open) => (run ? open.receive(run.region, receive) : open.stage(frame)))
+        else copy = await this.#inTurn(() => this.#prepare(v.parse(Head, Buffer.from(frame).toString())))
+      }
+      await step(async (open) => {
+        // Once it is committed, the copy cannot boot until all of it fits into the disks.
+        if (open.record.position !== undefined) await this.#requireRoom(0)
+        await open.commit()
+        this.record = open.record
+        this.#sequence = 0
+      })
+    } catch (error) {
+      await this.close()
+      throw error
+    } finally {
+      this.token = undefined
+    }
+  }
+
+  hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
+    return this.#inTurn(async () => this.#open?.hashes(disk, fromBytes) ?? Promise.reject(protocolError('no catch-up is under way')))
+  }
+
+  /** Deletes the copy that was kept for another owner, since the machine's directory has newer disks. */
+  dropKept(): Promise<void> {
+    return this.#inTurn(async () => {
+      await this.#close()
+      await remove(this.#kept)
+    })
+  }
+
+  /** Puts the copy into the machine's directory. @returns its lineage */
+  bringBack(): Promise<Lineage | undefined> {
+    return this.#inTurn(async () => {
+      if ((await readCopyRecord(this.#own)) === undefined) {
+        await (await this.#opened()).settle()
+        await this.#close()
+        using _claim = this.#site.claim(this.#id)
+        // Only an arrival that has failed can have left disks there.
+        await inspectOldCopy(this.#own, this.#id, (await this.#own.readMark())?.run)
+        await replace(this.#own, this.#kept)
+      }
+      // The disks change from now on, so no bitmap of another QEMU has their differences.
+      const record = await readCopyRecord(this.#own)
+      if (record !== undefined) await writeCopyRecord(this.#own, { ...record, mark: undefined })
+      return readLineage(this.#own)
+    })
+  }
+
+  setAside(): Promise<void> {
+    return this.#inTurn(() => this.#setAside())
+  }
+
+  retire(isOwner: boolean): Promise<void> {
+    return this.#inTurn(async () => {
+      const hasRunHere = (await readCopyRecord(this.#own)) !== undefined
+      if (hasRunHere) {
+        if (!isOwner && (await this.#own.readMark()) === undefined) await this.#own.markAsCopy(undefined)
+        await removeCopyRecord(this.#own)
+      }
+      const isWhole = (await readCopyRecord(this.#kept))?.position !== undefined
+      if (isWhole && !hasRunHere && !this.isRunning && (await this.#mayReplaceOwn())) {
+        // It may be the last copy, so its disks stay even if its journal is damaged.
+        const mark = (await this.#settled())?.record.mark
+        await this.#close()
+        using _claim = this.#site.claim(this.#id)
+        await this.#kept.markAsCopy(mark)
+        await rm(this.#journal, { force: true })
+        await replace(this.#own, this.#kept)
+        await removeCopyRecord(this.#own)
+      } else await this.#close().then(() => remove(this.#kept))
+      this.record = undefined
+    })
+  }
+
+  close(): Promise<void> {
+    return this.#turns.run(() => this.#close())
+  }
+
+  /** Checks that this node could boot the machine, and makes disks of the right sizes. */
+  async #prepare({ fileBytes, requires, since, token }: v.InferOutput<typeof Head>): Promise<OpenCopy> {
+    const [id, kept] = [this.#id, this.#kept]
+    const { definition } = await this.#site.plan(requires['definition'], requires)
+    const { durable: settings } = definition
+    if (settings === undefined) throw protocolError('the machine is not durable')
+    await requireSameDefinition(definition, requires)
+    const arriving = arrivingLineage({ workload: id, kind: 'qemu', version: 0, regions: [], requires })
+    const lineage = { ...arriving, generation: arriving.generation - 1 }
+    const paths = kept.disksOf(definition)
+    await this.#setAside()
+    this.#ownerBytes = fileBytes
+    await this.#requireRoom(JOURNAL_BYTES)
+    await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
+    // The journal is about the disks as they are now.
+    let record = (await readCopyRecord(kept))?.position && (await this.#settled())?.record
+    const sizes = await Promise.all(paths.map(sizeOfDisk))
+    const isSameLayout = String(await kept.definedDisks()) === String(paths) && definition.disks.every(({ size }, at) => size === sizes[at])
+    if (record === undefined || !isSameLayout || (await readLineage(kept))?.identity !== lineage.identity) {
+      await this.#close()
+      await kept.create()
+      record = { id, settings }
+      await writeCopyRecord(kept, record)
+      await kept.writeMark({ disks: 'copy', isArriving: true })
+      await rm(this.#journal, { force: true })
+      // Other disks stay, since each block that they have right spares its bytes.
+      for (const path of kept.presentDisks())
+        if ((await sizeOfDisk(path)) > (definition.disks[paths.indexOf(path)]?.size ?? 0) || (await hasBase(path))) await rm(path)
+      await createDisks(kept, definition, true)
+      await growDisks(kept, definition)
+    }
+    if (since !== undefined && since !== record.mark) throw protocolError('the catch-up builds on another copy than this node has')
+    if ((await kept.readMark())?.isArriving !== true) await kept.writeMark({ disks: 'copy', isArriving: true })
+    await Promise.all([kept.writeRecord({ id, run: requires['run'] ?? '', definition }), writeLineage(kept, lineage)])
+    const open = await this.#opened()
+    open.record = { ...open.record, settings }
+    this.record = open.record
+    this.#sequence = undefined
+    this.token = token
+    return open
+  }
+
+  /** Builds on the disks that the machine has left here earlier. It refuses those that an arrival would refuse. */
+  async #takeOldCopy(record: CopyRecord, { generation, identity, replaces }: Lineage, run: string | undefined): Promise<void> {
+    if (!this.#own.hasDisks || (await readCopyRecord(this.#kept))?.position !== undefined) return
+    using _claim = this.#site.claim(this.#id)
+    const [mark, old] = await Promise.all([this.#own.readMark(), readLineage(this.#own)])
+    // A crash can leave the outcome of a move unmarked. The same disks now come from their owner, so they went on there.
+    await inspectOldCopy(this.#own, this.#id, old?.identity === identity && old.generation <= generation ? mark?.run : run)
+    if (old !== undefined && old.identity !== identity && replaces.includes(old.identity))
+      throw machineError(
+        'ERR_MACHINE_DISKS',
+        `it has a copy of disks that ${this.#id} has given up: dwcp delete-disks ${this.#id} --on <node>`,
+      )
+    await this.#close()
+    // Without a record, a crash would leave a directory that nothing deletes.
+    await writeCopyRecord(this.#own, record)
+    await replace(this.#kept, this.#own)
+  }
+
+  /** Whether the machine's directory has no disks, or only such as an arrival could overwrite. */
+  #mayReplaceOwn(): Promise<boolean> {
+    return inspectOldCopy(this.#own, this.#id, undefined).then(
+      () => true,
+      () => false,
+    )
+  }
+
+  /** A copy that filled the disk would stop this node's part in the group. @throws `ERR_MACHINE_NO_ROOM` */
+  async #requireRoom(spareBytes: number): Promise<void> {
+    const { directory } = this.#site
+    const { bavail, bsize } = await statfs(directory)
+    const [kept, own] = await Promise.all([roomOf(this.#kept), roomOf(this.#own)])
+    const neededBytes = Math.max(0, this.#ownerBytes - Math.max(kept, own)) + spareBytes
+    if (neededBytes <= bavail * bsize) return
+    const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
+    const message = `it needs ${mib(neededBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`
+    throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for a copy of ${this.#id}: ${message}`)
+  }
+
+  /** The copy with an empty journal. Undefined if it is damaged. @throws `ERR_MACHINE_NO_ROOM`, since a full disk damages nothing */
+  async #settled(): Promise<OpenCopy | undefined> {
+    try {
+      const copy = await this.#opened()
+      await copy.settle()
+      return copy
+    } catch {
+      await this.#close()
+      await this.#requireRoom(JOURNAL_BYTES)
+      return undefined
+    }
+  }
+
+  async #setAside(): Promise<void> {
+    if ((await readCopyRecord(this.#own)) === undefined) return
+    using _claim = this.#site.claim(this.#id)
+    await this.#close()
+    await replace(this.#kept, this.#own)
+  }
+
+  async #opened(): Promise<OpenCopy> {
+    if (this.#open !== undefined) return this.#open
+    const record = await readCopyRecord(this.#kept)
+    if (record === undefined) throw machineError('ERR_MACHINE_DISKS', `this node has no copy of ${this.#id}`)
+    this.#open = await OpenCopy.open(this.#kept, record)
+    return this.#open
+  }
+
+  async #close(): Promise<void> {
+    await this.#open?.close()
+    this.#open = undefined
+    this.#sequence = undefined
+  }
+
+  /** After a failure it is not known what the disks have, so they are opened again from the journal. */
+  #inTurn<T>(work: () => Promise<T>): Promise<T> {
+    return this.#turns.run(() => work().catch((error: unknown) => this.#close().then(() => Promise.reject(error))))
+  }
+}
+
+async function roomOf(files: MachineFiles): Promise<number> {
+  return (await Promise.all(files.presentDisks().map((path) => stat(path)))).reduce((sum, { blocks }) => sum + blocks * 512, 0)
+}
+
+async function remove(files: MachineFiles): Promise<void> {
+  if (!existsSync(files.directory)) return
+  await removeCopyRecord(files)
+  await files.remove()
+}
+
+/** Gives a directory the name of another. The files that a user has put into that one stay under the name. */
+async function replace(old: MachineFiles, next: MachineFiles): Promise<void> {
+  await remove(old)
+  const left = await readdir(old.directory).catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)))
+  for (const name of left ?? []) {
+    const path = join(next.directory, name)
+    await rename(join(old.directory, name), existsSync(path) ? `${path}.${Date.now()}` : path)
+  }
+  if (left !== undefined) await rmdir(old.directory)
+  await rename(next.directory, old.directory)
+  await syncDirectory(dirname(old.directory))
+}
+
+async function* withoutFirstByte(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
+  let skipped = 1
+  for await (const piece of bytes) {
+    yield piece.subarray(skipped)
+    if (piece.length > 0) skipped = 0
+  }
+}

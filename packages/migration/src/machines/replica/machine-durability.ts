@@ -1,0 +1,107 @@
+import { readdir } from 'node:fs/promises'
+import { join } from 'node:path'
+import { sleep } from '@dwcp/base'
+import type { HostedWorkload, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Count } from '../../engine/parser.js'
+import { createRequestClient } from '../../engine/request-client.js'
+import type { CopyStore, Keeping } from '../../replication/keeping.js'
+import { protocolError } from '../../replication/messages.js'
+import { machineError } from '../errors.js'
+import { MachineFiles } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import { CATCH_UP_BYTE } from '../primary/changes.js'
+import { readCopyRecord } from '../primary/copy-record.js'
+import { BlockHashesSchema } from '../primary/disk-blocks.js'
+import { ReplicatedDisks } from '../primary/replicated-disks.js'
+import { KeptCopy } from './machine-copy.js'
+
+type Run = (spec: WorkloadSpec) => Promise<HostedWorkload>
+
+const CHANNEL = 'dwcp.kept-disks.1'
+const HASHES_TIMEOUT_MS = 50_000
+/** A question may overtake the head of its catch-up, and waits so many times for it. */
+const HEAD_POLLS = 1_000
+const POLL_MS = 10
+const Question = v.object({ workload: v.string(), token: v.string(), disk: Count, fromBytes: Count })
+
+/** What the driver of machines offers to the keepers of its node. */
+export function machineKeeping(site: MachineSite, run: Run): Keeping {
+  return {
+    open: (parts) => openCopies(site, run, parts),
+    async settingsOf(id) {
+      const record = await site
+        .filesOf(id)
+        .readRecord()
+        .catch(() => undefined)
+      return record?.definition.durable
+    },
+  }
+}
+
+async function openCopies(site: MachineSite, run: Run, { clock, transport }: Parameters<Keeping['open']>[0]): Promise<CopyStore> {
+  const copies = new Map<string, KeptCopy>()
+  const copyOf = (id: string): KeptCopy => {
+    const copy = copies.get(id) ?? new KeptCopy(site, id)
+    copies.set(id, copy)
+    return copy
+  }
+  for (const name of await readdir(site.directory)) {
+    const record = await readCopyRecord(new MachineFiles(join(site.directory, name)))
+    if (record !== undefined) copyOf(record.id).record = record
+  }
+  const requests = createRequestClient({
+    transport,
+    clock,
+    channel: CHANNEL,
+    maxRemembered: 64,
+    async answer(_from, question) {
+      const { disk, fromBytes, token, workload } = v.parse(Question, question)
+      for (let polls = 0; polls < HEAD_POLLS && copies.get(workload)?.token !== token; polls++) await sleep(clock, POLL_MS)
+      if (copies.get(workload)?.token !== token) throw protocolError('no such catch-up is under way')
+      return copyOf(workload).hashes(disk, fromBytes)
+    },
+  })
+  return {
+    list: () => [...copies.values()].flatMap((copy) => describe(copy) ?? []),
+    async find(id) {
+      const copy = copies.get(id)
+      await copy?.read()
+      const stored = copy && describe(copy)
+      return stored && { ...stored, isRunning: copy.isRunning }
+    },
+    disk: copyOf,
+    takes: (firstByte) => firstByte === CATCH_UP_BYTE,
+    async own({ id, replica }, epoch) {
+      if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
+      // Known from here on, so that a record on the disk is found even if the next step fails.
+      const copy = copyOf(id)
+      await replica.begin(epoch, async (node, question, signal) =>
+        v.parse(BlockHashesSchema, await requests.request(node, { ...question, workload: id }, { timeoutMs: HASHES_TIMEOUT_MS, signal })),
+      )
+      await copy.dropKept()
+      await copy.read()
+    },
+    async boot(id) {
+      const record = await copyOf(id).read()
+      const lineage = record?.position && (await copyOf(id).bringBack())
+      if (!record || !lineage) throw machineError('ERR_MACHINE_DISKS', `the copy of ${id} on this node is not whole`)
+      const boot = { replaces: [], isForced: true, ...(lineage.note !== undefined && { note: lineage.note }) }
+      return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isKept: true } })
+    },
+    whyUnfit: async (id) => copies.get(id)?.whyUnfit(),
+    setAside: async (id) => copies.get(id)?.setAside(),
+    retire: async (id, isOwner) => copies.get(id)?.retire(isOwner),
+    async [Symbol.asyncDispose]() {
+      requests[Symbol.dispose]()
+      await Promise.all([...copies.values()].map((copy) => copy.close()))
+    },
+  }
+}
+
+function describe({ record }: KeptCopy): StoredWorkload | undefined {
+  if (record === undefined) return undefined
+  const { id, mark = '', position, settings } = record
+  const content = position && { life: '', checkpointIndex: 0, checkpointDigest: mark, ends: [position] }
+  return { id, content, settings, program: undefined, outlivesNode: true }
+}

@@ -1,0 +1,217 @@
+import { spawn } from 'node:child_process'
+import { once } from 'node:events'
+import { existsSync } from 'node:fs'
+import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { connect, type Socket } from 'node:net'
+import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { syncDirectory } from '@dwcp/base'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { nbdSink } from '@dwcp/native-rdma/pipe'
+import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
+import { protocolError } from '../../replication/messages.js'
+import { machineError } from '../errors.js'
+import type { MachineFiles } from '../machine-files.js'
+import { decodeBatch } from '../primary/changes.js'
+import { type CopyRecord, writeCopyRecord } from '../primary/copy-record.js'
+import { type BlockHashes, hashBlocks } from '../primary/disk-blocks.js'
+import { sizeOfDisk } from '../recorded-settings.js'
+import { diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { reusedBuffers } from '../stream/socket-reader.js'
+import { readEntries, writeEntry } from './copy-journal.js'
+
+interface ServedDisk {
+  readonly client: NbdClient
+  readonly ended: Promise<unknown>
+}
+
+/** The journal is emptied at this length, which bounds what a restart repeats. */
+export const JOURNAL_BYTES: number = 32 << 20
+/** How long the server of an earlier process may take to let go of a disk. */
+const LOCK_WAIT_MS = 5_000
+/** This node's own connection to a disk, and one for each lane that a transport can open. */
+const MAX_CLIENTS = 65
+const POLL_MS = 4
+const SAID_CHARACTERS = 500
+
+/** A keeper's disks while it writes to them. Wait for each call before the next, and close it after any failure. */
+export class OpenCopy {
+  record: CopyRecord
+  readonly #files: MachineFiles
+  readonly #path: string
+  readonly #disks: ServedDisk[] = []
+  readonly #sizes: number[] = []
+  /** The connections of a pipe's threads, by disk. */
+  readonly #piped = new Map<number, Socket[]>()
+  #journal: FileHandle | undefined
+  #journalBytes = 0
+  #staged: FileHandle | undefined
+
+  private constructor(files: MachineFiles, record: CopyRecord) {
+    this.record = record
+    this.#files = files
+    this.#path = join(files.directory, 'kept.journal')
+  }
+
+  /** Opens the disks, and repeats what an earlier process has left in the journal. */
+  static async open(files: MachineFiles, record: CopyRecord): Promise<OpenCopy> {
+    const copy = new OpenCopy(files, record)
+    try {
+      await rm(`${copy.#path}.part`, { force: true })
+      for (const [index, path] of (await files.definedDisks()).entries()) {
+        copy.#sizes.push(await sizeOfDisk(path))
+        copy.#disks.push(await serveDisk(files, path, socketOf(index)))
+      }
+      if (existsSync(copy.#path)) await copy.#replay()
+      return copy
+    } catch (error) {
+      await copy.close()
+      throw error
+    }
+  }
+
+  /** Makes a batch safe. `apply` must follow. */
+  async log(batch: Uint8Array): Promise<void> {
+    decodeBatch(batch, this.#sizes)
+    if (this.#journal === undefined) {
+      this.#journal = await open(this.#path, 'a')
+      await syncDirectory(this.#files.directory)
+    }
+    await writeEntry(this.#journal, batch)
+    await this.#journal.datasync()
+    this.#journalBytes += batch.length
+  }
+
+  async apply(batch: Uint8Array): Promise<void> {
+    for (const change of decodeBatch(batch, this.#sizes)) {
+      if (change.kind === 'write') await this.#disks[change.disk]?.client.write([change])
+      else if (change.kind === 'mark') this.record = { ...this.record, mark: change.mark }
+      else this.record = { ...this.record, position: { term: change.term, index: change.index } }
+    }
+    if (this.#journalBytes >= JOURNAL_BYTES) await this.settle()
+  }
+
+  /** Takes a batch of a catch-up. A whole copy may be needed at any moment, so it changes only at `commit`. */
+  async stage(batch: Uint8Array): Promise<void> {
+    if (this.record.position === undefined) return this.apply(batch)
+    decodeBatch(batch, this.#sizes)
+    this.#staged ??= await open(`${this.#path}.part`, 'w')
+    if (batch.length > 0) await writeEntry(this.#staged, batch)
+  }
+
+  /** Takes a run of a catch-up. It bypasses the journal, so a whole copy refuses it. */
+  async receive(disk: number, receive: ReceiveRun | undefined): Promise<void> {
+    const sizeBytes = this.#sizes[disk]
+    if (receive === undefined || sizeBytes === undefined || this.record.position !== undefined)
+      throw protocolError('a run of the pipe does not fit the copy')
+    const sockets = this.#piped.get(disk) ?? []
+    this.#piped.set(disk, sockets)
+    await receive(async (threads) => {
+      while (sockets.length < threads) {
+        await using directory = await open(this.#files.directory, 'r')
+        sockets.push(...(await NbdClient.openForPipe(() => connectIn(directory, socketOf(disk)), '', 1)))
+      }
+      return nbdSink(sockets, sizeBytes, diskRefusal)
+    })
+  }
+
+  /** Ends a catch-up, which must have begun with an empty journal. */
+  async commit(): Promise<void> {
+    this.#closePiped()
+    if (this.#staged !== undefined) {
+      await this.#staged.datasync()
+      await this.#staged.close()
+      this.#staged = undefined
+      await rename(`${this.#path}.part`, this.#path)
+      await syncDirectory(this.#files.directory)
+    }
+    this.record = { ...this.record, position: this.record.position ?? { term: 0, index: 0 } }
+    await this.#replay()
+  }
+
+  /** Syncs the disks, and empties the journal. */
+  async settle(): Promise<void> {
+    await Promise.all(this.#disks.map(({ client }) => client.flush()))
+    await writeCopyRecord(this.#files, this.record)
+    await this.#journal?.close()
+    this.#journal = undefined
+    this.#journalBytes = 0
+    await rm(this.#path, { force: true })
+    await syncDirectory(this.#files.directory)
+  }
+
+  async hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
+    const client = this.#disks[disk]?.client
+    if (client === undefined) throw protocolError(`there is no disk ${disk}`)
+    const blocks = await hashBlocks(client, await loadHash(), fromBytes, this.#sizes[disk] ?? 0)
+    return { ...blocks, takesRuns: this.record.position === undefined }
+  }
+
+  /** Leaves the journal as it is, and resolves when no process has the disks open. */
+  async close(): Promise<void> {
+    this.#closePiped()
+    for (const { client } of this.#disks) client[Symbol.dispose]()
+    await Promise.allSettled([this.#journal?.close(), this.#staged?.close(), ...this.#disks.map(({ ended }) => ended)])
+    // Best effort: the next opening deletes it too. It may be what has filled the disk.
+    await rm(`${this.#path}.part`, { force: true }).catch(() => undefined)
+  }
+
+  #closePiped(): void {
+    for (const sockets of this.#piped.values()) for (const socket of sockets.splice(0)) socket.destroy()
+  }
+
+  async #replay(): Promise<void> {
+    for await (const batch of readEntries(this.#path)) await this.apply(batch)
+    await this.settle()
+  }
+}
+
+const socketOf = (disk: number): string => `kept${disk}.sock`
+
+/** The path of a socket may have only 107 bytes, so both sides reach the directory through a descriptor. */
+async function connectIn(directory: FileHandle, name: string): Promise<Socket> {
+  // Only a socket with buffers of its own stops reading when it is paused. Another one would take replies away from a pipe.
+  const socket: Socket = connect({ path: `/proc/self/fd/${directory.fd}/${name}`, onread: reusedBuffers(() => socket) })
+  await once(socket, 'connect')
+  return socket.pause()
+}
+
+/** Starts a qemu-nbd, which ends with its last client. */
+async function serveDisk(files: MachineFiles, path: string, name: string): Promise<ServedDisk> {
+  const directory = await open(files.directory, 'r')
+  const dial = async (): Promise<NbdClient> => NbdClient.open(await connectIn(directory, name), '')
+  const lateMs = performance.now() + LOCK_WAIT_MS
+  try {
+    // This ends a server that an earlier process has started and never used.
+    await dial().then(
+      (client) => client[Symbol.dispose](),
+      () => undefined,
+    )
+    // Repeats until it serves the disk, or LOCK_WAIT_MS are over.
+    for (;;) {
+      await rm(join(files.directory, name), { force: true })
+      const words = ['-f', 'qcow2', '--discard=unmap', `--shared=${MAX_CLIENTS}`, '-k', `/proc/self/fd/3/${name}`, path]
+      const child = spawn('qemu-nbd', words, { stdio: ['ignore', 'ignore', 'pipe', directory.fd] })
+      await once(child, 'spawn').catch((error: unknown) => {
+        throw machineError(
+          'ERR_MACHINE_HOST',
+          'qemu-nbd cannot be started: install it (on Debian and Ubuntu: apt install qemu-utils)',
+          error,
+        )
+      })
+      const ended = once(child, 'close')
+      let said = ''
+      child.stderr?.on('data', (bytes: Buffer) => (said = `${said}${String(bytes)}`.slice(-SAID_CHARACTERS)))
+      while (child.exitCode === null && child.signalCode === null) {
+        const client = await dial().catch(() => sleep(POLL_MS, undefined))
+        if (client !== undefined) return { client, ended }
+      }
+      await ended
+      if (performance.now() > lateMs || !existsSync(path))
+        throw machineError('ERR_MACHINE_DISKS', `the copy ${path} cannot be opened: ${said.trim()}`)
+      await sleep(25 * POLL_MS)
+    }
+  } finally {
+    await directory.close()
+  }
+}

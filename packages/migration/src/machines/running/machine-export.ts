@@ -1,0 +1,142 @@
+import { randomUUID } from 'node:crypto'
+import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
+import { DiskExport } from '../disks/disk-export.js'
+import type { GuestPause } from '../guest/guest-pause.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { GOODBYE } from '../stream/stream-format.js'
+import { StreamReader } from '../stream/stream-reader.js'
+
+export interface ExportParts {
+  readonly qemu: QemuProcess
+  readonly definition: MachineDefinition
+  readonly memory: Region
+  readonly pause: GuestPause
+  /** Gets the reader of the memory when QEMU has begun its stream. */
+  readonly onReader: (reader: StreamReader) => void
+  /** Ends all connections of the export. */
+  readonly signal: AbortSignal
+}
+
+const MEMORY_SOCKET = 'out.sock'
+/** The memory is begun when no more than this is left of the disks, or when passes over them gain little. */
+const SMALL_DISK_PASS_BYTES = 4 << 20
+/** What QEMU may have put into the socket beyond what has been read, unless a whole round was smaller. */
+const SOCKET_BYTES = 256 << 10
+/** With less left, a slower guest gains nothing, and QEMU would take one of its pauses for the stop. */
+const THROTTLED_BYTES = 1 << 20
+const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }), { remaining: 0 }) })
+
+/**
+ * Yields a running machine as docs/wire/machines.md describes it. QEMU makes pass after pass over the memory, as fast as this reads, and
+ * each pass ends a round. From 8.2 on it is held for as long as the guest runs. An older one stops an idle guest by itself.
+ */
+export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+  const { qemu, pause, signal } = parts
+  const { qmp } = qemu
+  let beganMs = performance.now()
+  // The random part makes the digest of each transfer its own, since that also names a baseline.
+  yield { kind: 'opaque', bytes: Buffer.from(`${randomUUID()} ${control.since ?? ''}`) }
+  const disks = new DiskExport(qemu, parts.definition, signal, control.pipe)
+  yield* disks.firstPass(control.since)
+  for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2; ) {
+    yield* disks.nextPass()
+    before = left
+    left = await disks.writtenBytes()
+  }
+
+  const [isHeld] = await Promise.all([configure(qemu), pause.look()])
+  let [passes, passesSeen] = [0, 1]
+  let phase: 'running' | 'stopping' | 'ending' = 'running'
+  /** Ends a run of the pipe, so that the loop below decides how to go on. */
+  let attention = new AbortController()
+  const countPass = (): void => {
+    passes++
+    if (phase === 'running') attention.abort(null)
+  }
+  qmp.events.on('MIGRATION_PASS', countPass)
+  signal.addEventListener('abort', () => qmp.events.off('MIGRATION_PASS', countPass))
+  let isAtSwitch = false
+  const atSwitch = qmp.migrationReaches('pre-switchover', signal).then(() => {
+    isAtSwitch = true
+    attention.abort(null)
+  })
+  // A failure also ends the stream.
+  atSwitch.catch(() => undefined)
+  const socket = await qemu.accept(MEMORY_SOCKET, signal, () => qmp.call('migrate', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }))
+  const completed = qmp.migrationReaches('completed', signal)
+  const reader = await StreamReader.open(socket, parts.memory)
+  parts.onReader(reader)
+  yield { kind: 'opaque', bytes: reader.head.bytes }
+
+  async function* endRound(): AsyncGenerator<StateChunk, number, undefined> {
+    yield* reader.flush()
+    const [{ ram }, diskBytes] = await Promise.all([qmp.query(Progress, 'query-migrate'), disks.writtenBytes(), pause.look()])
+    const leftBytes = ram.remaining + diskBytes
+    const nowMs = performance.now()
+    yield {
+      kind: 'round',
+      remainingBytes: leftBytes + Math.min(SOCKET_BYTES, reader.takeReadBytes()),
+      dirtyBytesPerSecond: (leftBytes * 1000) / (nowMs - beganMs),
+    }
+    beganMs = nowMs
+    return leftBytes
+  }
+
+  while (!reader.isAtDevices) {
+    if (phase !== 'ending') await Promise.race([reader.nextSection(), atSwitch])
+    // All pages are in the socket by now. The move that follows a prefetch sends those that are not read.
+    if (isAtSwitch && control.prefetchAs !== undefined) return void (yield* endRound())
+    if (isAtSwitch && phase !== 'ending') {
+      if (isHeld) socket.write(GOODBYE)
+      await pause.endThrottle()
+      await pause.mark()
+      if (phase === 'running') yield { kind: 'stopped' }
+      phase = 'ending'
+      yield* reader.flush()
+      yield* disks.nextPass()
+      // QEMU answers no command while it writes the rest of the stream, so that must be read meanwhile.
+      qmp.call('migrate-continue', { state: 'pre-switchover' }).catch(() => socket.destroy())
+    } else if (phase === 'running' && passes > passesSeen) {
+      const leftBytes = yield* endRound()
+      if (control.stop.aborted) {
+        // QEMU holds only a running guest, so this also lets it go on to the end.
+        await pause.stop()
+        phase = 'stopping'
+        yield { kind: 'stopped' }
+      } else {
+        pause.throttle(leftBytes > THROTTLED_BYTES ? control.steering.throttleRatio : 0)
+        // The disks come first, so that the round ends with a fresh count of the memory that has changed meanwhile.
+        yield* disks.nextPass()
+        passesSeen = passes
+      }
+      continue
+    }
+    if (control.pipe === undefined) yield* reader.section()
+    else {
+      attention = new AbortController()
+      yield await reader.run(control.pipe, attention.signal)
+    }
+  }
+  yield* reader.flush()
+  const devices = await reader.devices()
+  // A stream also ends when QEMU fails.
+  await completed
+  yield { kind: 'opaque', bytes: Buffer.concat([Uint8Array.of(pause.wasRunning ? 1 : 0), devices]) }
+}
+
+/** Makes QEMU go on with its passes for as long as it can. @returns whether it leaves the stop of the guest to the driver */
+async function configure({ qmp }: QemuProcess): Promise<boolean> {
+  const parameters = await qmp.query(v.record(v.string(), v.unknown()), 'query-migrate-parameters')
+  const isHeld = 'avail-switchover-bandwidth' in parameters
+  await Promise.all([
+    qmp.setCapabilities({ events: true, 'pause-before-switchover': true, ...(isHeld && { 'return-path': true, 'switchover-ack': true }) }),
+    qmp.call('migrate-set-parameters', {
+      'max-bandwidth': 2 ** 40,
+      'downtime-limit': 1,
+      ...(isHeld && { 'avail-switchover-bandwidth': 2000 }),
+    }),
+  ])
+  return isHeld
+}

@@ -1,0 +1,335 @@
+import { statfs } from 'node:fs/promises'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { messageOf } from '@dwcp/base'
+import {
+  type Digest,
+  DwcpError,
+  type Grant,
+  type HostedWorkload,
+  type HostingTarget,
+  isDwcpError,
+  type PageSink,
+  type Region,
+  type StateChunk,
+  type WorkloadManifest,
+} from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import type { MachineDefinition } from '../definition.js'
+import { addBitmap, readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
+import { createDisks } from '../disks/disk-images.js'
+import { DiskImport } from '../disks/disk-import.js'
+import { arrivingLineage, type Lineage, writeLineage } from '../disks/lineage.js'
+import { inspectOldCopy } from '../disks/old-copy.js'
+import { describeMedia, readDrives } from '../disks/open-drives.js'
+import { machineError } from '../errors.js'
+import { CONSOLE_EXTENSION, consoleReceiver } from '../guest/console-transfer.js'
+import { saveFlash, startGuest } from '../guest/guest-pause.js'
+import { MachineFiles, type MachineRecord } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import type { Cable } from '../network/cable.js'
+import { writeCopyRecord } from '../primary/copy-record.js'
+import { type Launch, QemuProcess } from '../qemu-process.js'
+import { PAGE_BYTES } from '../stream/stream-format.js'
+import { StreamWriter, type TargetMemory } from '../stream/stream-writer.js'
+import { createTransferDigest } from '../stream/transfer-digest.js'
+import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
+import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
+import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
+
+interface Prepared {
+  readonly record: MachineRecord
+  readonly qemu: QemuProcess
+  readonly disks: DiskImport
+  readonly memory: Omit<TargetMemory, 'isNew'>
+}
+
+const MEMORY_SOCKET = 'in.sock'
+/** How long a QEMU that has refused the stream gets to say why and to end. */
+const LAST_WORDS_MS = 1_000
+
+/** Receives one machine into a QEMU that waits with its guest paused. Whatever can fail does so before ownership moves. */
+export class MachineTarget implements HostingTarget {
+  /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
+  former: Digest | undefined
+  readonly borrowsPages = true
+  readonly extensions: readonly string[] = [CONSOLE_EXTENSION]
+  readonly #site: MachineSite
+  readonly #connections = new AbortController()
+  #claim: Disposable | undefined
+  /** Set once the directory holds nothing but a copy. */
+  #files: MachineFiles | undefined
+  #qemu: QemuProcess | undefined
+  #cable: Cable | undefined
+  #prepared: Prepared | undefined
+  #writer: StreamWriter | undefined
+  #isToRun = true
+  /** Whether the first chunk has come, and has named the state that the disks here have. */
+  #isBaseChecked = false
+  /** Whether the state of the devices has come, which is the last. */
+  #isWhole = false
+  #importing: Promise<unknown> | undefined
+
+  constructor(site: MachineSite) {
+    this.#site = site
+  }
+
+  async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
+    try {
+      await this.#prepare(manifest, onLikely)
+    } catch (error) {
+      await this.discard()
+      throw error
+    }
+  }
+
+  import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    return this.#receive(() => this.#import(chunks))
+  }
+
+  store(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void> {
+    return this.#receive(async () => {
+      const { disks } = this.#require()
+      for await (const chunk of this.#afterOpening(chunks)) if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
+      await disks.finish()
+      if (this.#files?.hasDisks) this.former = name
+    })
+  }
+
+  async sink(
+    region: number,
+    run: { readonly lengthBytes: number; readonly threads: number; readonly isUnpacked?: boolean },
+  ): Promise<PageSink> {
+    this.#requireOpen()
+    if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
+    if (region > 0) return this.#require().disks.sink(region, run)
+    if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
+    // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
+    if (run.isUnpacked) this.#writer.useOnlyStream()
+    return this.#writer.sink()
+  }
+
+  async sync(): Promise<void> {
+    // A pipe also writes into a QEMU that hangs, and the source must not stop its guest for such a one.
+    await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained(), this.#qemu?.requireAnswer()])
+  }
+
+  async start({ epoch }: Grant): Promise<HostedWorkload> {
+    const { qemu, record } = this.#require()
+    const files = this.#site.filesOf(record.id)
+    // From here on the disks are the machine's own, whatever fails.
+    this.#files = undefined
+    const machine = new Machine(record, files, qemu, this.#site.network)
+    await machine.cable?.open()
+    await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
+    const { durable: settings } = record.definition
+    // Disks with neither a mark nor this record would pass for the machine's newest after a crash, although a keeper has gone on.
+    if (settings) await writeCopyRecord(files, { id: record.id, settings, position: { term: epoch, index: 0 } })
+    await files.removeMark()
+    this.#qemu = undefined
+    this.#cable = undefined
+    await this.discard()
+    return machine
+  }
+
+  async discard(): Promise<void> {
+    this.#connections.abort()
+    this.#cable?.unplug('detached')
+    const [qemu, files] = [this.#qemu, this.#files]
+    this.#qemu = undefined
+    this.#files = undefined
+    try {
+      await qemu?.end()
+      await this.#importing?.catch(() => undefined)
+      await files?.abandonArrival(this.former)
+    } finally {
+      this.#claim?.[Symbol.dispose]()
+    }
+  }
+
+  async detach(): Promise<void> {
+    this.#qemu?.disconnect()
+    this.#qemu = undefined
+    this.#files = undefined
+    await this.discard()
+  }
+
+  async #prepare(manifest: WorkloadManifest, onLikely: (() => void) | undefined): Promise<void> {
+    const { requires, version, workload: id } = manifest
+    if (version !== FORMAT_VERSION)
+      throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `this node knows machines of version ${FORMAT_VERSION}, not ${version}: upgrade it`)
+    const launch = await this.#site.plan(requires['definition'], requires)
+    const { definition } = launch
+    await requireSameDefinition(definition, requires)
+    this.#claim = this.#site.claim(id)
+    const files = this.#site.filesOf(id)
+    const run = requires['run']
+    if (run === undefined) throw invalid('it does not name its run')
+    const copy = await inspectOldCopy(files, id, run)
+    const former = copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
+    const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
+    await requireRoom(this.#site.directory, definition, Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
+    const record = { id, run, definition }
+    const lineage = arrivingLineage(manifest)
+    // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
+    if (former === undefined && copy !== undefined) await tryBeside(files, record, launch, manifest)
+    this.former = former
+    onLikely?.()
+    if (former === undefined) {
+      this.#files = files
+      await createForArrival(files, record, lineage)
+    }
+    const qemu = await QemuProcess.launch(files, launch)
+    this.#qemu = qemu
+    // An old disk names the base that it was made over, which may be another file by now.
+    if (former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
+    const memory = await requireSameMachine(qemu, definition, manifest)
+    if (former !== undefined) {
+      this.#files = files
+      await Promise.all([files.writeMark({ disks: 'copy', state: former, isArriving: true }), files.writeRecord(record)])
+      await writeLineage(files, lineage)
+    }
+    // The frames of the pause arrive before the guest does.
+    this.#cable = this.#site.network.cableOf(record, qemu)
+    await Promise.all([
+      qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
+      qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
+    ])
+    this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
+  }
+
+  async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
+    const { disks, memory, qemu, record } = this.#require()
+    const digest = createTransferDigest(await loadHash())
+    const loaded = qemu.qmp.migrationReaches('completed', this.#connections.signal)
+    const takeConsole = consoleReceiver(this.#site.filesOf(record.id).directory)
+    for await (const chunk of this.#afterOpening(chunks, digest.add)) {
+      if ((chunk.kind !== 'pages' && chunk.kind !== 'opaque') || takeConsole(chunk)) continue
+      this.#requireOpen()
+      if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
+      else if (this.#writer === undefined) {
+        if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
+        const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
+        const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
+        this.#writer = await StreamWriter.open(socket, chunk.bytes, { ...memory, isNew })
+      } else if (chunk.kind === 'pages') {
+        if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
+      } else {
+        this.#isWhole = true
+        this.#isToRun = chunk.bytes[0] === 1
+        // The devices find the disks as the guest has left them.
+        await Promise.all([
+          disks.finish().then(() => this.#writer?.end(chunk.bytes.subarray(1))),
+          this.#files?.writeMark({ disks: 'arrived', state: this.former, run: record.run, isToRun: this.#isToRun }),
+        ])
+      }
+    }
+    if (!this.#isWhole) throw invalid('it ends before the state of the devices')
+    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value())])
+    return digest.value()
+  }
+
+  /** Checks the first chunk, which names the state that the source builds on, and yields the others. */
+  async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
+    for await (const chunk of chunks) {
+      onChunk?.(chunk)
+      if (this.#isBaseChecked) yield chunk
+      else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
+        throw invalid('it builds on other disks than this node has')
+      this.#isBaseChecked = true
+    }
+  }
+
+  /** Runs an import, and gives its failure the words of a QEMU that has ended over it. */
+  async #receive<T>(work: () => Promise<T>): Promise<T> {
+    const { qemu, record } = this.#require()
+    const result = work()
+    this.#importing = result
+    try {
+      return await result
+    } catch (error) {
+      if (this.#connections.signal.aborted || (isDwcpError(error) && error.code !== 'ERR_MACHINE_QEMU')) throw error
+      await sleep(LAST_WORDS_MS, undefined, { signal: qemu.qmp.closed }).catch(() => undefined)
+      throw machineError(
+        'ERR_MACHINE_QEMU',
+        `${record.id} could not be loaded on its target: ${messageOf(qemu.qmp.closed.reason ?? error)}`,
+        error,
+      )
+    }
+  }
+
+  #requireOpen(): void {
+    if (this.#isWhole) throw invalid('there is more after the state of the devices')
+  }
+
+  #require(): Prepared {
+    if (this.#prepared === undefined) throw new Error('the target of a machine has not been prepared')
+    return this.#prepared
+  }
+}
+
+/** Replaces what a directory holds of a machine by empty disks. */
+async function createForArrival(files: MachineFiles, record: MachineRecord, lineage?: Lineage): Promise<void> {
+  await files.remove()
+  await files.create()
+  // The mark comes first, since a record without one says that its disks were lost.
+  await files.writeMark({ disks: 'copy', isArriving: true })
+  // After a failure the directory is removed, so no write may be under way then.
+  const writes = await Promise.allSettled([files.writeRecord(record), ...(lineage ? [writeLineage(files, lineage)] : [])])
+  for (const write of writes) if (write.status === 'rejected') throw write.reason
+  await createDisks(files, record.definition, true)
+}
+
+/** Makes the checks that need a QEMU in a directory of their own. A node that crashes meanwhile finds an arrival there, and drops it. */
+async function tryBeside({ directory }: MachineFiles, record: MachineRecord, launch: Launch, manifest: WorkloadManifest): Promise<void> {
+  const files = new MachineFiles(`${directory}.trial`)
+  let qemu: QemuProcess | undefined
+  try {
+    await createForArrival(files, record)
+    qemu = await QemuProcess.launch(files, launch)
+    await requireSameMachine(qemu, record.definition, manifest)
+  } finally {
+    await qemu?.end()
+    await files.remove()
+  }
+}
+
+/** Compares what a waiting QEMU would give the guest with what it has on the source. */
+async function requireSameMachine(
+  qemu: QemuProcess,
+  definition: MachineDefinition,
+  { regions, requires }: WorkloadManifest,
+): Promise<Prepared['memory']> {
+  const [main, hardware, drives] = await Promise.all([
+    findMainMemory(qemu),
+    readHardware(qemu.qmp, definition),
+    readDrives(qemu.qmp, definition),
+  ])
+  requireSameHardware(hardware, requires, definition)
+  await requireSameMedia(() => describeMedia(qemu, definition, drives), requires, definition.file)
+  const lengthBytes = hardware.blocks.find(({ name }) => name === main?.name)?.size ?? 0
+  return { region: memoryOf(regions, definition, hardware.memoryBytes), main: main && { ...main, lengthBytes } }
+}
+
+/** Returns the region of the memory, if all regions are those of the definition. */
+function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownMemoryBytes: number): Region {
+  const [memory, ...others] = regions
+  const fits = ({ image, maxLengthBytes, pageBytes }: Region, index: number): boolean =>
+    pageBytes === PAGE_BYTES && image === false && maxLengthBytes === disks[index]?.size
+  if (memory?.pageBytes !== PAGE_BYTES || memory.maxLengthBytes > ownMemoryBytes + 2 * MEMORY_STEP_BYTES)
+    throw invalid('its memory is too large')
+  if (others.length !== disks.length || !others.every(fits)) throw invalid('its disks are not those of the definition')
+  return memory
+}
+
+async function requireRoom(directory: string, { memory, name }: MachineDefinition, diskBytes: number): Promise<void> {
+  const { bavail, bsize } = await statfs(directory)
+  const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
+  const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
+  if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`)
+  const freeBytes = freeMemoryBytes()
+  if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
+}
+
+function invalid(reason: string): DwcpError {
+  return new DwcpError('ERR_MIGRATION_STATE_INVALID', `the arriving machine is refused: ${reason}`)
+}

@@ -1,0 +1,387 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf } from '@dwcp/base'
+import {
+  type ArchiveOptions,
+  type ArchiveSink,
+  type Digest,
+  type ExportControl,
+  type HostedEnd,
+  type HostedWorkload,
+  isDwcpError,
+  type LeftMemory,
+  type Region,
+  type StateChunk,
+  type WorkloadId,
+  type WorkloadManifest,
+  type WorkloadTiming,
+} from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { LiveBackups } from '../backup/live-backups.js'
+import { noteCommandEnd } from '../containers/command-end.js'
+import type { MachineDefinition } from '../definition.js'
+import {
+  addBitmap,
+  EXPORT_BITMAPS,
+  firstPassBytes,
+  knownStates,
+  readDisks,
+  removeBitmaps,
+  requireDefinedDisks,
+} from '../disks/disk-bitmaps.js'
+import { lineageRequirements } from '../disks/lineage.js'
+import { requireMovable, requireStillMovable } from '../disks/movable.js'
+import { type Drive, describeMedia, digestsOfOpenBases } from '../disks/open-drives.js'
+import { machineError } from '../errors.js'
+import { CONSOLE_EXTENSION, withConsole } from '../guest/console-transfer.js'
+import { followGrowth, requireSentSizes } from '../guest/disk-growth.js'
+import { GuestCondition } from '../guest/guest-condition.js'
+import { GuestOrders } from '../guest/guest-orders.js'
+import { activateDrives, GuestPause, letGuestRun, startGuest } from '../guest/guest-pause.js'
+import { restoreActions } from '../guest/guest-power.js'
+import { SerialConsole } from '../guest/serial-console.js'
+import { isImageName } from '../image-definition.js'
+import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import { type MachineSwitch, portsOf } from '../machine-switch.js'
+import type { Cable } from '../network/cable.js'
+import { stopOwnServer } from '../own-server.js'
+import { ReplicatedDisks } from '../primary/replicated-disks.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { readAhead } from '../stream/read-ahead.js'
+import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
+import type { StreamReader } from '../stream/stream-reader.js'
+import { createTransferDigest } from '../stream/transfer-digest.js'
+import { readGuestMemory } from './guest-memory.js'
+import { exportMachine } from './machine-export.js'
+import { hardwareRequirements, mediaRequirements, readHardware, readProcessor, requirementsOf } from './requirements.js'
+
+export const KIND = 'qemu'
+export const FORMAT_VERSION = 1
+/** The region of the memory is rounded up to this, so that another version of the firmware's tables leaves baselines usable. */
+export const MEMORY_STEP_BYTES: number = 64 << 20
+/** Each known state costs a bitmap for each disk, which every write of the guest updates. */
+const MAX_KNOWN_STATES = 4
+
+/** A QEMU virtual machine on this node. */
+export class Machine implements HostedWorkload {
+  readonly id: WorkloadId
+  /** The default downtime is QEMU's own. */
+  readonly timing: WorkloadTiming = { fixedPauseMs: 30, downtimeMs: 300, patience: 6 }
+  readonly finished: Promise<HostedEnd>
+  readonly orders: NonNullable<HostedWorkload['orders']>
+  /** Both are present if its definition has "ports". */
+  readonly cable: Cable | undefined
+  readonly network: HostedWorkload['network']
+  /** Present if the machine is durable. */
+  readonly replica: ReplicatedDisks | undefined
+  knownStates: readonly Digest[] = []
+  pendingBytes: number | undefined
+  readonly #run: string
+  #definition: MachineDefinition
+  readonly #files: MachineFiles
+  readonly #qemu: QemuProcess
+  readonly #end = new Deferred<HostedEnd>()
+  readonly #condition: GuestCondition
+  readonly #orders: GuestOrders
+  readonly #backups: LiveBackups
+  #isExporting = false
+  #memory: Region = regionOf(0)
+  /** The drives as they were described to the target. */
+  #drives: readonly Drive[] = []
+  #pause: GuestPause | undefined
+  /** The reader of the last export, which knows the pages that have content. */
+  #reader: StreamReader | undefined
+  /** Present while the guest's memory is read for a baseline. It resolves when that is over. */
+  #reading: Promise<void> | undefined
+  /** The digest of the export that the guest is paused after. */
+  #leftAs: Digest | undefined
+  #letGo: Promise<void> | undefined
+  /** The end as the guest of an image has told it. */
+  #told: HostedEnd | undefined
+
+  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, network: MachineSwitch) {
+    const { definition, id, run } = record
+    this.cable = network.cableOf(record, qemu)
+    this.network = this.cable && portsOf(record)
+    this.id = id
+    this.#run = run
+    this.#definition = definition
+    this.#files = files
+    this.#qemu = qemu
+    this.finished = this.#end.promise
+    const isMoving = (): boolean => this.#isExporting || this.#leftAs !== undefined
+    const { durable: settings } = definition
+    const requirements = (): ReturnType<typeof requirementsOf> => requirementsOf(definition)
+    this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements })
+    if (this.cable && this.replica) this.cable.gate = this.replica.gate
+    this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
+    const condition = new GuestCondition(qemu.qmp, () => isMoving() || this.#backups.isHolding)
+    const serial = new SerialConsole(qemu, files.directory, definition)
+    this.#condition = condition
+    this.#orders = new GuestOrders({
+      id,
+      qemu,
+      files,
+      condition,
+      serial,
+      isMoving,
+      gate: this.replica?.gate,
+      definition: () => this.#definition,
+    })
+    const probe: Machine['orders'][string] = ({ port }, signal) => network.probe(id, Number(port), signal)
+    this.orders = { ...this.#orders.table, ...(this.cable && { probe }) }
+    const { closed, events } = qemu.qmp
+    let reason: string | undefined
+    // A durable machine is booted again, unless its guest has chosen to end.
+    const isMeant = ({ guest, reason: why }: Readonly<Record<string, unknown>>): boolean =>
+      !settings || (guest === true && why !== 'guest-panic')
+    let hasShutDown = false
+    events.on('SHUTDOWN', (event) => {
+      reason = isMeant(event) ? shutdownText(event) : undefined
+      hasShutDown = event['reason'] === 'guest-shutdown'
+    })
+    // A guest that is rebooted shuts down without ending QEMU.
+    events.on('RESET', () => (reason = undefined))
+    onAbort(closed, () => {
+      const error = machineError('ERR_MACHINE_QEMU', messageOf(closed.reason))
+      const end: HostedEnd = reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }
+      void this.#leave(end, async () => {
+        await qemu.end()
+        if (end.kind !== 'exited' || !hasShutDown || !isImageName(definition.name)) return
+        // Best effort: the disk may be full, and the log has the same.
+        const told = await noteCommandEnd(files).catch(() => undefined)
+        if (told !== undefined) this.#told = { kind: 'exited', reason: told }
+      })
+    })
+  }
+
+  get condition(): HostedWorkload['condition'] {
+    return this.#condition.current
+  }
+
+  onCondition(listener: () => void): void {
+    this.#condition.onChange = listener
+    // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
+    this.#condition.look().catch(() => undefined)
+  }
+
+  get standstill(): HostedWorkload['standstill'] {
+    return this.#pause?.standstill
+  }
+
+  async start(): Promise<void> {
+    // The arguments may have QEMU load a saved machine.
+    while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
+    await this.#files.removeMark()
+    await this.cable?.open()
+    await startGuest(this.#qemu.qmp)
+    // A move asks again if this fails.
+    readProcessor(this.#qemu.qmp, this.#definition).catch(() => undefined)
+  }
+
+  async stats(): Promise<{
+    readonly memoryBytes: number
+    readonly pid: number
+    readonly directory: string
+    readonly busyMs?: number | undefined
+  }> {
+    const { pid } = this.#qemu
+    return { memoryBytes: this.#definition.memory, pid, busyMs: await processorMsOf(pid), directory: this.#files.directory }
+  }
+
+  archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
+    return this.#backups.take(sink, options)
+  }
+
+  async describe(): Promise<WorkloadManifest> {
+    this.#orders.requireIdle()
+    this.replica?.requireOpen()
+    const { qmp } = this.#qemu
+    const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
+    this.#definition = definition
+    const [drives, hardware, disks, lineage] = await Promise.all([
+      requireMovable(this.#qemu, this.#files, definition),
+      readHardware(qmp, definition),
+      readDisks(qmp, definition),
+      lineageRequirements(this.#files),
+    ])
+    this.#drives = drives
+    const [defined, media] = await Promise.all([
+      digestsOfOpenBases(this.#qemu, definition, drives).then((bases) => requirementsOf(definition, bases)),
+      describeMedia(this.#qemu, definition, drives),
+    ])
+    requireDefinedDisks(disks, this.#files, definition)
+    this.knownStates = knownStates(disks)
+    this.#memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
+    const regions = [this.#memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
+    const room = [undefined, ...this.knownStates].map((state) => [`room ${state ?? 'whole'}`, `${firstPassBytes(disks, state)}`])
+    const requires = {
+      definition: definition.name,
+      run: this.#run,
+      ...(this.replica && { durable: 'disks' }),
+      ...lineage,
+      ...defined,
+      ...hardwareRequirements(hardware),
+      ...mediaRequirements(media),
+      ...Object.fromEntries(room),
+    }
+    return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
+  }
+
+  async canPipe(): Promise<boolean> {
+    return true
+  }
+
+  async readMemory(): Promise<LeftMemory | undefined> {
+    const memory = this.#reader && (await readGuestMemory(this.#qemu, this.#reader))
+    if (memory === undefined) return undefined
+    const reading = new Deferred()
+    this.#reading = reading.promise
+    const dispose = async (): Promise<void> => {
+      if (this.#reading === reading.promise) this.#reading = undefined
+      reading.resolve()
+      await this.#qemu.lingering
+    }
+    return { ...memory, [Symbol.asyncDispose]: dispose }
+  }
+
+  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    this.#orders.requireIdle()
+    const qemu = this.#qemu
+    const definition = this.#definition
+    const { prefetchAs, since } = control
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed)
+    const digest = createTransferDigest(await loadHash())
+    const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
+    this.#pause = pause
+    let unusedState = prefetchAs
+    try {
+      this.#isExporting = true
+      await this.#backups.giveWay()
+      over.signal.throwIfAborted()
+      await activateDrives(qemu.qmp, this.#drives)
+      if (prefetchAs !== undefined) {
+        await removeBitmaps(
+          qemu.qmp,
+          definition,
+          this.knownStates.slice(MAX_KNOWN_STATES - 1).filter((state) => state !== since),
+        )
+        await addBitmap(qemu.qmp, definition, prefetchAs)
+      }
+      this.pendingBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since) + Math.min(definition.memory, qemu.residentBytes)
+      const onReader = (reader: StreamReader): void => void (this.#reader = reader)
+      const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, onReader, signal: over.signal }, control)
+      const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, this.#files.directory) : chunks
+      // A pipe sends its pages as it reads them, so it must not get ahead of the chunks before them.
+      for await (const chunk of control.pipe ? all : readAhead(all, () => over.abort())) {
+        digest.add(chunk)
+        if (chunk.kind === 'stopped') this.cable?.hold(pause.standstill?.stoppedForMs ?? 0)
+        if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
+        if (chunk.kind === 'round') [this.pendingBytes, unusedState] = [chunk.remainingBytes, undefined]
+        yield chunk
+        control.signal.throwIfAborted()
+      }
+      await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
+      await this.replica?.handOver(digest.value(), control.signal)
+      this.#leftAs = digest.value()
+      yield { kind: 'final', digest: this.#leftAs }
+    } catch (error) {
+      control.signal.throwIfAborted()
+      throw await this.#causeOf(error)
+    } finally {
+      over.abort()
+      this.pendingBytes = undefined
+      await pause.close()
+      const undone = this.#leftAs === undefined ? this.#undoExport(unusedState === undefined ? [] : [unusedState]) : Promise.resolve()
+      await undone.finally(() => (this.#isExporting = false))
+    }
+  }
+
+  resume(): Promise<void> {
+    this.#leftAs = undefined
+    return this.#undoExport([])
+  }
+
+  release(): Promise<void> {
+    return this.#leave({ kind: 'moved' }, async () => {
+      // A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again.
+      if (this.#reading === undefined) await this.#qemu.end()
+      else this.#qemu.endAfter(this.#reading)
+      if (!this.#files.hasDisks) return this.#files.remove(this.#definition)
+      // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
+      if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(this.#leftAs)
+    })
+  }
+
+  close(): Promise<void> {
+    return this.#leave({ kind: 'closed' }, async () => {
+      const mark = await this.#files.readMark()
+      const isArriving =
+        mark?.disks === 'copy' || (mark?.disks === 'arrived' && (await this.#qemu.qmp.status().catch(() => '')) === 'paused')
+      await this.#qemu.end()
+      if (isArriving) await this.#files.abandonArrival(mark.state)
+    })
+  }
+
+  detach(): Promise<void> {
+    this.cable?.unplug('detached')
+    return this.#leave({ kind: 'closed' }, async () => this.#qemu.disconnect())
+  }
+
+  /** Only the first way of leaving counts. */
+  #leave(end: HostedEnd, work: () => Promise<void>): Promise<void> {
+    this.cable?.unplug(end.kind === 'moved' ? 'moved' : 'ended')
+    this.replica?.shut()
+    const leave = async (): Promise<void> => {
+      try {
+        await work()
+      } finally {
+        await this.replica?.close(end.kind === 'moved' ? this.#leftAs : undefined)
+        this.#end.resolve(this.#told ?? end)
+      }
+    }
+    this.#letGo ??= leave()
+    return this.#letGo
+  }
+
+  /** Leaves QEMU as it was before an export, also one of an earlier process. The machine belongs to this node. */
+  async #undoExport(states: readonly Digest[]): Promise<void> {
+    const { qmp } = this.#qemu
+    this.#reader = undefined
+    try {
+      await this.cable?.open()
+      await letGuestRun(qmp, this.#files)
+      await restoreActions(qmp, this.#definition)
+      await stopOwnServer(this.#qemu)
+      await removeBitmaps(qmp, this.#definition, [...EXPORT_BITMAPS, ...states])
+    } catch (error) {
+      // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
+      if (!qmp.closed.aborted) throw error
+      if (this.#qemu.isAlive) return
+    }
+    await this.#files.removeMark()
+  }
+
+  /** A socket that ends says little. QEMU knows why, or has ended itself. */
+  async #causeOf(error: unknown): Promise<unknown> {
+    const reason = await this.#qemu.qmp.call('query-migrate').then(
+      (answer) => (typeof answer === 'object' && answer !== null && 'error-desc' in answer ? answer['error-desc'] : undefined),
+      () => undefined,
+    )
+    if (this.#qemu.qmp.closed.aborted) {
+      const end = await this.finished
+      const why = end.kind === 'exited' ? end.reason : end.kind === 'failed' ? end.error.message : 'it was ended'
+      return machineError('ERR_MACHINE_QEMU', `${this.id} has ended while it was moving: ${why}`, error)
+    }
+    if (isDwcpError(error)) return error
+    return machineError(
+      'ERR_MACHINE_QEMU',
+      `${this.id} could not be read, and runs on here: ${typeof reason === 'string' ? reason : messageOf(error)}`,
+      error,
+    )
+  }
+}
+
+function shutdownText({ guest, reason }: Readonly<Record<string, unknown>>): string {
+  if (reason === 'guest-panic') return 'the kernel of the guest has panicked'
+  return guest === true ? 'the guest has shut down' : 'QEMU was told to end'
+}

@@ -1,0 +1,176 @@
+// What must be the same on both nodes. The source puts it into the manifest, and the target compares it with its own before any state is sent.
+import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
+import { digestOfBase } from '../disks/disk-images.js'
+import { durableRequirements } from '../durable-definition.js'
+import { differs, machineError, sizeText } from '../errors.js'
+import type { Qmp } from '../qmp.js'
+
+type Requirements = Readonly<Record<string, string>>
+
+/** What a running QEMU presents to its guest. */
+export interface Hardware {
+  readonly type: string
+  readonly accelerator: string
+  /** The most bytes that all blocks of memory can have together. */
+  readonly memoryBytes: number
+  readonly blocks: readonly { readonly name: string; readonly size: number }[]
+  /** Features of the processor, devices and blocks of memory, each as a phrase. */
+  readonly parts: readonly string[]
+  /** The vendor and the address bits of the processor. Under KVM it takes both from the host, whatever its model is. */
+  readonly processor: string
+}
+
+interface Processor extends Pick<Hardware, 'processor'> {
+  /** The features of its model, and those that this host cannot give. */
+  readonly features: readonly string[]
+  readonly lacking: readonly string[]
+}
+
+const Properties = v.array(v.object({ name: v.string(), type: v.string() }))
+const Pci = v.array(
+  v.object({
+    devices: v.array(v.object({ slot: v.number(), function: v.number(), id: v.object({ vendor: v.number(), device: v.number() }) })),
+  }),
+)
+const Model = v.object({ model: v.object({ props: v.record(v.string(), v.unknown()) }) })
+/** A value of a manifest has at most 1,024 characters. */
+const PART_OF_LIST = /.{1,1000}/gs
+const MAX_NAMED = 8
+
+/**
+ * Describes what a definition says of the guest's memory, processors and disks.
+ *
+ * @param bases - The digests of the bases that a running QEMU has open. Without them, the files that the definition names are read.
+ */
+export async function requirementsOf(definition: MachineDefinition, bases?: readonly string[]): Promise<Requirements> {
+  const { cpu, cpus, disks, memory } = definition
+  const all: Record<string, string> = {
+    memory: sizeText(memory),
+    cpus: `${cpus}`,
+    cpu,
+    disks: disks.map(({ role, size }) => role ?? sizeText(size)).join(', ') || 'none',
+  }
+  for (const [index, { base }] of disks.entries())
+    all[`disks[${index}].base`] = bases?.[index] ?? (base === undefined ? 'none' : await digestOfBase(base, definition))
+  return { ...all, ...durableRequirements(definition) }
+}
+
+/** @throws `ERR_MACHINE_DIFFERS` with the first key in which this node's definition differs */
+export async function requireSameDefinition(definition: MachineDefinition, theirs: Requirements): Promise<void> {
+  for (const [key, value] of Object.entries(await requirementsOf(definition))) {
+    if (theirs[key] === value) continue
+    const what = key.endsWith('.base') ? `the base image ("${key}") is another one:` : `"${key}" is`
+    throw differs(definition.file, what, value, theirs[key])
+  }
+}
+
+/** The answers of {@link readProcessor}, which cannot change while a QEMU runs. */
+const processors = new WeakMap<Qmp, Promise<Processor>>()
+
+/** Asks a QEMU once for its processor. That takes it tens of milliseconds, so a machine asks before its first move. */
+export function readProcessor(qmp: Qmp, { cpu }: MachineDefinition): Promise<Processor> {
+  const ask = async (): Promise<Processor> => {
+    const [[first], { model }] = await Promise.all([
+      qmp.query(v.array(v.object({ 'qom-path': v.string() })), 'query-cpus-fast'),
+      qmp.query(Model, 'query-cpu-model-expansion', { type: 'static', model: { name: cpu.split(',')[0] } }),
+    ])
+    const path = first?.['qom-path']
+    const [lacking, vendor, addressBits] = await Promise.all([
+      qmp.query(v.array(v.string()), 'qom-get', { path, property: 'unavailable-features' }),
+      qmp.query(v.string(), 'qom-get', { path, property: 'vendor' }),
+      qmp.query(v.number(), 'qom-get', { path, property: 'phys-bits' }),
+    ])
+    const features = Object.keys(model.props).filter((name) => model.props[name] === true)
+    return { features, lacking, processor: `${vendor} with ${addressBits} address bits` }
+  }
+  const known = processors.get(qmp) ?? ask()
+  processors.set(qmp, known)
+  known.catch(() => processors.delete(qmp))
+  return known
+}
+
+export async function readHardware(qmp: Qmp, definition: MachineDefinition): Promise<Hardware> {
+  const { ports } = definition
+  const [{ features, lacking, processor }, type, kvm, blocks, [pci], ...devices] = await Promise.all([
+    readProcessor(qmp, definition),
+    qmp.query(v.string(), 'qom-get', { path: '/machine', property: 'type' }),
+    qmp.query(v.object({ enabled: v.boolean() }), 'query-kvm'),
+    qmp.query(v.string(), 'human-monitor-command', { 'command-line': 'info ramblock' }),
+    qmp.query(Pci, 'query-pci'),
+    qmp.query(Properties, 'qom-list', { path: '/machine/peripheral' }),
+    qmp.query(Properties, 'qom-list', { path: '/machine/peripheral-anon' }),
+  ])
+  const memories = [...blocks.matchAll(/^\s*(\S+)\s+\d+ \w+\s+0x\w+ 0x\w+ (0x\w+)/gm)].map(([, name = '', size]) => ({
+    name,
+    size: Number(size),
+  }))
+  const models = devices.flat().flatMap((property) => /^child<(.+)>$/.exec(property.type)?.[1] ?? [])
+  const hex = (value: number): string => value.toString(16).padStart(4, '0')
+  const parts = [
+    ...features.filter((name) => !lacking.includes(name)).map((name) => `processor feature ${name}`),
+    ...lacking.filter((name) => !features.includes(name)).map((name) => `no processor feature ${name}`),
+    ...[...new Set(models)].map((name) => `${models.filter((each) => each === name).length} × device ${name}`),
+    ...(pci?.devices ?? []).map(({ id, slot, function: part }) => `PCI device ${hex(id.vendor)}:${hex(id.device)} in slot ${slot}.${part}`),
+    ...(ports === undefined ? [] : ['the network of "ports"']),
+    // QEMU resizes the tables of the firmware to those of the source.
+    ...memories.filter(({ name }) => !name.startsWith('/rom@')).map(({ name, size }) => `memory or ROM ${name} of ${sizeText(size)}`),
+  ]
+  const memoryBytes = memories.reduce((sum, { size }) => sum + size, 0)
+  return { type: type.replace(/-machine$/, ''), accelerator: kvm.enabled ? 'kvm' : 'tcg', memoryBytes, blocks: memories, parts, processor }
+}
+
+export function hardwareRequirements({ accelerator, parts, processor, type }: Hardware): Requirements {
+  return { type, accelerator, processor, ...listRequirements('hardware', parts) }
+}
+
+/** @throws `ERR_MACHINE_DIFFERS` with the parts that only one side has */
+export function requireSameHardware({ parts, processor }: Hardware, theirs: Requirements, { file }: MachineDefinition): void {
+  // A source of an earlier version does not name its processor.
+  if (theirs['processor'] !== undefined && theirs['processor'] !== processor) {
+    const message = `the guest would find another processor on the target: ${processor}, and ${theirs['processor']} on the source`
+    const advice = `Move it to a host of the same kind, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
+    throw machineError('ERR_MACHINE_DIFFERS', `${message}. ${advice}`)
+  }
+  const differences = differencesOf(parts, listOf('hardware', theirs))
+  if (differences === '') return
+  const advice = `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
+  throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware on the target: ${differences}. ${advice}`)
+}
+
+/** @param media - What each read-only drive holds. */
+export function mediaRequirements(media: readonly string[]): Requirements {
+  return { media: `${media.length}`, ...listRequirements('media', media) }
+}
+
+/** @throws `ERR_MACHINE_DIFFERS` with the drives that hold other bytes here. A source of an earlier version does not describe its own. */
+export async function requireSameMedia(read: () => Promise<readonly string[]>, theirs: Requirements, file: string): Promise<void> {
+  const differences = theirs['media'] === undefined ? '' : differencesOf(await read(), listOf('media', theirs))
+  if (differences === '') return
+  const advice = `Copy the source's files to where ${file} names them. If a medium was ejected or changed on the source, make the target's "args" say so`
+  throw machineError(
+    'ERR_MACHINE_DIFFERS',
+    `the guest would read other bytes from a read-only drive on the target: ${differences}. ${advice}`,
+  )
+}
+
+function listRequirements(key: string, lines: readonly string[]): Requirements {
+  const pieces = lines.join('\n').match(PART_OF_LIST) ?? []
+  return Object.fromEntries(pieces.map((piece, index) => [`${key} ${index}`, piece]))
+}
+
+function listOf(key: string, theirs: Requirements): readonly string[] {
+  let list = ''
+  for (let index = 0; theirs[`${key} ${index}`] !== undefined; index++) list += theirs[`${key} ${index}`]
+  return list === '' ? [] : list.split('\n')
+}
+
+/** Names the lines that only one side has. It is empty if there are none. */
+function differencesOf(own: readonly string[], theirs: readonly string[]): string {
+  const only = (who: string, these: readonly string[], others: readonly string[]): string[] => {
+    const left = these.filter((part) => !others.includes(part))
+    const more = left.length > MAX_NAMED ? ` and ${left.length - MAX_NAMED} more` : ''
+    return left.length === 0 ? [] : [`only ${who} has ${left.slice(0, MAX_NAMED).join(', ')}${more}`]
+  }
+  return [...only('the source', theirs, own), ...only('the target', own, theirs)].join('; ')
+}

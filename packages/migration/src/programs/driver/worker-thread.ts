@@ -1,0 +1,286 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { isUint8Array } from 'node:util/types'
+import { Worker } from 'node:worker_threads'
+import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
+import type { DwcpError } from '@dwcp/interface'
+import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
+import type { PagingOptions } from '../shard/paged-memory.js'
+import type { WorkloadRequest } from '../worker/client-requests.js'
+import { Hatch } from '../worker/hatch.js'
+import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
+import type { Command, CommandName, Commands } from '../worker/worker-commands.js'
+import type { WasmLimits } from '../worker/worker-limits.js'
+import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
+import { workerFile } from './bundled-programs.js'
+import { returnMemorySoon } from './memory-return.js'
+import type { WasmRuntime } from './wasm-options.js'
+
+/** How the run of a workload on this node ended. */
+export type WorkloadEnd =
+  /** The program has finished: its `step` returned 2. */
+  | { readonly kind: 'finished' }
+  /** The program trapped (`ERR_WORKLOAD_TRAPPED`), or its worker died (`ERR_WORKLOAD_CRASHED`). */
+  | { readonly kind: 'failed'; readonly error: DwcpError<WasmErrorCode> }
+  /** Another node runs the workload now. */
+  | { readonly kind: 'moved' }
+  | { readonly kind: 'closed' }
+
+/**
+ * An engine inside a program counts only the stack that lies in its memory, and its limit must come long before that of the thread,
+ * whose frames differ in size from node to node. Stack that is not used takes no memory.
+ */
+export const STACK_MB = 32
+/** A worker's objects die young. With V8's default, the garbage from checking a large module would keep 4 MiB more for a long time. */
+const YOUNG_HEAP_MB = 3
+const LIMIT_POLL_MS = 1000
+/**
+ * Node 20 aborts the whole process if a worker ends while V8 still optimises its code, and its memory has just grown past what starts a
+ * collection. A worker that has only been filled is in that state, so it first gets time to finish.
+ */
+const FILLED = { leastBytes: 8 << 20, settleMs: 200 } as const
+
+/**
+ * The options of one request to a program.
+ *
+ * @public
+ */
+export interface WasmRequestOptions {
+  readonly signal?: AbortSignal
+  /** Called if the program has put the request aside, so that its answer may take long. It can be called more than once. */
+  readonly onHeld?: () => void
+}
+
+export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'suspect'> & Pick<PagingOptions, 'image'>
+
+interface CallOptions {
+  readonly signal?: AbortSignal | undefined
+  readonly transfer?: readonly ArrayBuffer[]
+}
+
+interface OpenCall {
+  readonly name: CommandName
+  readonly abortListener: Disposable
+  readonly onHeld?: (() => void) | undefined
+  resolve(result: unknown): void
+  reject(reason: unknown): void
+}
+
+/** The main thread's side of a worker. Each command is one call, which settles once even if the worker dies. */
+export class WorkerThread {
+  readonly #worker: Worker
+  readonly #calls = new Map<number, OpenCall>()
+  readonly #runtime: WasmRuntime
+  readonly #workload: string
+  readonly #exited: Promise<void>
+  /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
+  ended: Promise<WorkloadEnd>
+  /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
+  onRecord: ((data: Uint8Array, busyMs: number) => void) | undefined
+  /** Resolves when the slices so far can no longer be lost, or with false if they may be run again elsewhere. Their lines wait for it. */
+  whenSafe: (() => Promise<boolean>) | undefined
+  #end: (end: WorkloadEnd) => void = () => undefined
+  #dead: DwcpError<WasmErrorCode> | undefined
+  #lastId = 0
+  /** Whether a large memory has been loaded, and its program has not been let run. */
+  #isOnlyFilled = false
+  /** The requests of this turn of the event loop. */
+  #requests = new ByteWriter()
+  readonly #hatch = new Hatch()
+
+  constructor(runtime: WasmRuntime, workload: string, stackSizeMb: number = STACK_MB) {
+    this.#runtime = runtime
+    this.#workload = workload
+    // The worker is built code and needs none of the flags with which a process runs from source.
+    this.#worker = new Worker(runtime.workerFile ?? workerFile(), {
+      name: `dwcp ${workload}`,
+      execArgv: [],
+      workerData: this.#hatch.buffer,
+      resourceLimits: { stackSizeMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
+    })
+    this.ended = new Promise((resolve) => (this.#end = resolve))
+    this.#exited = new Promise((resolve) => {
+      this.#worker.once('exit', () => {
+        this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" has ended`))
+        returnMemorySoon()
+        resolve()
+      })
+    })
+    this.#worker.on('message', (message) => {
+      if (isUint8Array(message)) readAnswers(message, this.#answer)
+      else this.#take(message)
+      this.#hatch.countReply()
+    })
+    this.#worker.on('error', (cause) => {
+      this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" died: ${messageOf(cause)}`, {}, cause))
+    })
+    if (runtime.limitsOf?.(workload) !== undefined) this.#followLimit()
+  }
+
+  /** Loads a copy of the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
+  load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
+    const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
+    const paging = { directory, image }
+    this.#isOnlyFilled = setup.memoryBytes >= FILLED.leastBytes
+    return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking, paging })
+  }
+
+  /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */
+  call<Name extends CommandName>(
+    name: Name,
+    value: Commands[Name]['takes'],
+    { signal, transfer }: CallOptions = {},
+  ): Promise<Commands[Name]['gives']> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      if (this.#dead !== undefined) throw this.#dead
+      const id = ++this.#lastId
+      if (name === 'run') this.#isOnlyFilled = false
+      const command: Command<Name> = { id, name, value }
+      this.#postRequests()
+      this.#post(command, transfer)
+      this.#calls.set(id, { name, resolve, reject, abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)) })
+    })
+  }
+
+  /** The command `request`. Those of one turn of the event loop go in one message, and keep their order with all commands. */
+  request(request: WorkloadRequest, { signal, onHeld }: WasmRequestOptions = {}): Promise<Uint8Array> {
+    return new Promise((resolve, reject) => {
+      signal?.throwIfAborted()
+      if (this.#dead !== undefined) throw this.#dead
+      const id = ++this.#lastId
+      this.#calls.set(id, {
+        name: 'request',
+        onHeld,
+        resolve,
+        reject,
+        abortListener: onAbort(signal, () => this.#settle(id)?.reject(signal?.reason)),
+      })
+      const isFirst = this.#requests.length === 0
+      writeRequest(this.#requests, id, request)
+      const answers = isFirst ? this.#hatch.pass(this.#requests.view()) : undefined
+      if (answers !== undefined) {
+        this.#requests.drain()
+        readAnswers(answers, this.#answer)
+      } else if (this.#requests.length >= BATCH_BYTES) this.#postRequests()
+      else if (isFirst) setImmediate(this.#postRequests)
+    })
+  }
+
+  /** Rejects the open calls of the command `request`. This spares each of them an abort signal of its own. */
+  refuseRequests(reason: unknown): void {
+    for (const [id, { name }] of this.#calls) if (name === 'request') this.#settle(id)?.reject(reason)
+  }
+
+  /** Ends the run, and keeps the worker and its memory. They do not keep the process alive. */
+  rest(end: WorkloadEnd): void {
+    this.#end(end)
+    this.#worker.unref()
+  }
+
+  /** Prepares a resting worker for another run. */
+  wake(): void {
+    this.#worker.ref()
+    this.ended = new Promise((resolve) => (this.#end = resolve))
+    if (this.#dead !== undefined) this.#end({ kind: 'failed', error: this.#dead })
+  }
+
+  /** Ends the worker, even in the middle of a slice, and frees its memory. Idempotent. */
+  async terminate(end: WorkloadEnd): Promise<void> {
+    if (end.kind === 'failed') this.#logFailure(end.error.message)
+    this.#end(end)
+    if (this.#isOnlyFilled && this.#calls.size === 0 && this.#dead === undefined) await delay(FILLED.settleMs)
+    await this.#worker.terminate()
+    await this.#exited
+  }
+
+  /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */
+  #followLimit(): void {
+    const { limitsOf, maxSilentMs = Number.POSITIVE_INFINITY } = this.#runtime
+    const tickMs = Math.min(LIMIT_POLL_MS, maxSilentMs)
+    let silentMs = 0
+    const onReply = (): void => void (silentMs = 0)
+    const tell = (): void => {
+      if (silentMs === 0) this.call('share', (limitsOf?.(this.#workload)?.cpuMilli ?? 1000) / 1000).then(onReply, onReply)
+      silentMs += tickMs
+      if (silentMs <= maxSilentMs + tickMs) return
+      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${maxSilentMs} ms (stopTimeoutMs)`)
+      void this.terminate({ kind: 'failed', error })
+    }
+    tell()
+    const timer = setInterval(tell, tickMs).unref()
+    void this.#exited.then(() => clearInterval(timer))
+  }
+
+  readonly #postRequests = (): void => {
+    if (this.#requests.length === 0) return
+    this.#post(this.#requests.finish())
+    this.#requests = new ByteWriter()
+  }
+
+  #post(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
+    this.#worker.postMessage(message, transfer)
+    this.#hatch.countMessage()
+  }
+
+  readonly #answer = (id: number, payload: Uint8Array): void => {
+    if (id !== RECORD_CALL) return this.#settle(id)?.resolve(payload)
+    const { data, busyMs } = readRecord(payload)
+    this.onRecord?.(data, busyMs)
+  }
+
+  #take(message: WorkerMessage): void {
+    switch (message.kind) {
+      case 'done':
+        return this.#settle(message.id)?.resolve(message.value)
+      case 'refused':
+        return this.#settle(message.id)?.reject(restoreError(message.error))
+      case 'record':
+        return this.#runtime.record?.(this.#workload, message.input)
+      case 'slices':
+        this.onRecord?.(message.data, message.busyMs)
+        // The answers must wait for the disks anyway, so the record sets out first.
+        return afterPromises(() => readAnswers(message.answers, this.#answer))
+      case 'held':
+        for (const id of message.ids) this.#calls.get(id)?.onHeld?.()
+        return
+      case 'log':
+        return this.#log(message.lines)
+      case 'finished':
+        return this.#end({ kind: 'finished' })
+      case 'trapped':
+        this.#logFailure(message.error.message)
+        return this.#end({ kind: 'failed', error: endingError(restoreError(message.error)) })
+    }
+  }
+
+  #log(lines: readonly ProgramLine[]): void {
+    const { logger, onLog = (workload, { text, isFailure }) => isFailure || logger.info({ workload }, text) } = this.#runtime
+    const write = (isSafe: boolean): void => {
+      for (const line of lines) if (isSafe || line.isFailure) onLog(this.#workload, line)
+    }
+    if (this.whenSafe === undefined) write(true)
+    else void this.whenSafe().then(write)
+  }
+
+  #logFailure(text: string): void {
+    this.#log([{ text, timeMs: Date.now(), isFailure: true }])
+  }
+
+  #settle(id: number): OpenCall | undefined {
+    const call = this.#calls.get(id)
+    this.#calls.delete(id)
+    call?.abortListener[Symbol.dispose]()
+    return call
+  }
+
+  #die(error: DwcpError<WasmErrorCode>): void {
+    if (this.#dead !== undefined) return
+    this.#dead = error
+    this.#end({ kind: 'failed', error })
+    for (const id of this.#calls.keys()) this.#settle(id)?.reject(error)
+  }
+}
+
+function restoreError({ code, message, details }: PlainError): DwcpError<WorkloadErrorCode> {
+  return wasmError(code ?? 'ERR_WORKLOAD_CRASHED', message, details)
+}

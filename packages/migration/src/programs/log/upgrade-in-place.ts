@@ -1,0 +1,66 @@
+// Upgrades a class whose objects sleep. Its worker and its memory stay, so the pause does not grow with the number of objects.
+import type { UpgradeReport } from '@dwcp/interface'
+import { checkRun } from '../driver/wasm-driver.js'
+import { wasmError } from '../errors.js'
+import { moduleTraits } from '../module/class-module.js'
+import type { NextBuild } from '../shard/shard.js'
+import { NO_WAY_BACK } from '../shard/shard-upgrade.js'
+import { encodeParts } from './checkpoint-format.js'
+import type { Checkpointer } from './checkpointer.js'
+import type { UpgradeOptions } from './durable-types.js'
+import type { Instance, Runtime } from './instance.js'
+import type { LocalDisk } from './local-disk.js'
+import type { Revivals } from './revivals.js'
+
+/** What a workload lends to such an upgrade. */
+export interface InPlaceParts {
+  readonly runtime: Runtime
+  readonly disk: LocalDisk
+  readonly checkpointer: Checkpointer
+  readonly revivals: Revivals
+  /** The workload's log, with the index of its end. */
+  readonly log: { readonly index: number }
+}
+
+/** On how many objects a new build is tried, and for how long. Calls wait for that of an upgrade, and not for that of a dry run. */
+const TRIALS = { upgrade: { objects: 16, ms: 50 }, dryRun: { objects: 1000, ms: 5000 } }
+
+/** If it fails after the program was changed, the instance is retired. @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED` */
+export async function upgradeInPlace(
+  instance: Instance,
+  options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
+): Promise<UpgradeReport> {
+  const { checkpointer, disk, keepFormer, log, revivals } = options
+  const next = await nextBuildOf(instance, options)
+  const report = await instance.thread.call('prepareUpgrade', { next, limits: TRIALS.upgrade })
+  await checkpointer.take()
+  await keepFormer?.(encodeParts(disk.read(true)), log.index)
+  // A checkpoint writes its own pages and those of the one before it. These two leave few of either for the pause.
+  await checkpointer.take()
+  await checkpointer.take()
+  try {
+    const wasRunning = await instance.thread.call('commitUpgrade', undefined)
+    instance.replaceModule(next.module, next.maxMemoryBytes)
+    await checkpointer.takeWithModule(instance)
+    if (instance.failure !== null) await revivals.revive(instance, log.index, true)
+    else if (wasRunning) await instance.thread.call('run', undefined)
+    return report
+  } catch (error) {
+    instance.isRetired = true
+    throw error
+  }
+}
+
+/** Tries a build on the objects of a copy. */
+export async function tryInPlace(copy: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<UpgradeReport> {
+  const next = await nextBuildOf(copy, options)
+  copy.limit = 'upgradeTimeoutMs'
+  copy.watch()
+  return copy.thread.call('prepareUpgrade', { next, limits: TRIALS.dryRun })
+}
+
+async function nextBuildOf({ workload: { id } }: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<NextBuild> {
+  const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, options.runtime)
+  if (!moduleTraits(module).sleeps) throw wasmError('ERR_MIGRATION_UNSUPPORTED', NO_WAY_BACK)
+  return { module, maxMemoryBytes, firstPart: await options.runtime.firstPartOf?.(id, module) }
+}

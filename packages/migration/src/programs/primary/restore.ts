@@ -1,0 +1,75 @@
+import { isDeepStrictEqual } from 'node:util'
+import type { DurableSettings } from '@dwcp/interface'
+import { whole } from '../log/checkpoint-copies.js'
+import { partsOfFile, pipedPath, stateOfFile } from '../log/checkpoint-file.js'
+import { type CheckpointPart, type CheckpointState, decodeParts } from '../log/checkpoint-format.js'
+import type { Instance, Runtime } from '../log/instance.js'
+import type { LocalDisk } from '../log/local-disk.js'
+import { MemoryDigest } from '../log/memory-digest.js'
+import { recover } from '../log/recovery.js'
+import { checkModule } from '../module/module-check.js'
+
+interface RestoreOptions {
+  readonly term: number
+  readonly life: string
+  readonly settings: DurableSettings
+  /** A file with the same bytes as the stream. */
+  readonly path: string | undefined
+  readonly isFromBackup: boolean
+  readonly signal: AbortSignal
+}
+
+/**
+ * Writes a whole checkpoint to a disk, and loads it into a new worker. A large file goes to both at the same time, and each of the two
+ * verifies what it gets.
+ *
+ * @throws `ERR_MIGRATION_STATE_INVALID`, and what `recover` throws
+ */
+export async function restore(
+  runtime: Runtime,
+  disk: LocalDisk,
+  bytes: AsyncIterable<Uint8Array>,
+  options: RestoreOptions,
+): Promise<Instance> {
+  const { isFromBackup, signal } = options
+  const path = await pipedPath(options.path)
+  async function* parts(): AsyncGenerator<CheckpointPart> {
+    const read = path === undefined ? decodeParts(bytes, runtime.limits) : partsOfFile(path, runtime.limits)
+    for await (const part of whole(new MemoryDigest(runtime.hash).verify(read)))
+      yield part.kind === 'state' ? { kind: 'state', state: reborn(part.state, options) } : part
+  }
+  // If this fails, the writing or the loading from the disk says why.
+  const loading = path === undefined ? undefined : loadFile(runtime, disk.id, path, options).catch(() => undefined)
+  try {
+    await disk.write(parts(), signal)
+    const loaded = await loading
+    if (loaded !== undefined && isDeepStrictEqual(loaded.state, disk.state)) return loaded.instance
+  } catch (error) {
+    await (await loading)?.instance.close()
+    throw error
+  }
+  await (await loading)?.instance.close()
+  return recover(runtime, disk, [], { isFromBackup })
+}
+
+/** Makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it. */
+function reborn(state: CheckpointState, { life, settings, term }: RestoreOptions): CheckpointState {
+  return { ...state, term, asleep: undefined, profile: { ...state.profile, life, settings } }
+}
+
+/** @returns undefined for a class that sleeps, since that reads its pages from the image when it needs them. */
+async function loadFile(
+  runtime: Runtime,
+  id: string,
+  path: string,
+  options: RestoreOptions,
+): Promise<{ readonly instance: Instance; readonly state: CheckpointState } | undefined> {
+  const state = reborn(await stateOfFile(path, runtime.limits), options)
+  const read = (_isWhole: boolean, isPiped?: () => boolean): AsyncGenerator<CheckpointPart> =>
+    whole(partsOfFile(path, runtime.limits, isPiped))
+  const parts = read(true)
+  const { value: first }: { value?: CheckpointPart } = await parts.next()
+  await parts.return(undefined)
+  if (first?.kind !== 'module' || checkModule(first.module, state.maxMemoryBytes).sleeps) return undefined
+  return { state, instance: await recover(runtime, { id, state, read, damage: undefined }, [], { isFromBackup: options.isFromBackup }) }
+}

@@ -1,0 +1,199 @@
+import { checkFields, checkFunction, LinkedAbort, sleep, withMethods } from '@dwcp/base'
+import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
+import { readFrames } from '../engine/pages/state-framing.js'
+import { HEARTBEAT_MS, type KeepersContext, type KeepersOptions } from './context.js'
+import { Heartbeats } from './heartbeats.js'
+import type { ReplicatedWorkload } from './keeping.js'
+import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
+import { type KeepersStatus, Replication } from './replication.js'
+import { type NodeState, Standby } from './standby.js'
+
+export type { KeepersStatus }
+
+/** Most of these are first used by a timer, where a missing one would end the process. */
+const REQUIRED = {
+  transport: withMethods('send', 'receive', 'receiveObject'),
+  ownership: withMethods('watchDurable', 'allKnown'),
+  store: withMethods('disk', 'find', 'list', 'remove'),
+  clock: withMethods('after', 'monotonicMs'),
+  logger: withMethods('warn', 'error'),
+  candidates: checkFunction,
+  isHere: checkFunction,
+  resume: checkFunction,
+  onChange: checkFunction,
+}
+
+/**
+ * All that a member of a group does for durable workloads besides running them. It copies its own to other members, keeps copies of
+ * theirs, and resumes a workload when its owner is gone, which may be an earlier process of this node.
+ */
+export class Keepers implements AsyncDisposable {
+  readonly #options: KeepersContext
+  readonly #closing = new AbortController()
+  readonly #node: NodeState = { closing: this.#closing.signal, isDraining: false }
+  readonly #standbys = new Map<WorkloadId, Standby>()
+  readonly #led = new Map<WorkloadId, { readonly epoch: number; readonly replication: Replication }>()
+  readonly #subscriptions: readonly Disposable[]
+  #timer: Disposable
+
+  constructor(options: KeepersOptions) {
+    checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
+    const { clock, ownership, transport } = options
+    const isMember = (node: NodeId): boolean => options.members?.().includes(node) ?? true
+    const heartbeats = new Heartbeats({ transport, isMember, deliver: (from, beat) => this.#deliver(from, beat) })
+    this.#options = { ...options, heartbeats }
+    this.stopDraining()
+    this.#subscriptions = [
+      transport.receive(CHANNEL, (from, payload) => this.#receive(from.nodeId, payload)),
+      transport.receiveObject(CHANNEL, (from, object) => this.#receiveObject(from.nodeId, object)),
+      ownership.watchDurable((workload) => this.#update(workload)),
+    ]
+    for (const { workload } of ownership.allKnown()) this.#update(workload)
+    this.#timer = clock.after(0, () => this.#tick())
+    this.#followPeers().catch((error: unknown) => {
+      if (!this.#node.closing.aborted) options.logger.warn({ error }, 'keepers no longer hear of ended connections, and wait for silence')
+    })
+  }
+
+  /** Makes the workload's answers wait for its keepers. Call it once, with the active grant, before the workload gets requests. */
+  lead(workload: ReplicatedWorkload, grant: Grant): void {
+    const { epoch, workload: id } = grant
+    this.#stopLeading(id)
+    const standby = this.#standbyOf(id)
+    const replication = new Replication(this.#options, workload, grant, standby?.formerOwner)
+    this.#led.set(id, { epoch, replication })
+    standby?.started(epoch)
+    this.#update(id)
+    if (this.#node.closing.aborted) this.#stopLeading(id)
+    void this.#followWorkload(workload, grant)
+  }
+
+  /** Resolves when a workload that this node runs has had all its copies, or no further member takes one. */
+  async copied(workload: WorkloadId): Promise<void> {
+    await this.#led.get(workload)?.replication.copied
+  }
+
+  /** Tries at once to resume a workload that could not be resumed here. */
+  async retry(workload: WorkloadId): Promise<void> {
+    await this.#standbys.get(workload)?.retry()
+  }
+
+  /** Undefined unless this node runs the workload. */
+  status(workload: WorkloadId): KeepersStatus | undefined {
+    return this.#led.get(workload)?.replication.status
+  }
+
+  /** Whether this node would take the workload over now, if it were not arriving here. */
+  isOwnerOverdue(workload: WorkloadId): boolean {
+    return this.#standbys.get(workload)?.isOwnerOverdue ?? false
+  }
+
+  /** Takes no further copies, and resolves when no other owner needs this node's disk. @throws `signal.reason` */
+  async drain(signal?: AbortSignal): Promise<void> {
+    using ending = new LinkedAbort(signal, this.#node.closing)
+    this.#node.isDraining = true
+    while ([...this.#standbys.values()].some(({ keepsForOther }) => keepsForOther))
+      await sleep(this.#options.clock, HEARTBEAT_MS / 5, ending.signal)
+  }
+
+  /** Takes copies again after {@link Keepers.drain}. */
+  stopDraining(): void {
+    this.#node.isDraining = this.#options.keepsNoCopies === true
+  }
+
+  /** Tells owners and keepers that this node leaves, so that none waits for its silence. Close the workloads first. */
+  async close(): Promise<void> {
+    if (this.#node.closing.aborted) return
+    this.#closing.abort()
+    for (const one of [this.#timer, ...this.#subscriptions]) one[Symbol.dispose]()
+    for (const workload of this.#led.keys()) this.#stopLeading(workload)
+    await Promise.all([...this.#standbys.values()].map((standby) => standby.close()))
+  }
+
+  [Symbol.asyncDispose](): Promise<void> {
+    return this.close()
+  }
+
+  #tick(): void {
+    this.#timer = this.#options.clock.after(HEARTBEAT_MS, () => this.#tick())
+    this.#options.heartbeats.gather('owner', () => this.#tickWorkloads())
+    // A restart or a failed migration may have left a copy that no record names.
+    for (const { id } of this.#options.store.list()) this.#standbyOf(id)
+  }
+
+  #tickWorkloads(): void {
+    for (const { replication } of this.#led.values()) replication.tick()
+    for (const [workload, standby] of this.#standbys) {
+      if (standby.isGone) this.#standbys.delete(workload)
+      else if (!this.#led.has(workload)) {
+        standby.announce()
+        void standby.check()
+      }
+    }
+  }
+
+  #update(workload: WorkloadId): void {
+    const grant = this.#options.ownership.known(workload)
+    if (grant === undefined) return
+    if (grant.ended !== undefined || grant.epoch !== this.#led.get(workload)?.epoch) this.#stopLeading(workload)
+    if (grant.ended === undefined && grant.keepers?.includes(this.#options.transport.self)) this.#standbyOf(workload)
+    this.#standbys.get(workload)?.update(grant)
+  }
+
+  /** Undefined unless the group knows a durable workload of this name. Other files on the disk are never touched. */
+  #standbyOf(workload: WorkloadId): Standby | undefined {
+    const grant = this.#standbys.has(workload) ? undefined : this.#options.ownership.known(workload)
+    if (grant?.keepers !== undefined) this.#standbys.set(workload, new Standby(this.#options, this.#node, grant))
+    return this.#standbys.get(workload)
+  }
+
+  #stopLeading(workload: WorkloadId): void {
+    this.#led.get(workload)?.replication.close()
+    this.#led.delete(workload)
+  }
+
+  #receive(from: NodeId, payload: Uint8Array): void {
+    if (from === this.#options.transport.self) return
+    const pulse = decodePulse(payload)
+    if (pulse !== undefined) return this.#options.heartbeats.receive(from, pulse)
+    const message = decodeMessage(payload)
+    if (message !== undefined) this.#deliver(from, message)
+  }
+
+  #deliver(from: NodeId, message: Message): void {
+    const receiver = this.#led.get(message.workload)?.replication ?? this.#standbyOf(message.workload)
+    receiver?.receive(from, message)
+  }
+
+  async #receiveObject(from: NodeId, { stream }: IncomingObject): Promise<void> {
+    if (![...this.#standbys.keys()].some((workload) => this.#options.ownership.known(workload)?.owner === from))
+      throw protocolError(`this node keeps nothing for "${from}"`)
+    const frames = readFrames(stream, MAX_FRAME_BYTES)
+    const head = await frames.next()
+    const message = head.done ? undefined : decodeMessage(head.value)
+    const standby = message && this.#standbys.get(message.workload)
+    // An object is verified only at its end, so records are not written before that.
+    const isWrite = message?.kind === 'checkpoint' || (message?.kind === 'append' && (await frames.next()).done === true)
+    if (!isWrite || standby === undefined) throw protocolError('an object is no write to a copy on this node')
+    await standby.write(from, message, frames)
+  }
+
+  async #followWorkload(workload: ReplicatedWorkload, { epoch, workload: id }: Grant): Promise<void> {
+    const end = await workload.finished
+    // The last answers of a program that has finished still need the keepers.
+    if (end.kind === 'finished' || this.#led.get(id)?.epoch !== epoch) return
+    this.#stopLeading(id)
+    if (end.kind === 'moved') this.#standbys.get(id)?.released()
+    if (end.kind === 'failed') this.#standbys.get(id)?.failed(epoch, end.error)
+  }
+
+  async #followPeers(): Promise<void> {
+    for await (const { kind, peer } of this.#options.transport.peers({ signal: this.#node.closing })) {
+      if (kind === 'up') for (const { replication } of this.#led.values()) replication.connected(peer.nodeId)
+      if (kind !== 'down') continue
+      this.#options.heartbeats.forget(peer.nodeId)
+      for (const { replication } of this.#led.values()) replication.disconnected(peer.nodeId)
+      for (const standby of this.#standbys.values()) standby.disconnected(peer.nodeId)
+    }
+  }
+}

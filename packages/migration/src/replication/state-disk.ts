@@ -1,0 +1,25 @@
+import type { LogRecord } from '@dwcp/interface'
+import type { PeerPipe, ReceiveRun } from '../engine/pages/peer-pipe.js'
+
+/**
+ * Keeps one workload, on this node or on another one. The owner has at most one `append` and one `checkpoint` in progress. An `append`
+ * must not wait for a `checkpoint`.
+ */
+export interface StateDisk {
+  /**
+   * Replaces the log from the first record on that it does not have, and resolves when all are synced. They are one, or at most 1 MiB.
+   *
+   * @throws `ERR_WORKLOAD_DISK_FULL`, `ERR_WORKLOAD_DISK_FAILED`, or `ERR_MIGRATION_STATE_INVALID` if they do not follow the log.
+   */
+  append(records: readonly LogRecord[]): Promise<void>
+  /**
+   * Stores a checkpoint atomically, and drops the records that it covers. The bytes may be cut into pieces anywhere, and must not change.
+   *
+   * @param signal - If it aborts before the commit, the disk stays as it was.
+   * @param receive - Takes the runs of a pipe that the bytes announce.
+   * @throws the same as `append`.
+   */
+  checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void>
+  /** Opens a pipe for the pages of one checkpoint. Without one, the bytes of that checkpoint must announce no run. */
+  openPipe?(): Promise<PeerPipe | undefined>
+}

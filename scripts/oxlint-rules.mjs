@@ -1,0 +1,47 @@
+// The lint rules that are our own.
+
+// This one demands a comment on what bounds a loop that has no condition of its own, because input from a peer must never decide how
+// long we run. `for (;;)` and `while (true)` need a comment with the word "bounded" or "until" or with "ends when", "ends with" or "ends
+// at", on the line above or inside the head of the loop.
+const BOUND = /\b(bounded|until|ends (when|with|at))\b/i
+
+const boundedLoop = {
+  create(context) {
+    const source = context.sourceCode
+    const check = (node) => {
+      const around = [
+        ...source.getCommentsBefore(node),
+        ...source.getCommentsInside(node).filter((comment) => comment.loc.start.line <= node.loc.start.line + 1),
+      ]
+      if (around.some((comment) => BOUND.test(comment.value))) return
+      context.report({ node, message: 'A loop without a condition: say in a comment on the line above what it is bounded by.' })
+    }
+    const endless = (test) => test === null || test === undefined || (test.type === 'Literal' && Boolean(test.value))
+    return {
+      ForStatement: (node) => endless(node.test) && check(node),
+      WhileStatement: (node) => endless(node.test) && check(node),
+      DoWhileStatement: (node) => endless(node.test) && check(node),
+    }
+  },
+}
+
+// In `const [a, b] = [x, y]` a reader has to count to find the value of a name. `oxlint --fix` unpacks it.
+const noPacking = {
+  meta: { fixable: 'code' },
+  create: (context) => ({
+    VariableDeclarator(node) {
+      const { id, init, parent } = node
+      if (id.type !== 'ArrayPattern' || init?.type !== 'ArrayExpression') return
+      if (init.elements.some((value) => value?.type === 'SpreadElement')) return
+      const textOf = (part) => context.sourceCode.getText(part)
+      const isPlain = (name) => name !== null && name.type !== 'AssignmentPattern' && name.type !== 'RestElement'
+      const isFixable = !id.typeAnnotation && id.elements.length === init.elements.length && id.elements.every(isPlain)
+      const separator = parent.parent.type === 'ForStatement' ? ', ' : `\n${parent.kind} `
+      const unpacked = () => id.elements.map((name, at) => `${textOf(name)} = ${textOf(init.elements[at])}`).join(separator)
+      const fix = isFixable ? (fixer) => fixer.replaceText(node, unpacked()) : undefined
+      context.report({ node, message: 'Declare each of these names by itself.', fix })
+    },
+  }),
+}
+
+export default { meta: { name: 'dwcp' }, rules: { 'bounded-loop': boundedLoop, 'no-packing': noPacking } }

@@ -26,7 +26,8 @@ export function createMachines() {
   const rootOf = (name) => {
     const known = roots.get(name)
     if (known !== undefined) return known
-    const [base, files] = [join(SCRATCH, name), join(SCRATCH, name, 'files')]
+    const base = join(SCRATCH, name)
+    const files = join(SCRATCH, name, 'files')
     const address = `127.0.0.${roots.size + 1}`
     writeFileSync(join(SCRATCH, 'hosts'), `${address} ${name}.example\n`, { flag: 'a' })
     shell(`

@@ -20,7 +20,8 @@ let typed = 0
 let last
 for (const [, language, words = '', text = ''] of texts.join('\n').matchAll(BLOCK)) {
   const options = new Map(words.split(/\s+/).map((word) => word.split('=')))
-  const [names, user] = [options.get('on') ?? 'here', options.get('as') ?? 'root']
+  const names = options.get('on') ?? 'here'
+  const user = options.get('as') ?? 'root'
   for (const alternatives of names.split(',')) last = await typeAt(alternatives.split('|'), language, text, options, user)
 }
 await machines.close(LONGEST_BLOCK_MS)

@@ -47,7 +47,8 @@ test('each operation converts to JSON Schema, and the reference lists it as it i
   const own = node.operations.list()
   await using control = startControl(node)
   const added = `## The control plane\nA node has these while [@dwcp/control](../../packages/control/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(own.length))}`
-  const [directory, before] = [join(dataDirectory, 'identity'), node.operations.list().length]
+  const directory = join(dataDirectory, 'identity')
+  const before = node.operations.list().length
   await foundCluster(directory, { cluster: 'lab', nodeId: 'a' })
   await using _federation = await startFederation(node, control, { directory })
   const peers = `## Federation\nA node has these while [@dwcp/federation](../../packages/federation/README.md) runs on it.\n\n${tableOf(node.operations.list().slice(before))}`

@@ -59,7 +59,8 @@ test('each operation refuses each of its arguments in another spelling, and a dr
 })
 
 test('what is meant as a dry run or as a value is never taken for a deletion', LONG, async () => {
-  const [cart, entry] = [{ workload: 'cart' }, { map: 'notes', key: 'k' }]
+  const cart = { workload: 'cart' }
+  const entry = { map: 'notes', key: 'k' }
   const refused: readonly (readonly [string, object, string])[] = [
     ['end?dryRun=true', cart, 'give "dryRun" in the JSON body'],
     ['strict/end?dry_run', cart, 'give "dryRun" in the JSON body'],
@@ -114,7 +115,9 @@ test('each operation that destroys something has a dry run', () => {
 
 test('--dry-run says what a command would destroy, and changes nothing', LONG, async () => {
   const dwcp = (...words: readonly string[]) => run(...words, '--dir', directory)
-  const [store, backups, broken] = [join(folder, 'store'), join(folder, 'backups'), join(folder, 'broken')]
+  const store = join(folder, 'store')
+  const backups = join(folder, 'backups')
+  const broken = join(folder, 'broken')
   for (const words of ['kv put shop/1 x', 'kv put shop/2 y', 'state set m k 1', `cluster backup ${store}`, `backup run --to ${backups}`])
     expect(await dwcp(...words.split(' ')), words).toMatchObject({ status: 0, stderr: '' })
   await dwcp('control', 'pause')

@@ -17,7 +17,8 @@ function requireInSandbox(entry: string) {
   const modules = new Map()
   const load = (file: string) => {
     if (modules.has(file)) return modules.get(file).exports
-    const [module, outer] = [runInContext('({ exports: {} })', context), createRequire(file)]
+    const module = runInContext('({ exports: {} })', context)
+    const outer = createRequire(file)
     modules.set(file, module)
     const run = compileFunction(readFileSync(file, 'utf8'), ['module', 'exports', 'require', '__filename', '__dirname'], {
       parsingContext: context,

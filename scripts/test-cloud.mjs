@@ -16,7 +16,8 @@ const codes = [show(process.execPath, [tool('typescript-7/bin/tsc'), '-p', folde
 process.exitCode = Math.max(...codes)
 
 function installSdks() {
-  const [stamp, wanted] = [join(folder, 'node_modules', '.installed'), readFileSync(join(folder, 'package-lock.json'), 'utf8')]
+  const stamp = join(folder, 'node_modules', '.installed')
+  const wanted = readFileSync(join(folder, 'package-lock.json'), 'utf8')
   if (existsSync(stamp) && readFileSync(stamp, 'utf8') === wanted) return
   if (show('npm', ['ci', '--ignore-scripts', '--no-audit', '--no-fund'], { cwd: folder }) !== 0) process.exit(1)
   writeFileSync(stamp, wanted)

@@ -49,7 +49,8 @@ test('the node documents are 6,000 of the same nodes at both instants, a few fie
     [before, after].map(async (path) => (await readFile(path, 'utf8')).trim().split('\n')),
   )
   expect([earlier.length, later.length]).toEqual([6000, 6000])
-  const [first, second] = [JSON.parse(earlier[77] ?? ''), JSON.parse(later[77] ?? '')]
+  const first = JSON.parse(earlier[77] ?? '')
+  const second = JSON.parse(later[77] ?? '')
   expect(second.metadata).toEqual({ ...first.metadata, resourceVersion: second.metadata.resourceVersion })
   expect(second.status.heartbeat - first.status.heartbeat).toBeGreaterThanOrEqual(5000)
   expect(second.status.vms.map(({ id }: { id: string }) => id)).toEqual(first.status.vms.map(({ id }: { id: string }) => id))

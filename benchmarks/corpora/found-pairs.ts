@@ -55,7 +55,8 @@ function dumpFile({ guest }: Pick<FoundGuest, 'guest'>, instant: string): string
 async function guestPairs(): Promise<readonly Pair[]> {
   const guests = await foundGuests()
   const spans = guests.flatMap(({ guest, instants }) => {
-    const [first, last] = [instants.at(0), instants.at(-1)]
+    const first = instants.at(0)
+    const last = instants.at(-1)
     const steps = instants.slice(1).map((to, index) => [instants[index] ?? to, to] as const)
     if (instants.length > 2 && first !== undefined && last !== undefined) steps.push([first, last])
     return steps.map(([from, to]) => {
@@ -64,7 +65,9 @@ async function guestPairs(): Promise<readonly Pair[]> {
     })
   })
   const siblings = guests.slice(1).flatMap((later, index) => {
-    const [other, from, to] = [guests[index], guests[index]?.instants[0], later.instants[0]]
+    const other = guests[index]
+    const from = guests[index]?.instants[0]
+    const to = later.instants[0]
     if (other === undefined || from === undefined || to === undefined) return []
     const pair = filePair(`guest ${later.guest} given guest ${other.guest}`, 'memory', dumpFile(other, from), dumpFile(later, to))
     return [{ ...pair, sibling: true } as const]
@@ -77,7 +80,8 @@ function builtFiles(): ReadonlySet<string> {
 }
 
 function filePair(name: string, content: PairContent, before: string, after: string): Pair {
-  const [older, newer] = [join(CORPORA_FOLDER, before), join(CORPORA_FOLDER, after)]
+  const older = join(CORPORA_FOLDER, before)
+  const newer = join(CORPORA_FOLDER, after)
   return {
     name,
     content,

@@ -25,7 +25,8 @@ export async function debianPair(name: string, before: string, after: string): P
   if (kept.every(Boolean)) return [before, after]
   const offered = await debianVersions(name)
   if (offered.includes(before) && offered.includes(after)) return [before, after]
-  const [oldest, newest] = [offered.at(0), offered.at(-1)]
+  const oldest = offered.at(0)
+  const newest = offered.at(-1)
   if (oldest === undefined || newest === undefined || oldest === newest)
     throw new CorpusAbsent(`apt offers no two versions of ${name} (it offers: ${offered.join(', ') || 'none'})`)
   return [oldest, newest]

@@ -22,7 +22,8 @@ export async function npmRelease(name: string, before: string, after: string): P
 
 /** `name` is the prefix of the files. The versions are recorded beside them, since Debian may not offer the wanted ones. */
 export async function debianRelease(name: string, packageName: string, before: string, after: string): Promise<BuiltPair> {
-  const [files, versionsFile] = [[`release/${name}.a.tar`, `release/${name}.b.tar`], join(CORPORA_FOLDER, `release/${name}.versions`)]
+  const files = [`release/${name}.a.tar`, `release/${name}.b.tar`]
+  const versionsFile = join(CORPORA_FOLDER, `release/${name}.versions`)
   const built = await Promise.all(files.map((file) => isPresent(join(CORPORA_FOLDER, file))))
   if (!built.every(Boolean)) await buildDebian(files, versionsFile, packageName, await debianPair(packageName, before, after))
   const [older = '', newer = ''] = files.map((file) => join(CORPORA_FOLDER, file))

@@ -6,7 +6,8 @@ test('a seed gives the same bytes each time, whatever the length asked for, and 
   const long = randomBytes(1, 3_000_000)
   expect(Buffer.compare(randomBytes(1, 1_500_001), long.subarray(0, 1_500_001))).toBe(0)
   expect(Buffer.compare(randomBytes(2, 3_000_000), long)).not.toBe(0)
-  const [first, second] = [randomIntegers(9), randomIntegers(9)]
+  const first = randomIntegers(9)
+  const second = randomIntegers(9)
   for (let i = 0; i < 1000; i++) expect(first(100)).toBe(second(100))
 })
 

@@ -133,7 +133,8 @@ async function main(argv: readonly string[]): Promise<number> {
 
 /** Saves each case as soon as it is measured. `part` means that only some cases run; the others keep their saved results. */
 async function keeping(name: string, part: boolean, resume: boolean): Promise<Pick<RunOptions, 'onCase' | 'skips' | 'commit'>> {
-  const [kept, commit] = [(await keptResults()).find(({ suite }) => suite === name), await sourceCommit()]
+  const kept = (await keptResults()).find(({ suite }) => suite === name)
+  const commit = await sourceCommit()
   const here = kept === undefined || sameMachine(kept.machine, await describeMachine([]))
   if (part && !here) {
     onProgress(`NOT KEPT: results/${name}.json is of another machine; run the whole suite to replace it`)

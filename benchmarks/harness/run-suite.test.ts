@@ -230,7 +230,8 @@ test('a case that need not run is left out, and the suite can tell before it mak
 test('a case measured again takes the place of what was kept of it, and the others stay', async () => {
   const measure = async (names: readonly string[], time: number, command: string): Promise<SuiteResult> =>
     runSuite(suiteOfCases(names, time), { short: false, command, onProgress: () => undefined })
-  const [kept, fresh] = [await measure(['a', 'a b', 'c'], 1, 'whole'), await measure(['a'], 5, 'again')]
+  const kept = await measure(['a', 'a b', 'c'], 1, 'whole')
+  const fresh = await measure(['a'], 5, 'again')
   const merged = mergeResults(kept, fresh)
   expect(Object.keys(merged.data)).toEqual(['a', 'a b', 'c'])
   expect(Object.values(merged.cases ?? {}).map(({ command }) => command)).toEqual(['again', 'whole', 'whole'])

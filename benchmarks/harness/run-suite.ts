@@ -104,7 +104,9 @@ export async function runSuite(suite: Suite, options: RunOptions): Promise<Suite
 }
 
 function beginCase({ command, commit }: RunOptions): () => CaseRun {
-  const [startMs, date, loadAverage] = [performance.now(), new Date().toISOString(), loadavg()[0] ?? 0]
+  const startMs = performance.now()
+  const date = new Date().toISOString()
+  const loadAverage = loadavg()[0] ?? 0
   return () => ({
     date,
     command,

@@ -51,7 +51,8 @@ async function recordAll(of: PathKind, folder: string): Promise<void> {
   const steps = of === 'wan' ? [{ file: 'wan.csv', merged: 1 }] : DATACENTER_FILES
   await mkdir(folder, { recursive: true })
   for (const { file } of steps) await writeFile(join(folder, file), TITLE)
-  const [seconds, first] = [Number(values.seconds), Number(values.seed)]
+  const seconds = Number(values.seconds)
+  const first = Number(values.seed)
   const seeds = Array.from({ length: Number(values.paths) }, (_, at) => first + at)
   const all = seeds.length
   const work = async (slot: number): Promise<void> => {

@@ -87,7 +87,8 @@ export function scenarioOf(kind: PathKind, seed: number, seconds: number): Scena
 }
 
 function steps(unit: () => number, seconds: number): readonly number[] {
-  let [rate, left] = [1, 0]
+  let rate = 1
+  let left = 0
   return Array.from({ length: seconds }, () => {
     if (left === 0) [rate, left] = [0.2 + 0.8 * unit(), 10 + Math.floor(50 * unit())]
     left -= 1
@@ -106,6 +107,8 @@ function walk(unit: () => number, seconds: number): readonly number[] {
 
 /** Imitates a token bucket: full speed while tokens last, then the rate at which they refill. */
 function buckets(unit: () => number, seconds: number): readonly number[] {
-  const [slow, burst, quiet] = [0.2 + 0.5 * unit(), 2 + Math.floor(8 * unit()), 3 + Math.floor(12 * unit())]
+  const slow = 0.2 + 0.5 * unit()
+  const burst = 2 + Math.floor(8 * unit())
+  const quiet = 3 + Math.floor(12 * unit())
   return Array.from({ length: seconds }, (_, second) => (second % (burst + quiet) < burst ? 1 : slow))
 }

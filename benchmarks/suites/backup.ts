@@ -24,7 +24,8 @@ async function openCase(
   memory: Memory,
   contenders: (cluster: Cluster, root: string) => Promise<readonly Contender[]>,
 ): ReturnType<Case['open']> {
-  const [root, cluster] = [await mkdtemp(join(tmpdir(), 'dwcp-bench-backup-')), new Cluster()]
+  const root = await mkdtemp(join(tmpdir(), 'dwcp-bench-backup-'))
+  const cluster = new Cluster()
   const dispose = (): Promise<void> => cluster[Symbol.asyncDispose]().then(() => rm(root, { recursive: true, force: true }))
   try {
     await (await cluster.start(root, members)).fill(memory)
@@ -76,7 +77,8 @@ function secondBackup(): Case {
             const place = join(root, 'place')
             await rm(place, { recursive: true, force: true })
             await backUp(place, true)
-            const [before, changed] = [await bytesIn(place), await change()]
+            const before = await bytesIn(place)
+            const changed = await change()
             await backUp(place, false)
             const added = (await bytesIn(place)) - before
             if (name === 'dwcp') await cluster.call('backup.drill', { from: place })
@@ -157,7 +159,8 @@ function restore(): Case {
         'A restore ends with the first answer of the workload in an empty cluster. The copy ends when its files are on the disk, as those of a restore are.',
       )
       return openCase(['a'], memory, async (old, root) => {
-        const [from, target] = [join(root, 'place'), join(root, 'target')]
+        const from = join(root, 'place')
+        const target = join(root, 'target')
         await old.call('backup.run', { to: from })
         await old[Symbol.asyncDispose]()
         await rm(join(root, 'a'), { recursive: true })

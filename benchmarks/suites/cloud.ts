@@ -38,7 +38,8 @@ const billCase: Case = {
     const fromS = tasks[Math.floor(tasks.length / 100)]?.createdS ?? 0
     const untilS = short ? fromS + SHORT_S : Math.max(...tasks.map(({ deletedS = 0 }) => deletedS))
     const jobs = tasks.flatMap(({ createdS = 0, deletedS = untilS, demand: { cpuMilli, memoryBytes } }, index): Job[] => {
-      const [beginS, endS] = [Math.max(createdS, fromS), Math.min(deletedS, untilS)]
+      const beginS = Math.max(createdS, fromS)
+      const endS = Math.min(deletedS, untilS)
       return endS < beginS
         ? []
         : [{ name: `t${index}`, cpuMilli, memoryBytes, arrivesMs: 1000 * (beginS - fromS), lastsMs: 1000 * (endS - beginS) }]

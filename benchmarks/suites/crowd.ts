@@ -6,7 +6,8 @@ import type { NodesOrder } from './crowd/nodes-process.js'
 import { canGoOn } from './machines.js'
 import { Stage } from './programs/stage.js'
 
-const [TIME, MEMORY] = ['until all know each other and one write', "a relay's memory for each hidden node"]
+const TIME = 'until all know each other and one write'
+const MEMORY = "a relay's memory for each hidden node"
 const RELAYS = ['relay-1', 'relay-2'] as const
 const PORT = 7400
 /** Fifty processes would measure how fast two cores start Node. */
@@ -50,7 +51,8 @@ async function measure(nodesInProcess: number): Promise<Measurement> {
   const offices = Array.from({ length: PROCESSES }, (_, office) => Array.from({ length: nodesInProcess }, (_id, at) => `h${office}-${at}`))
   await makeIdentities(root, RELAYS[0], [RELAYS[1], ...offices.flat()])
 
-  const [relays, seeds]: [Peer[], string[]] = [[], []]
+  const relays: Peer[] = []
+  const seeds: string[] = []
   for (const id of RELAYS) {
     const host = await lab.addPublicHost()
     const relay = open(host)

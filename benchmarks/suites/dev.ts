@@ -36,13 +36,15 @@ const saveCase: Case = {
   async open({ short }) {
     const stage = new Stage()
     const { folder } = stage
-    let [version, visits] = [0, 0]
+    let version = 0
+    let visits = 0
     mkdirSync(folder)
     const save = (): void => writeFileSync(join(folder, 'room.ts'), sourceOf(++version))
     save()
     const words = [MAIN, 'dev', 'room.ts', '--http', '0', '--json', '--dir', join(folder, 'node')]
     const child = spawn(process.execPath, words, { cwd: folder, stdio: ['ignore', 'pipe', 'ignore'] })
-    const [exited, atExit] = [once(child, 'exit'), removeAtExit({ removeNow: () => child.kill('SIGKILL') })]
+    const exited = once(child, 'exit')
+    const atExit = removeAtExit({ removeNow: () => child.kill('SIGKILL') })
     stage.hold({
       async [Symbol.asyncDispose]() {
         child.kill('SIGTERM')

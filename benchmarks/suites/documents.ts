@@ -94,7 +94,8 @@ function caseOf(sent: Sent): Case {
     metrics: metrics(isKnown ? KNOWN_LIMITS : NEW_LIMITS),
     async open({ short }) {
       const { before = '', after, kind } = await nodeDocuments('lines')
-      const [older, newer] = [documentsOf(await readFile(before)), documentsOf(await readFile(after))]
+      const older = documentsOf(await readFile(before))
+      const newer = documentsOf(await readFile(after))
       const end = SAMPLES + (short ? SHORT_DOCUMENTS : batchDocuments === 1 ? FULL_SINGLE : FULL_BATCHED)
       const batches: Batch[] = []
       for (let from = SAMPLES; from < end; from += batchDocuments) {

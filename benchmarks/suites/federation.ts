@@ -36,7 +36,8 @@ async function open(contendersOf: (sides: Sides) => readonly Contender[]): Promi
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-bench-federation-'))
   const start = (side: 'a' | 'b'): Peer =>
     startPeer(new URL('./federation/clusters-process.js', import.meta.url), (command) => lab.command(side, command))
-  const [one, five] = [start('a'), start('b')]
+  const one = start('a')
+  const five = start('b')
   const cards = await Promise.all([
     ask(one, 'start', { directory, host: lab.address('a'), names: ['lab'] }),
     ask(five, 'start', { directory, host: lab.address('b'), names: PEERS }),
@@ -98,7 +99,8 @@ const partition: Case = {
         name: 'dwcp',
         ours: true,
         async run() {
-          const [count, seconds = 1] = [COUNT + turn, PARTITIONS[turn++ % PARTITIONS.length]]
+          const count = COUNT + turn
+          const seconds = PARTITIONS[turn++ % PARTITIONS.length] ?? 1
           await lab.set({ lossRatio: 0.999999 })
           await Promise.all([sleep(1000 * seconds), ask(one, 'export', count), ask(five, 'export', count)])
           const healedMs = Number(process.hrtime.bigint()) / 1e6

@@ -79,7 +79,8 @@ const FAULTS: readonly (readonly ('source' | 'target' | 'keeper' | 'cut')[])[] =
 /** Spoils one hand-over. The killed nodes stay down until it has ended by itself. @returns whether the fault came during it. */
 async function spoil(clusters: Clusters, counter: Counter, round: number, usualMs: number): Promise<boolean> {
   const from = counter.side
-  const [moment, fault = []] = [MOMENTS[round % MOMENTS.length], FAULTS[round % FAULTS.length]]
+  const moment = MOMENTS[round % MOMENTS.length]
+  const fault = FAULTS[round % FAULTS.length] ?? []
   const { owner = '', keepers = [] } = (await clusters.grant(from)) ?? {}
   const all = SIDES.flatMap((side) => clusters.members(side))
   const traps = moment ? all.map((id) => clusters.ask(id, 'trap', moment).catch(() => undefined)) : [sleep(Math.random() * usualMs)]
@@ -109,7 +110,8 @@ const faultsCase: Case = {
       const { totalMs } = await handOver(clusters, await settled(clusters, counter))
       await counter.next()
       await settled(clusters, counter)
-      let [faults, moves] = [0, 0]
+      let faults = 0
+      let moves = 0
       for (let round = 0; faults < wanted; round++) {
         const from = counter.side
         if (await spoil(clusters, counter, round, totalMs)) faults++

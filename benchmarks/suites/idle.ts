@@ -12,8 +12,11 @@ import type Counter from './idle/counter.js'
 import type { Usage } from './idle/node-process.js'
 import { Stage } from './programs/stage.js'
 
-const [MEMORY, CPU, WAKE] = ['memory for each', 'processor time of their node', 'a call that wakes one']
-const [RESTART, KEPT] = ['first answer after a restart', 'memory kept after their end']
+const MEMORY = 'memory for each'
+const CPU = 'processor time of their node'
+const WAKE = 'a call that wakes one'
+const RESTART = 'first answer after a restart'
+const KEPT = 'memory kept after their end'
 /** A node returns memory a few seconds after its last worker has ended. */
 const SETTLING_MS = 15_000
 const WAKES = 9
@@ -100,8 +103,10 @@ const idle = (name: string, names: readonly string[]): Case => ({
       const before = await nodes.settled(settlingMs)
       await fill(nodes, module, 1, count + 1)
       await nodes.asleep(count + 1)
-      const [after, later] = [await nodes.settled(settlingMs), await nodes.settled(settlingMs)]
-      const [client, wakes] = [await nodes.connect(), Array<number>()]
+      const after = await nodes.settled(settlingMs)
+      const later = await nodes.settled(settlingMs)
+      const client = await nodes.connect()
+      const wakes = Array<number>()
       for (let number = 0; number < Math.min(WAKES, count); number++) wakes.push(await raise(client, number, 2))
       const figures = {
         [MEMORY]: (later.residentBytes - before.residentBytes) / count / 1000,
@@ -124,14 +129,16 @@ const awake: Case = {
   name: '100 workloads that never sleep',
   metrics: [lower(RESTART, 'ms'), lower(KEPT, 'MiB')],
   async open({ short }) {
-    const [[count, settlingMs], module] = [short ? [2, 100] : [100, SETTLING_MS], await buildCounter()]
+    const [count, settlingMs] = short ? [2, 100] : [100, SETTLING_MS]
+    const module = await buildCounter()
     const run = async (): Promise<Measurement> => {
       await using stage = new Stage()
       const nodes = await open(stage, LONE, 0)
       await fill(nodes, module, 0, 1)
       const before = await nodes.settled(settlingMs)
       await fill(nodes, module, 1, count + 1)
-      const [client, beganMs] = [await nodes.connect(), performance.now()]
+      const client = await nodes.connect()
+      const beganMs = performance.now()
       await Promise.all([nodes.start('a', 0), raise(client, count, 2)])
       const restartMs = performance.now() - beganMs
       for (let number = 1; number < count; number++) await raise(client, number, 2)

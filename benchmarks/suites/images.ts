@@ -20,12 +20,14 @@ until echo PING | nc 127.0.0.1 6379 2>/dev/null | grep -q PONG; do sleep 0.1; do
 
 /** Makes an OCI layout with the files of the test guest, so that both contenders start the same Redis. */
 function writeLayout(folder: string, initrd: string): string {
-  const [files, layout] = [join(folder, 'files'), join(folder, 'layout')]
+  const files = join(folder, 'files')
+  const layout = join(folder, 'layout')
   for (const path of [files, join(layout, 'blobs', 'sha256')]) mkdirSync(path, { recursive: true })
   // The host may have no cpio, so the archive's own busybox unpacks it. The length of a file is 56 bytes before its name.
   const archive = readFileSync(initrd)
   const name = archive.indexOf('bin/busybox\0')
-  const [start, length] = [archive.indexOf('\x7fELF', name), Number.parseInt(archive.toString('latin1', name - 56, name - 48), 16)]
+  const start = archive.indexOf('\x7fELF', name)
+  const length = Number.parseInt(archive.toString('latin1', name - 56, name - 48), 16)
   writeFileSync(join(folder, 'busybox'), archive.subarray(start, start + length), { mode: 0o755 })
   execFileSync('sh', ['-ec', '../busybox cpio -i <"$0" 2>/dev/null; ln -s busybox bin/sh; tar -cf ../layer.tar bin lib lib64', initrd], {
     cwd: files,

@@ -13,7 +13,9 @@ import { rejectLate } from './wan/late.js'
 const LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
 const DATA = { kind: 'a guest of 128 MiB whose Redis raises a counter, and syncs each write to ext4', bytes: DISK_BYTES }
 const TIMEOUT_MS = 600_000
-const [WRITE, BOOT, ANSWER] = ['median write', 'until the guest begins to boot', 'until Redis answers']
+const WRITE = 'median write'
+const BOOT = 'until the guest begins to boot'
+const ANSWER = 'until Redis answers'
 
 const metric = (name: string): Metric => ({ name, unit: 'ms', better: 'lower', exact: false })
 
@@ -33,7 +35,8 @@ const syncedWrite: Case = {
     })
     try {
       const wan = stage.hold(await openWanLab(LINK))
-      const [durable, mirrored] = [await startDurableGuest(wan, stage), await startMirroredGuest(wan, stage)]
+      const durable = await startDurableGuest(wan, stage)
+      const mirrored = await startMirroredGuest(wan, stage)
       await wan.resetStats()
       return {
         data: DATA,

@@ -81,7 +81,8 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
   const { short } = context
   const slow = { metrics: METRICS, link: SLOW_LINK, movers: [dwcpMover('dwcp'), qemuMover('multifd with zstd')] }
   const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: 'all' })]
-  const [large, withDisk] = [`2 GiB with program files, ${SLOW}`, `disk with Debian's files, ${SLOW}`]
+  const large = `2 GiB with program files, ${SLOW}`
+  const withDisk = `disk with Debian's files, ${SLOW}`
   try {
     if (context.wanted(large)) {
       const heldFiles = await debianFiles('programs', (short ? 16 : 1536) * MIB)
@@ -102,7 +103,8 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
 }
 
 async function programFilesCases(context: SuiteContext): Promise<readonly Case[]> {
-  const [plain, secure] = ['1.5 GiB by TCP over loopback', '1.5 GiB by TLS over loopback']
+  const plain = '1.5 GiB by TCP over loopback'
+  const secure = '1.5 GiB by TLS over loopback'
   if (!context.wanted(plain) && !context.wanted(secure)) return []
   try {
     const files = await debianFiles('programs', (context.short ? 16 : 1536) * MIB)

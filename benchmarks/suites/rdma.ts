@@ -100,7 +100,8 @@ function caseOf(plan: Plan): Case {
 
 async function openPair(name: string, way: Way, work: Work, plan: Plan): Promise<Contender & AsyncDisposable> {
   const file = new URL('./rdma/end-process.js', import.meta.url)
-  const [source, target] = [startPeer(file), startPeer(file)]
+  const source = startPeer(file)
+  const target = startPeer(file)
   const both = <Answer>(method: string, argument?: unknown): Promise<[Answer, Answer]> =>
     Promise.all([source.ask<Answer>({ method, argument }), target.ask<Answer>({ method, argument })])
   const [ofSource, ofTarget] = await Promise.all(

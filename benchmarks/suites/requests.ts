@@ -55,7 +55,8 @@ function putCase(name: string, clients: number, openEach: number, ours: readonly
             const before = await cpuUs()
             const { count = 0, ...figures } = await load.ask<Measurement>({ method: 'put', argument: short ? 50 : 1500 })
             const after = await cpuUs()
-            const [serverUs, loadUs] = [(after[0] - before[0]) / count, (after[1] - before[1]) / count]
+            const serverUs = (after[0] - before[0]) / count
+            const loadUs = (after[1] - before[1]) / count
             await load.ask({ method: 'check' })
             return { ...figures, 'CPU of the server': serverUs, 'CPU of both ends': serverUs + loadUs }
           },

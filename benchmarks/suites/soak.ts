@@ -74,7 +74,8 @@ async function soak(sites: Sites, durationMs: number): Promise<Measurement> {
   const healed = { kill: new Array<number>(), cut: new Array<number>() }
   const memory = (nodes: readonly string[]): number => nodes.reduce((sum, node) => sum + sites.residentBytes(node), 0) / MIB
   let early = { all: 0, spared: 0 }
-  let [turn, migrations] = [0, 0]
+  let turn = 0
+  let migrations = 0
   for (; turn < 2 || Date.now() - startMs < durationMs; turn++) {
     const words = SWITCHES[turn % SWITCHES.length] ?? []
     // The command fails while a node is silent, and an order may be repeated.

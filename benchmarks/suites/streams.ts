@@ -53,7 +53,8 @@ function streamCase(name: string, sealed: boolean): Case {
 
 async function pairs(bytes: number, sealed: boolean, stack: AsyncDisposable[]): Promise<Contender[]> {
   const certificates = await certificatesFor(['sender', 'receiver'])
-  const [sender, receiver] = [certificates.get('sender'), certificates.get('receiver')]
+  const sender = certificates.get('sender')
+  const receiver = certificates.get('receiver')
   if (sender === undefined || receiver === undefined) throw new TypeError('two certificates were asked for')
   const settings = { streams: 1, bytes, ...(sealed ? { tls: { sender, receiver } } : {}) }
   return [

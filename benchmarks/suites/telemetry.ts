@@ -6,7 +6,9 @@ import { startPeer } from '../harness/process.js'
 import type { Case, Contender, Measurement, Suite } from '../harness/suite.js'
 import type { Load } from './requests/load-process.js'
 
-const [SEED, VALUE_BYTES, KEYS] = [37, 100, 10_000]
+const SEED = 37
+const VALUE_BYTES = 100
+const KEYS = 10_000
 
 const costCase: Case = {
   name: '64 requests open on one client',

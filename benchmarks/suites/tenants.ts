@@ -6,7 +6,10 @@ import { Group } from './control/group.js'
 import { quietPort } from './durable/wires.js'
 import type { Target } from './tenants/caller-process.js'
 
-const [CONNECTIONS, RATE, LOOPS, EVERY_MS] = [64, 500, 4, 4]
+const CONNECTIONS = 64
+const RATE = 500
+const LOOPS = 4
+const EVERY_MS = 4
 const CALLER = new URL('./tenants/caller-process.js', import.meta.url)
 
 /** The neighbour is the tenant `loud`, or the same without a tenant. The latter shows what the limits are worth. */
@@ -21,7 +24,8 @@ function neighbourCase(what: 'floods' | 'loops'): Case {
       context.note('Each run begins a second after the neighbour, when that has used up its burst.')
       const port = await quietPort()
       const group = await Group.open(['a'], 'cpu=64', ['--api', String(port)])
-      const [caller, flooder] = [startPeer(CALLER), startPeer(CALLER)]
+      const caller = startPeer(CALLER)
+      const flooder = startPeer(CALLER)
       await group.apply(
         [
           { kind: 'tenant', name: 'shop' },
@@ -35,11 +39,9 @@ function neighbourCase(what: 'floods' | 'loops'): Case {
         const { token } = await group.json<{ token: string }>('token', 'create', '--role', 'caller', ...flags)
         return { url: `http://127.0.0.1:${port}`, token, workload }
       }
-      const [shop, loud, plain] = [
-        await targetOf('shop/kv', '--tenant', 'shop'),
-        await targetOf('loud/w', '--tenant', 'loud'),
-        await targetOf('plain'),
-      ]
+      const shop = await targetOf('shop/kv', '--tenant', 'shop')
+      const loud = await targetOf('loud/w', '--tenant', 'loud')
+      const plain = await targetOf('plain')
       /** @returns how much work the neighbour has done so far. */
       const pace = async ({ workload }: Target, linksPerSecond: number): Promise<number> => {
         const asked = Array.from({ length: LOOPS }, (_, at) => group.client.request(`${workload}-${at}`, hashChain.pace(linksPerSecond)))

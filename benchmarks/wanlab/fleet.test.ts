@@ -15,7 +15,8 @@ interface Seen {
 
 const MEMBER = join(import.meta.dirname, '../../packages/dwcp/test/fleet/member.mjs')
 const IDS = ['op', 'p1', 'p2', 'p3', 'p4', 'p5', 'p6', 'p7']
-const [EAST, WEST] = [IDS.slice(0, 4), IDS.slice(4)]
+const EAST = IDS.slice(0, 4)
+const WEST = IDS.slice(4)
 const LOSS_RATIO = 0.01
 const PATIENCE = { timeout: 90_000, interval: 100 }
 

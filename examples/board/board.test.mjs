@@ -26,7 +26,8 @@ await test('a stroke outside the board is refused', async () => {
 await test('who leaves is no longer present', async () => {
   const boards = await testProgram(BOARD)
   const join = (name) => boards.connect('join', { object: 'lobby', url: `http://localhost/sockets/lobby?name=${name}` })
-  const [ann, bob] = [await join('ann'), await join('bob')]
+  const ann = await join('ann')
+  const bob = await join('bob')
   await ann.close()
   assert.deepEqual((await bob.call.look()).present, ['bob'])
 })

@@ -13,7 +13,8 @@ const noise = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16)).
 const base = Uint8Array.from(noise, (byte) => byte & 0x87)
 const target = base.slice().copyWithin(1000, 70_000, 400_000).fill(0xfe, 600_000, 610_000)
 
-const [hash, blake3] = [await native.loadHash(), await native.loadBlake3()]
+const hash = await native.loadHash()
+const blake3 = await native.loadBlake3()
 const { zstd, lz4 } = native.codecBackend()
 const others = { chunks: native.chunkBackend(), deltas: native.deltaBackend(), pages: native.pageDeltaBackend() }
 const backends = { zstd, lz4, xxh3: hash.backend, blake3: blake3.backend, ...others, streams: native.streamBackend(true) }
@@ -27,7 +28,8 @@ same(pages)
 const chunks = await native.cutChunks(target, { leastBytes: 2048, averageBytes: 8192, mostBytes: 65_536, digest: 'blake3' })
 
 const start = (id) => startNode({ id, dataDirectory: mkdtempSync('data-'), plaintext: true })
-const [a, b] = [await start('a'), await start('b')]
+const a = await start('a')
+const b = await start('b')
 await a.run(readFileSync(process.argv[2]), { id: 'room' })
 await a.program('room').say('before')
 await a.migrate('room', b.address)

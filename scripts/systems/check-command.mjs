@@ -28,7 +28,8 @@ assert.equal(fit, true)
 assert.doesNotMatch(JSON.stringify(checks), /apt-get/)
 
 // A journal that has grown is replaced while it is in use.
-const [WRITES, reason] = [1000, 'x'.repeat(500)]
+const WRITES = 1000
+const reason = 'x'.repeat(500)
 const journal = await openJournal('command/journal')
 for (let epoch = 1; epoch <= WRITES; epoch++)
   await journal.write({ workload: 'w', lineage: 'l', epoch, refused: [], state: 'ended', reason })

@@ -10,7 +10,8 @@ export function start(...words) {
   const child = spawn(process.execPath, words, { env: { ...process.env, XDG_STATE_HOME: join(process.cwd(), 'state') } })
   const kill = () => child.kill('SIGKILL')
   process.on('exit', kill)
-  let [text, output] = ['', '']
+  let text = ''
+  let output = ''
   child.stdout.on('data', (more) => (output += more))
   for (const stream of [child.stdout, child.stderr]) stream.setEncoding('utf8').on('data', (more) => (text += more))
   const ended = once(child, 'close').then(([status]) => {

@@ -35,8 +35,11 @@ export async function openHiddenPair(stage: Stage): Promise<HiddenPair> {
   const root = stage.folder
   const lab = stage.hold(await openNatLab())
   await makeIdentities(root, RELAY, [LAPTOP, DESKTOP, SERVER])
-  const [relay, laptopRouter, desktopRouter] = [await lab.addPublicHost(), await lab.addRouter(), await lab.addRouter()]
-  const [laptop, desktop] = [await laptopRouter.addHiddenHost(), await desktopRouter.addHiddenHost()]
+  const relay = await lab.addPublicHost()
+  const laptopRouter = await lab.addRouter()
+  const desktopRouter = await lab.addRouter()
+  const laptop = await laptopRouter.addHiddenHost()
+  const desktop = await desktopRouter.addHiddenHost()
   const open = (host: LabHost): Peer =>
     stage.hold(startPeer(new URL('node-process.js', import.meta.url), (command) => host.command(command)))
   const start = (peer: Peer, order: Omit<NodeOrder, 'root'>): Promise<void> => peer.ask({ method: 'start', argument: { root, ...order } })

@@ -17,7 +17,8 @@ const PAGE_BYTES = 4096
 const STEP_BYTES = 16 * MIB
 const SEED = 50
 /** The member that writes and restores the backups, and the one that runs the machine. */
-const [WRITER, HOST] = ['a', 'b']
+const WRITER = 'a'
+const HOST = 'b'
 
 /** The second backup of a running machine beside its first. There is no such case on a host without QEMU. */
 export async function machineCases(context: SuiteContext): Promise<readonly Case[]> {
@@ -36,14 +37,16 @@ async function openMachine(context: SuiteContext): Promise<OpenCase> {
   context.note(
     "The machine's disk has 20 GiB, and another member writes the backup. The changed pages of 4 KiB lie anywhere in the data, and are written through QEMU's monitor between the backups. Each second backup is restored and compared with the disk.",
   )
-  const [root, cluster] = [await mkdtemp(join(tmpdir(), 'dwcp-bench-backup-')), new Cluster()]
+  const root = await mkdtemp(join(tmpdir(), 'dwcp-bench-backup-'))
+  const cluster = new Cluster()
   const removal = removeAtExit({ removeNow: () => removeAll(root) })
   const dispose = async (): Promise<void> => {
     await cluster[Symbol.asyncDispose]()
     removal[Symbol.dispose]()
     removeAll(root)
   }
-  const [to, folder] = [join(root, 'place'), join(root, `${HOST}-definitions`)]
+  const to = join(root, 'place')
+  const folder = join(root, `${HOST}-definitions`)
   const diskOf = (member: string, id: string): string => join(directoryOf(root, member, id), 'disk-0.qcow2')
   const backUp = async (isDelta: boolean): Promise<Measurement> => {
     await runProgram('sync', ['--file-system', root])
@@ -110,7 +113,8 @@ async function changePages(folder: string, pages: number, seed: number): Promise
   const onDisk = (command: string): Promise<void> =>
     ask('human-monitor-command', { 'command-line': `qemu-io -d /machine/peripheral-anon/device[0]/virtio-backend "${command}"` })
   await ask('qmp_capabilities')
-  const [draw, chosen] = [randomIntegers(seed), new Set<number>()]
+  const draw = randomIntegers(seed)
+  const chosen = new Set<number>()
   while (chosen.size < pages / 100) chosen.add(draw(pages))
   const bytes = randomBytes(seed, chosen.size * PAGE_BYTES)
   await using source = await open(join(folder, 'page'), 'w')

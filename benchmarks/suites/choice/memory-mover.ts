@@ -59,7 +59,8 @@ answerParent({
 })
 
 async function send({ host, port, before, after, profile, bytesPerSecond }: Send): Promise<Sent> {
-  const [first, last] = [await readFile(before), await readFile(after)]
+  const first = await readFile(before)
+  const last = await readFile(after)
   const regions = [{ pageBytes: PAGE_BYTES, lengthBytes: last.length, maxLengthBytes: last.length }]
   const codec: PageCodec = createCodec({
     profile: () => profile,

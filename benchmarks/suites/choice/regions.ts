@@ -59,7 +59,8 @@ export function sampleOf({ pages, old }: Region): PagesSample {
 }
 
 function* inBatches(pages: readonly number[], sizes: readonly number[]): Generator<readonly number[]> {
-  let [at, turn] = [0, 0]
+  let at = 0
+  let turn = 0
   while (at < pages.length) {
     const count = sizes[turn % sizes.length] ?? 1
     yield pages.slice(at, at + count)

@@ -134,9 +134,11 @@ function ridge(samples: readonly Sample[], penalty: readonly (readonly number[])
 }
 
 function figuresOf({ payloadBytes, allowed, first, second }: RegionCosts, method: number): readonly number[] | undefined {
-  const [cost, again] = [first[allowed.indexOf(method)], second[allowed.indexOf(method)]]
+  const cost = first[allowed.indexOf(method)]
+  const again = second[allowed.indexOf(method)]
   if (cost === undefined || again === undefined) return undefined
-  const [encodeMs, decodeMs] = [Math.min(cost.encodeMs, again.encodeMs), Math.min(cost.decodeMs, again.decodeMs)]
+  const encodeMs = Math.min(cost.encodeMs, again.encodeMs)
+  const decodeMs = Math.min(cost.decodeMs, again.decodeMs)
   const figures = [(encodeMs * 1e6) / payloadBytes, cost.bytes / payloadBytes, (decodeMs * 1e6) / payloadBytes]
   return figures.map((value) => Math.max(LEAST_LOG, Math.log2(value)))
 }

@@ -86,7 +86,8 @@ async function contendersOf(
   context: SuiteContext,
 ): Promise<readonly Contender[]> {
   const start = (side: 'a' | 'b'): Peer => hold(startPeer(MOVER, (command) => lab.command(side, command)))
-  const [source, target] = [start('a'), start('b')]
+  const source = start('a')
+  const target = start('b')
   const host = lab.address('b')
   const { port } = await target.ask<{ readonly port: number }>({ method: 'receive', argument: { host, after } satisfies Receive })
   const contender = (name: string, ours: boolean, how: Pick<Send, 'profile' | 'bytesPerSecond'>): Contender => ({
@@ -116,7 +117,8 @@ async function memoriesOf(name: string): Promise<Memories> {
     return { kind, bytes: size, before, after, [Symbol.asyncDispose]: async () => undefined }
   }
   const folder = await mkdtemp(join(await memoryFolder(), 'dwcp-choice-'))
-  const [before, after] = [join(folder, 'before'), join(folder, 'after')]
+  const before = join(folder, 'before')
+  const after = join(folder, 'after')
   const memory = syntheticMemory(SEED, SHORT_BYTES)
   await writeFile(before, memory)
   await writeFile(after, changedMemory(memory, SEED))

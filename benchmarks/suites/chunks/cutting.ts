@@ -54,7 +54,8 @@ function cutting(name: string, bytes: Uint8Array, sizes: ChunkSizes, digest?: Di
     name,
     ours: true,
     async run() {
-      let [at, chunks] = [0, 0]
+      let at = 0
+      let chunks = 0
       const cpu = cpuStopwatch()
       while (at < bytes.length) {
         const segment = bytes.subarray(at, at + SEGMENT_BYTES)

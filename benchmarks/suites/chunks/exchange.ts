@@ -61,7 +61,8 @@ interface Asking extends AsyncDisposable {
 async function asking(object: Uint8Array, store: BaselineStore, mode: ChunkMode): Promise<Asking> {
   const encoder = createChunkEncoder({ chunks: mode })
   const decoder = createChunkDecoder({ store, name: NAME })
-  let [rounds, answerSeconds] = [0, 0]
+  let rounds = 0
+  let answerSeconds = 0
   const all = cpuStopwatch()
   const have = await encoder.have(object, async (question) => {
     const answering = cpuStopwatch()

@@ -45,7 +45,10 @@ export function perfectFleet(jobs: readonly Job[], untilMs: number): Measurement
     { atMs: job.arrivesMs, sign: 1, job },
     { atMs: job.arrivesMs + job.lastsMs, sign: -1, job },
   ])
-  let [cores, gibibytes, mostCores, mostGibibytes] = [0, 0, 0, 0]
+  let cores = 0
+  let gibibytes = 0
+  let mostCores = 0
+  let mostGibibytes = 0
   for (const { job, sign } of changes.sort((one, other) => one.atMs - other.atMs || one.sign - other.sign)) {
     cores += (sign * job.cpuMilli) / 1000
     gibibytes += (sign * job.memoryBytes) / GIB
@@ -57,7 +60,8 @@ export function perfectFleet(jobs: readonly Job[], untilMs: number): Measurement
 
 /** The cheapest fixed fleet of the two largest types in which, by best fit, no job waits longer than for a rented machine. */
 export function fleetForPeak(jobs: readonly Job[], untilMs: number): Measurement {
-  const [common, largest] = [SIZES[3], SIZES[4]]
+  const common = SIZES[3]
+  const largest = SIZES[4]
   const fleets = Array.from({ length: 400 }, (_, index) => {
     const sizes = [...Array.from({ length: index % 20 }, () => common), ...Array.from({ length: Math.floor(index / 20) }, () => largest)]
     return { sizes, bill: (sizes.reduce((sum, [cores, gibibytes]) => sum + priceOf(cores, gibibytes), 0) * untilMs) / HOUR_MS }
@@ -102,8 +106,13 @@ export function rentAsNeeded(jobs: readonly Job[]): Measurement {
   const machines = new Map<string, { order: Order; spec: NodeSpec; node: ObservedNode; orderedMs: number }>()
   const destroyed = new Set<string>()
   const waits: number[] = []
-  let [loopSince, poolSince]: ReadonlyMap<string, number>[] = []
-  let [bill, moves, rented, nowMs, quietSteps] = [0, 0, 0, 0, 0]
+  let loopSince: ReadonlyMap<string, number> | undefined
+  let poolSince: ReadonlyMap<string, number> | undefined
+  let bill = 0
+  let moves = 0
+  let rented = 0
+  let nowMs = 0
+  let quietSteps = 0
   while (coming.length + present.size + machines.size > 0) {
     const sizeBefore = coming.length + waits.length - present.size
     for (let job = coming.at(-1); job !== undefined && job.arrivesMs <= nowMs; job = coming.at(-1)) {

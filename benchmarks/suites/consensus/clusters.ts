@@ -38,7 +38,8 @@ export function dwcpCluster({ members, electionTimeoutMs }: ClusterOptions, grou
 
 function etcdCluster({ members, electionTimeoutMs }: ClusterOptions): Promise<Cluster> {
   return startCluster('etcd', members, async ({ directory, member, ports }) => {
-    const [client, peer] = [`http://127.0.0.1:${ports.clients[member]}`, `http://127.0.0.1:${ports.members[member]}`]
+    const client = `http://127.0.0.1:${ports.clients[member]}`
+    const peer = `http://127.0.0.1:${ports.members[member]}`
     const cluster = ports.members.map((port, at) => `${nameOf(at)}=http://127.0.0.1:${port}`).join(',')
     const flags = {
       name: nameOf(member),

@@ -25,7 +25,9 @@ export async function hashicorpStore(port: number): Promise<Store> {
     while (rest.length >= HEAD_BYTES) {
       const end = 4 + rest.readUInt32BE()
       if (rest.length < end) break
-      const [id, said, body] = [rest.readUInt32BE(4), rest[8], rest.subarray(HEAD_BYTES, end)]
+      const id = rest.readUInt32BE(4)
+      const said = rest[8]
+      const body = rest.subarray(HEAD_BYTES, end)
       if (said === SAID.changed) changes += 1
       else if (said === SAID.done) waiting.get(id)?.resolve(body)
       else waiting.get(id)?.reject(new Error(`the member refused: ${body.toString()}`))

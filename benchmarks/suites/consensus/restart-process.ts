@@ -28,7 +28,8 @@ answerParent({
   /** @returns the time that the slowest write took. */
   async fill(filling: Filling): Promise<number> {
     await using store = await connect(filling, await leaderOf(filling))
-    let [next, slowestMs] = [0, 0]
+    let next = 0
+    let slowestMs = 0
     const { keys, keysAtOnce } = filling
     const write = async (): Promise<void> => {
       while (next < keys) {

@@ -102,7 +102,8 @@ export function scaleCase(shape: 'specs of one' | 'specs of 20' | 'one spec'): C
     'demands of 0.1 to 0.5 cores, on nodes with 8 in three sites; the fastest of five plans each',
     [time('none runs yet'), ratio('none runs yet, ratio'), time('all run'), ratio('all run, ratio')],
     (short) => {
-      const [large, small] = [measure(short ? 100 : 500, short ? 1 : 5), measure(short ? 10 : 50, short ? 1 : 5)]
+      const large = measure(short ? 100 : 500, short ? 1 : 5)
+      const small = measure(short ? 10 : 50, short ? 1 : 5)
       return {
         'none runs yet': large.firstMs,
         'none runs yet, ratio': large.firstMs / small.firstMs,

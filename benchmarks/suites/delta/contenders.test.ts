@@ -16,7 +16,8 @@ const PAGES = 8
 /** In this memory page 1 changes in 4 bytes, page 2 changes completely, and page 3 becomes zeros. The rest stays. */
 async function withPair(use: (files: WorkingFiles) => Promise<void>): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-pair-'))
-  const [before, after] = [join(folder, 'a'), join(folder, 'b')]
+  const before = join(folder, 'a')
+  const after = join(folder, 'b')
   const earlier = randomBytes(1, PAGES * PAGE_BYTES)
   const later = earlier.slice()
   for (let at = PAGE_BYTES + 200; at < PAGE_BYTES + 204; at++) later[at] = (later[at] ?? 0) ^ 0xff

@@ -17,8 +17,11 @@ export interface BatchesCost {
  * byte.
  */
 export async function encodeInBatches(version: Uint8Array, before: Uint8Array | undefined): Promise<BatchesCost> {
-  const [newer, older] = [documentsOf(version), before === undefined ? [] : documentsOf(before)]
-  let [wireBytes, encodeSeconds, decodeSeconds] = [0, 0, 0]
+  const newer = documentsOf(version)
+  const older = before === undefined ? [] : documentsOf(before)
+  let wireBytes = 0
+  let encodeSeconds = 0
+  let decodeSeconds = 0
   for (let from = 0; from < newer.length; from += BATCH_DOCUMENTS) {
     const batch = newer.slice(from, from + BATCH_DOCUMENTS)
     const former = batch.map((_, index) => older[from + index])

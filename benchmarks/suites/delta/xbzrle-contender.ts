@@ -18,7 +18,8 @@ export function xbzrleContender(files: WorkingFiles, before: string): Contender 
     const page = (memory: Uint8Array, at: number): Uint8Array => memory.subarray(at, at + PAGE_BYTES)
     let bytes = 0
     for (let at = 0; at < later.length; at += PAGE_BYTES) {
-      const [older, newer] = [page(earlier, at), page(later, at)]
+      const older = page(earlier, at)
+      const newer = page(later, at)
       if (Buffer.compare(older, newer) === 0) continue
       if (Buffer.compare(newer, ZERO_PAGE) === 0) {
         bytes += ZERO_PAGE_BYTES

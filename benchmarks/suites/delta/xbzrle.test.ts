@@ -3,7 +3,8 @@ import { expect, test } from 'vitest'
 import { decodePage, encodePage, PAGE_BYTES } from './xbzrle.ts'
 
 test('the example of QEMU’s document gives its bytes', () => {
-  const [before, after] = [new Uint8Array(PAGE_BYTES), new Uint8Array(PAGE_BYTES)]
+  const before = new Uint8Array(PAGE_BYTES)
+  const after = new Uint8Array(PAGE_BYTES)
   before.set(Buffer.from('05060708090a0b0c0d0e0f101112136800006b006d', 'hex'), 1001)
   after.set(Buffer.from('0102030405060708090a0b0c0d0e0f680000670069', 'hex'), 1001)
   expect(Buffer.from(encodePage(before, after) ?? []).toString('hex')).toBe('e9070f0102030405060708090a0b0c0d0e0f030167010169')
@@ -19,7 +20,8 @@ test('what is encoded decodes to the later page', () => {
   const change = fc.record({ at: fc.nat(PAGE_BYTES - 1), bytes: fc.uint8Array({ minLength: 1, maxLength: 300 }) })
   fc.assert(
     fc.property(fc.array(change, { maxLength: 8 }), (changes) => {
-      const [before, after] = [new Uint8Array(PAGE_BYTES), new Uint8Array(PAGE_BYTES)]
+      const before = new Uint8Array(PAGE_BYTES)
+      const after = new Uint8Array(PAGE_BYTES)
       for (const { at, bytes } of changes) after.set(bytes.subarray(0, PAGE_BYTES - at), at)
       const encoded = encodePage(before, after)
       expect(encoded).toBeDefined()

@@ -152,7 +152,8 @@ function* chunksOf(memory: Uint8Array, listed: Uint32Array, chunkPages: number):
 
 /** Returns a view if the pages follow one another, as a driver does, and otherwise copies. */
 function bytesOf(memory: Uint8Array, pages: Uint32Array): Uint8Array {
-  const [first = 0, last = 0] = [pages[0], pages.at(-1)]
+  const first = pages[0] ?? 0
+  const last = pages.at(-1) ?? 0
   if (last - first === pages.length - 1) return memory.subarray(first * PAGE_BYTES, (last + 1) * PAGE_BYTES)
   const bytes = new Uint8Array(pages.length * PAGE_BYTES)
   pages.forEach((page, index) => bytes.set(memory.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), index * PAGE_BYTES))

@@ -32,7 +32,8 @@ answerParent({
     for (const cluster of names) {
       const identity = join(directory, cluster, 'identity')
       await foundCluster(identity, { cluster, nodeId: 'a' })
-      const [tls, trust] = [await openIdentity(identity), await openTrustStore(identity)]
+      const tls = await openIdentity(identity)
+      const trust = await openTrustStore(identity)
       const node = await startNode({ id: 'a', dataDirectory: join(directory, cluster, 'data'), tls, trust, group: { members: ['a'] } })
       const control = startControl(node)
       // The exported workloads are only listed.

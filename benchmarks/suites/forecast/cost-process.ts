@@ -30,7 +30,8 @@ function use(link: Forecaster, sample: LinkSample): void {
 }
 
 function sampleAt(second: number, draw: (bound: number) => number): LinkSample {
-  const [rate, rttMs] = [1e6 + draw(1e7), 20 + draw(20)]
+  const rate = 1e6 + draw(1e7)
+  const rttMs = 20 + draw(20)
   return { link: 'b', timeMs: second * 1000, deliveredBytesPerSecond: rate, rttMs, minRttMs: 20, lossRatio: 0, limitedBy: 'network' }
 }
 

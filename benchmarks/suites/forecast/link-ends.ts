@@ -13,10 +13,8 @@ const END = new URL('./link-process.js', import.meta.url)
 export async function openLinkEnds(lab: WanLab, hold: Hold, advised: boolean): Promise<Peer> {
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-bench-'))
   hold({ [Symbol.asyncDispose]: () => rm(directory, { recursive: true, force: true }) })
-  const [a, b] = [
-    hold(startPeer(END, (command) => lab.command('a', command))),
-    hold(startPeer(END, (command) => lab.command('b', command))),
-  ]
+  const a = hold(startPeer(END, (command) => lab.command('a', command)))
+  const b = hold(startPeer(END, (command) => lab.command('b', command)))
   const openAt = (end: Peer, self: 'a' | 'b', peer?: OpenLink['peer']): Promise<Address> => {
     const argument: OpenLink = { self, host: lab.address(self), advised, directory: join(directory, self), ...(peer ? { peer } : {}) }
     return end.ask({ method: 'open', argument })

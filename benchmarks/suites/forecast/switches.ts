@@ -88,7 +88,11 @@ function migrationsOver(trace: Trace, changing: number, isForecast: boolean): re
     const startMs = nextMs
     const decide = createPrecopyPolicy({ downtimeMs: BUDGET_MS, maxRounds: 30, exceedDowntime: true })
     let left: number = STATE_BYTES
-    let [atMs, bytes, changed, couldStop, isStopped] = [startMs, 0, changing, false, false]
+    let atMs = startMs
+    let bytes = 0
+    let changed = changing
+    let couldStop = false
+    let isStopped = false
     while (!isStopped) {
       const roundMs = carry(atMs, left) + RTT_MS
       const remaining = Math.min(STATE_BYTES, (changed * roundMs) / 1000)

@@ -231,7 +231,8 @@ export class Counter {
 
   async #look(): Promise<void> {
     for (; !this.#isStopped; await sleep(LOOK_MS)) {
-      const [side, { count }] = [otherSide(this.side), this]
+      const side = otherSide(this.side)
+      const { count } = this
       const reply = await this.#request(side, kv.get('n')).catch(() => undefined)
       const seen = Number(Buffer.from(reply?.value ?? []))
       if (reply !== undefined && seen < count) this.#fault ??= new Error(`${side} has answered with ${seen} after ${count}`)

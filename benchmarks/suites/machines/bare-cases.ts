@@ -114,7 +114,8 @@ async function measureMove(machine: BareMachine, short: boolean): Promise<Measur
 function writeRandomImage(path: string, bytes: number): Promise<void> {
   return withScratch(async (folder) => {
     const random = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16))
-    const [raw, zeros] = [join(folder, 'disk.raw'), Buffer.alloc(PIECE_BYTES)]
+    const raw = join(folder, 'disk.raw')
+    const zeros = Buffer.alloc(PIECE_BYTES)
     for (let written = 0; written < bytes; written += PIECE_BYTES) await appendFile(raw, random.update(zeros))
     await runProgram('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', raw, path])
   })

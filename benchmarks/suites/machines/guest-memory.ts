@@ -77,7 +77,8 @@ export class GuestMemory implements Disposable {
 
   /** Yields the file and then zeros, up to the end of the memory. Each piece is valid until the next. */
   *#piecesOf(file: string): Generator<{ readonly address: number; readonly piece: Buffer; readonly fileBytes: number }> {
-    const [descriptor, buffer] = [openSync(file, 'r'), Buffer.alloc(PIECE_BYTES)]
+    const descriptor = openSync(file, 'r')
+    const buffer = Buffer.alloc(PIECE_BYTES)
     try {
       for (let address = DATA_ADDRESS; address < this.#bytes; address += PIECE_BYTES) {
         const piece = buffer.subarray(0, this.#bytes - address)

@@ -96,7 +96,8 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
       .join(', ')}`,
   )
 
-  const [differing, files] = [await client.checkRecords(), await lab.checkFiles()]
+  const differing = await client.checkRecords()
+  const files = await lab.checkFiles()
   if (client.wrong + differing > 0) throw new Error(`${client.wrong} answers and ${differing} records are wrong`)
   if (files.bad !== 0 || files.good < Math.min(1, machine.diskBytes.length)) throw new Error(`the guest's files: ${JSON.stringify(files)}`)
   if ((await lab.bootId()) !== bootId) throw new Error('the guest has booted again')

@@ -75,7 +75,8 @@ async function calibrate(plan: Plan): Promise<number> {
   await using machine = await startBareMachine(qemuMover('plain TCP'), plan)
   using memory = machine.openMemory()
   await beginRewriting(memory, plan, 0)
-  const [wantedMs, barePageMs] = [1 / (RATE_RATIO * plan.linkPagesPerMs), 1 / (await pagesPerMs(memory, plan))]
+  const wantedMs = 1 / (RATE_RATIO * plan.linkPagesPerMs)
+  const barePageMs = 1 / (await pagesPerMs(memory, plan))
   let spins = FIRST_SPINS
   for (let step = 0; step < CALIBRATION_STEPS; step++) {
     memory.set('spins', spins)
@@ -92,7 +93,8 @@ async function measureMove(mover: Mover, plan: Plan, spins: number, wan: WanLab)
   await beginRewriting(sent, plan, spins)
   const rate = await pagesPerMs(sent, plan)
   const bytesBefore = await linkBytes(wan)
-  const [pagesBefore, beganMs] = [sent.get('rewrittenPages'), performance.now()]
+  const pagesBefore = sent.get('rewrittenPages')
+  const beganMs = performance.now()
   await machine.move('a', 'b')
   const time = performance.now() - beganMs
   using arrived = machine.openMemory()
@@ -113,7 +115,8 @@ async function beginRewriting(memory: GuestMemory, { data }: Plan, spins: number
 async function pagesPerMs(memory: GuestMemory, { sampleMs }: Plan): Promise<number> {
   const rates: number[] = []
   for (let sample = 0; sample < SAMPLES; sample++) {
-    const [pages, beganMs] = [memory.get('rewrittenPages'), performance.now()]
+    const pages = memory.get('rewrittenPages')
+    const beganMs = performance.now()
     await delay(sampleMs)
     rates.push((memory.get('rewrittenPages') - pages) / (performance.now() - beganMs))
   }
@@ -141,11 +144,15 @@ async function expectRewritten(machine: BareMachine, memory: GuestMemory, { data
     process.kill(machine.qemuPid(), 'SIGCONT')
   }
   const pages = data.length / PAGE_BYTES
-  const [passes, current] = [Math.floor(count / pages), count % pages]
-  const [older, newer] = [rewrittenTimes(passes), rewrittenTimes(passes + 1)]
-  const [first, now] = [new Int32Array(data.buffer), new Int32Array(held.buffer)]
+  const passes = Math.floor(count / pages)
+  const current = count % pages
+  const older = rewrittenTimes(passes)
+  const newer = rewrittenTimes(passes + 1)
+  const first = new Int32Array(data.buffer)
+  const now = new Int32Array(held.buffer)
   for (let index = 0; index < first.length; index++) {
-    const [page, word] = [Math.floor(index / PAGE_WORDS), first[index] ?? 0]
+    const page = Math.floor(index / PAGE_WORDS)
+    const word = first[index] ?? 0
     const isRight = (page <= current && now[index] === newer(word)) || (page >= current && now[index] === older(word))
     if (!isRight) throw new Error(`the guest's memory is wrong at 0x${(DATA_ADDRESS + 4 * index).toString(16)}`)
   }
@@ -159,6 +166,7 @@ function rewrittenTimes(times: number): (word: number) => number {
       for (let step = 0; step < times; step++) word = rewritten(word)
       return word
     })
-  const [low, high] = [tableOf(0), tableOf(16)]
+  const low = tableOf(0)
+  const high = tableOf(16)
   return (word) => (low[word & 0xffff] ?? 0) ^ (high[word >>> 16] ?? 0)
 }

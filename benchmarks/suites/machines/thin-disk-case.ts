@@ -3,7 +3,8 @@ import { dwcpMover } from './dwcp-mover.js'
 import { measureMoves, RUN_TIMEOUT_MS } from './moves-case.js'
 import { savedMachine } from './saved-machine.js'
 
-const [SMALL_BYTES, LARGE_BYTES] = [64 * 2 ** 20, 8 * 2 ** 40]
+const SMALL_BYTES = 64 * 2 ** 20
+const LARGE_BYTES = 8 * 2 ** 40
 
 /** Writes a number to the next cluster of the second disk up to ten times a second, and reads all of them from the disk in the end. */
 const WORK = {

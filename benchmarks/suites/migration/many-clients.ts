@@ -21,7 +21,9 @@ export function manyClientsCase(name: string): Case {
       return openCase({ kind: `${count} clients in one process, without TLS`, bytes: 0 }, async (stack) => {
         const { a } = await openFleet({ style: 'v3' }, stack)
         await a.run(WORKLOAD, { pages: 16, changingPages: 1, pagesPerSecond: 0, seed: 3 })
-        const [clients, web, webClients] = [startPeer(CROWD), startPeer(CROWD), startPeer(CROWD)]
+        const clients = startPeer(CROWD)
+        const web = startPeer(CROWD)
+        const webClients = startPeer(CROWD)
         stack.push(clients, web, webClients)
         const contender = (title: string, ours: boolean, crowd: typeof clients, argument: CrowdOrder): Contender => ({
           name: title,

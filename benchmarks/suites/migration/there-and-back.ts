@@ -78,7 +78,8 @@ function movesBetweenNewNodes(options: SimulationOptions, bytes: number): Conten
 }
 
 async function plainCopy(bytes: number, stack: AsyncDisposable[]): Promise<Contender> {
-  const [sender, receiver] = [startPeer(COPY), startPeer(COPY)]
+  const sender = startPeer(COPY)
+  const receiver = startPeer(COPY)
   stack.push(sender, receiver)
   const from = await sender.ask<Address>({ method: 'offer', argument: { bytes } })
   await receiver.ask({ method: 'receive', argument: { from, bytes } })

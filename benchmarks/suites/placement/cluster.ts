@@ -22,7 +22,8 @@ export function clusterCase(name: string, workload: string): Case {
     runs: 1,
     warmups: 0,
     async open({ short }) {
-      const [nodes, tasks] = [await clusterNodes(), await clusterTasks(workload)]
+      const nodes = await clusterNodes()
+      const tasks = await clusterTasks(workload)
       const seeds = Array.from({ length: short ? 1 : SEEDS }, (_, at) => at + 1)
       const contender = (title: string, ours: boolean, policy: UtilisationPolicy | 'auto', moveRatio = 0): Contender => ({
         name: title,

@@ -13,7 +13,8 @@ const BOOT_POLL_MS = 200
 let socket: Socket
 let pieces: AsyncIterator<Buffer>
 let counting: Promise<void>
-let [isOver, longestMs] = [false, 0]
+let isOver = false
+let longestMs = 0
 
 answerParent({
   async begin(redis: Address) {
@@ -49,7 +50,7 @@ async function open(redis: Address): Promise<boolean> {
 }
 
 async function count(): Promise<void> {
-  for (let [number, lastMs] = [1, performance.now()]; !isOver; number++) {
+  for (let number = 1, lastMs = performance.now(); !isOver; number++) {
     const due = delay(EVERY_MS)
     await exchange(Buffer.concat([recordOf(number % RECORDS), commandOf('INCR', 'count')]), `+OK\r\n:${number}\r\n`)
     longestMs = Math.max(longestMs, performance.now() - lastMs)
@@ -60,7 +61,8 @@ async function count(): Promise<void> {
 
 /** Resolves to the milliseconds until the whole answer has come. @throws an error if that is not the expected one */
 async function exchange(question: Buffer, expected: Buffer | string): Promise<number> {
-  const [beganMs, answer] = [performance.now(), Buffer.from(expected)]
+  const beganMs = performance.now()
+  const answer = Buffer.from(expected)
   socket.write(question)
   for (let at = 0; at < answer.length; ) {
     const piece = await pieces.next()

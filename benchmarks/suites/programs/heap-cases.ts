@@ -86,7 +86,8 @@ async function measureWorkloads(program: 'store' | 'kv', count: number): Promise
 
 async function measureObjects(count: number): Promise<Measurement> {
   await using stage = new Stage()
-  const [node, other] = [await stage.node('cart'), await stage.node()]
+  const node = await stage.node('cart')
+  const other = await stage.node()
   const client = await stage.client(node)
   const cart = (number: number): Remote<NextCart> => client.program<NextCart>('store', `cart-${number}`)
   const beforeBytes = await node.ask<number>({ method: 'residentBytes' })

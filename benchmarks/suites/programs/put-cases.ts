@@ -76,13 +76,15 @@ export const moveCase: Case = {
     const stage = new Stage()
     const contenders: Contender[] = []
     for (const { name, program } of PROGRAMS) {
-      let [source, target] = [await stage.node(program), await stage.node()]
+      let source = await stage.node(program)
+      let target = await stage.node()
       const store = storeOf(await stage.client(source), program, 'store')
       const keys = short ? 100 : KEYS
       const written: string[] = []
       let puts = 0
       const put = (): Promise<void> => {
-        const [key, at] = [puts % keys, (puts++ % (KEYS - 1)) * VALUE_BYTES]
+        const key = puts % keys
+        const at = (puts++ % (KEYS - 1)) * VALUE_BYTES
         return store.put(`key-${key}`, (written[key] = values.toString('latin1', at, at + VALUE_BYTES)))
       }
       await callMany(keys, put)

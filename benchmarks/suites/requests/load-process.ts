@@ -92,7 +92,8 @@ answerParent({
     const startedMs = performance.now()
     const send = async (store: Store, sender: number): Promise<void> => {
       for (let sentMs = startedMs, count = 0; sentMs < startedMs + durationMs; count++) {
-        const [key, value = new Uint8Array(0)] = [`key-${sender}-${count % keysEach}`, values[turn++ % (values.length - 1)]]
+        const key = `key-${sender}-${count % keysEach}`
+        const value = values[turn++ % (values.length - 1)] ?? new Uint8Array(0)
         await store.put(key, value)
         written.set(key, value)
         const nowMs = performance.now()

@@ -10,7 +10,8 @@ import { diskBytes, ITEMS, itemsOf, KIND, startCartNode } from './carts.js'
 /** Starts a server on the data in a folder. */
 type Start = (stage: Stage, folder: string, isFirst: boolean) => Promise<{ readonly port: number; stop(): PromiseLike<unknown> }>
 
-const [TIME, DISK] = ['time of a call', 'disk for a cart']
+const TIME = 'time of a call'
+const DISK = 'disk for a cart'
 
 const WORKER = `import { DurableObject } from 'cloudflare:workers'
 export class Store extends DurableObject {
@@ -58,9 +59,11 @@ async function measure(start: Start, count: number): Promise<Measurement> {
   const { folder } = stage
   const pass = async (times: number): Promise<number[]> => {
     const server = await start(stage, folder, times === 1)
-    const [agent, timesMs] = [new Agent({ keepAlive: true }), new Array<number>()]
+    const agent = new Agent({ keepAlive: true })
+    const timesMs = new Array<number>()
     for (let cart = 0; cart < count; cart++) {
-      const [body, beganMs] = [itemsOf(cart).join(), performance.now()]
+      const body = itemsOf(cart).join()
+      const beganMs = performance.now()
       const total = await new Promise<string>((resolve, reject) => {
         const options = { host: '127.0.0.1', port: server.port, agent, method: 'POST', path: `/objects/cart-${cart}` }
         request(options, (response) => resolve(text(response)))

@@ -10,8 +10,11 @@ import type SleepingCart from '../programs/classes/sleeping-cart.js'
 import { callMany, moduleOf, Stage } from '../programs/stage.js'
 import { diskBytes, ITEMS, itemsOf, KIND, startCartNode } from './carts.js'
 
-const [MEMORY, DISK, PAUSE] = ['memory of the largest node', 'disk for a cart', 'pause of an upgrade']
-const [RESTART, TAKE_OVER] = ['first answer after a restart', 'first answer after a take-over']
+const MEMORY = 'memory of the largest node'
+const DISK = 'disk for a cart'
+const PAUSE = 'pause of an upgrade'
+const RESTART = 'first answer after a restart'
+const TAKE_OVER = 'first answer after a take-over'
 const PATIENCE_MS = 120_000
 
 export const millionCase: Case = {
@@ -65,7 +68,8 @@ async function measure(count: number, [rounds, repeats]: readonly [number, numbe
   /** @returns how long it took until a cart answered. */
   const kill = async (isRestart: boolean): Promise<number> => {
     const [id] = await findOwner()
-    const [killed, beganMs] = [isRestart ? GROUP : [id], performance.now()]
+    const killed = isRestart ? GROUP : [id]
+    const beganMs = performance.now()
     await Promise.all(killed.map(async (one) => nodes.get(one)?.[Symbol.asyncDispose]()))
     const starting = isRestart ? Promise.all(killed.map(start)) : undefined
     await check(count - 1)
@@ -76,7 +80,8 @@ async function measure(count: number, [rounds, repeats]: readonly [number, numbe
   /** @returns the longest call of a client meanwhile. */
   const upgrade = async (module: Uint8Array): Promise<number> => {
     const [, owner] = await findOwner()
-    let [pauseMs, isUpgraded] = [0, false]
+    let pauseMs = 0
+    let isUpgraded = false
     const calling = async (): Promise<void> => {
       for (let number = 0; !isUpgraded; number++) pauseMs = Math.max(pauseMs, await check(usedCart(number)))
     }

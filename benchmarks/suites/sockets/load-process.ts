@@ -66,7 +66,8 @@ async function openTyped(index: number): Promise<Client> {
 
 /** Returns how long it takes until each client has the event. */
 async function timeEvent(): Promise<number> {
-  const [text, reached] = [nextText(), new Set<number>()]
+  const text = nextText()
+  const reached = new Set<number>()
   const startedMs = performance.now()
   await new Promise<void>((resolve, reject) => {
     onEvent = (client, event) => {

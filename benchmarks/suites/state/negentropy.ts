@@ -11,10 +11,12 @@ const ID_BYTES = 32
 export function reconcileByNegentropy(size: number, differing: number): Measurement {
   const half = differing / 2
   const ids = Array.from({ length: size + half }, (_, at) => hash('sha256', `${at}`))
-  const [initiator, responder] = [sideOf(ids.slice(0, size)), sideOf(ids.slice(half))]
+  const initiator = sideOf(ids.slice(0, size))
+  const responder = sideOf(ids.slice(half))
   const found = new Set<string>()
   const note = (id: string): void => void found.add(id)
-  let [bytes, roundTrips] = [0, 0]
+  let bytes = 0
+  let roundTrips = 0
   for (let query: string | null = initiator.initiate(); query !== null; roundTrips++) {
     // A responder that has nothing to say sends only the protocol's version.
     const answer: string = responder.reconcile(query) ?? '61'

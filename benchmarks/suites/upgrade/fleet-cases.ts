@@ -37,7 +37,8 @@ export function stateCase(name: string, link: WanSettings): Case {
             await a('set', entries)
             await b('untilHeld', entries)
             return contender(version, async (seed) => {
-              const [before, startMs] = [await bytesOn(lab), performance.now()]
+              const before = await bytesOn(lab)
+              const startMs = performance.now()
               const write = async (at: number): Promise<number> => {
                 const entry = { [`key ${at}`]: textOf(ENTRIES * seed + at + 1) }
                 await delay((at * SPAN_MS) / WRITES)

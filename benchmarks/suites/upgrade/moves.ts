@@ -88,7 +88,8 @@ function optionsOf({ mib, shape }: Program, short: boolean, seed: number): Simul
 async function moveAround({ a, b }: Pair, options: SimulationOptions, moves: readonly string[], lab?: WanLab): Promise<Measurement> {
   const workload = `simulation-${options.seed}`
   const figures: Record<string, number> = {}
-  let [here, there] = [a, b]
+  let here = a
+  let there = b
   await here('run', { workload, options })
   for (const move of moves) {
     const before = lab && (await bytesOn(lab))

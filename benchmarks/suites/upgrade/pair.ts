@@ -45,7 +45,8 @@ export async function openPair(
 ): Promise<Pair> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-bench-'))
   stack.push({ [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) })
-  const [flags, certificates] = [await flagsFile(folder, version), await certificatesFor(['a', 'b'])]
+  const flags = await flagsFile(folder, version)
+  const certificates = await certificatesFor(['a', 'b'])
   const addresses: string[] = []
   const open = async (id: 'a' | 'b'): Promise<Ask> => {
     const peer = startPeer(new URL('node-process.js', import.meta.url), (command) => lab?.command(id, command) ?? command)

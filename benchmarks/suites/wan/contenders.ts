@@ -51,7 +51,8 @@ export async function timedContender(lab: WanLab, transfer: WanTransfer, hold: H
     await sender.ask({ method: 'connect', argument: target })
     const sending = sender.ask({ method: 'sendOn' })
     await sleep(settleSeconds * 1000)
-    const [settled, startMs] = [await receiver.ask<number>({ method: 'received' }), performance.now()]
+    const settled = await receiver.ask<number>({ method: 'received' })
+    const startMs = performance.now()
     await sleep((seconds - settleSeconds) * 1000)
     const rate = ((await receiver.ask<number>({ method: 'received' })) - settled) / ((performance.now() - startMs) / 1000)
     const { congestionControl, retransmittedRatio } = await sender.ask<WanSent>({ method: 'stop' })
@@ -146,12 +147,11 @@ export type Place = Pick<WanLab, 'address' | 'command'>
 
 /** Starts a process on each side. The one on side b listens. */
 export async function startEnds(lab: Place, hold: Hold, { paths = [], sendWith = [] }: EndOptions = {}): Promise<Ends> {
-  const [sender, receiver] = [
-    hold(startPeer(END, (command) => lab.command('a', [...sendWith, ...command]))),
-    hold(startPeer(END, (command) => lab.command('b', command))),
-  ]
+  const sender = hold(startPeer(END, (command) => lab.command('a', [...sendWith, ...command])))
+  const receiver = hold(startPeer(END, (command) => lab.command('b', command)))
   const certificates = await certificatesFor(['sender', 'receiver'])
-  const [theirs, ours] = [certificates.get('receiver'), certificates.get('sender')]
+  const theirs = certificates.get('receiver')
+  const ours = certificates.get('sender')
   if (theirs === undefined || ours === undefined) throw new TypeError('two certificates were asked for')
   const host = lab.address('b')
   const listening: WanListen = { host, tls: theirs, addresses: paths.map((path) => lab.address('b', path)) }

@@ -33,7 +33,8 @@ const ENDLESS_BYTES = 2 ** 36
 const ENCODED_BYTES = 64 * 2 ** 20
 
 let received = 0
-let [lastMs, silentMs] = [0, 0]
+let lastMs = 0
+let silentMs = 0
 let session: Session | undefined
 let stopping = new AbortController()
 

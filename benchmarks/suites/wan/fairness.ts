@@ -27,7 +27,8 @@ export function fairnessCase(name: string, link: WanSettings): Case {
           const sending = sender.ask({ method: 'sendOn' })
           const other = iperf(lab, options)
           await sleep(settleSeconds * 1000)
-          const [before, startMs] = [await receiver.ask<number>({ method: 'received' }), performance.now()]
+          const before = await receiver.ask<number>({ method: 'received' })
+          const startMs = performance.now()
           await sleep(seconds * 1000)
           const ours = ((await receiver.ask<number>({ method: 'received' })) - before) / ((performance.now() - startMs) / 1000)
           const { end } = await other

@@ -73,10 +73,8 @@ interface Ends extends AsyncDisposable {
 
 /** Starts two processes in the lab, with a session between them. */
 async function connected(lab: WanLab, addresses: readonly string[] = []): Promise<Ends> {
-  const [caller, listener] = [
-    startPeer(END, (command) => lab.command('a', command)),
-    startPeer(END, (command) => lab.command('b', command)),
-  ]
+  const caller = startPeer(END, (command) => lab.command('a', command))
+  const listener = startPeer(END, (command) => lab.command('b', command))
   const certificates = await certificatesFor(['sender', 'receiver'])
   const host = lab.address('b')
   const listening = { method: 'listen', argument: { host, tls: certificates.get('receiver'), addresses } }

@@ -62,7 +62,8 @@ function carrierContender(lab: WanLab, transfer: WanTransfer, { name, carrier, s
 async function copierContenders(lab: WanLab, transfer: WanTransfer, hold: Hold, context: SuiteContext): Promise<Contender[]> {
   const root = await mkdtemp(join(await memoryFolder(), 'dwcp-peers-'))
   hold({ [Symbol.asyncDispose]: () => rm(root, { recursive: true, force: true }) })
-  const [from, to] = [join(root, 'from'), join(root, 'to')]
+  const from = join(root, 'from')
+  const to = join(root, 'to')
   for (const directory of [from, to]) await mkdir(directory)
   await writeFile(join(from, 'object'), '')
   // The file consists of zeros, but none of the programs compresses as it is called here.

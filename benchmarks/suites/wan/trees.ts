@@ -29,7 +29,8 @@ export function treesCase(name: string, link: WanSettings): Case {
         const files = context.short ? 300 : 10_000
         const root = await mkdtemp(join(await memoryFolder(), 'dwcp-trees-'))
         hold({ [Symbol.asyncDispose]: () => rm(root, { recursive: true, force: true }) })
-        const [from, to] = [join(root, 'from'), join(root, 'to')]
+        const from = join(root, 'from')
+        const to = join(root, 'to')
         await plant(from, files)
         await mkdir(to)
         let runs = 0

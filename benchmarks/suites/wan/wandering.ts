@@ -15,7 +15,8 @@ const STEP = 0.6
 
 /** Returns the rate in each second: a random walk between the bounds, which is the same for all contenders. */
 function rates(seconds: number): readonly number[] {
-  let [state, level] = [20, Math.log(20e6)]
+  let state = 20
+  let level = Math.log(20e6)
   return Array.from({ length: seconds }, () => {
     state = (Math.imul(state, 1_103_515_245) + 12_345) >>> 0
     level = Math.min(Math.log(MOST), Math.max(Math.log(LEAST), level + STEP * (2 * (state / 2 ** 32) - 1) * Math.SQRT2))

@@ -20,7 +20,8 @@ test('each function and method refuses a wrong argument at once, by its name', a
   await using session = await amst.connect(server.address, { ...plain, streams: 1 })
   await using transport = await amst.createTransport(own)
   await using served = await amst.openTreeDirectory(root, { isReadOnly: true })
-  const [at, bytes] = [server.address, new Uint8Array(1)]
+  const at = server.address
+  const bytes = new Uint8Array(1)
   const shared = {
     plaintext: ['yes'],
     tls: ['pem'],

@@ -11,7 +11,8 @@ const thrown = (): never => {
 
 test('what a callback of a tree throws fails its call, or is reported where there is none', async () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'file'), 'text')
   await using server = await listen({ nodeId: 'b', plaintext: true })
   await using served = await openTreeDirectory(to)

@@ -36,7 +36,8 @@ async function transfer(
   to: Session,
   goesOn: (blocks: number) => boolean | Promise<boolean> = (blocks) => blocks < 8,
 ): Promise<void> {
-  const [sent, received] = [createHash('sha1'), createHash('sha1')]
+  const sent = createHash('sha1')
+  const received = createHash('sha1')
   using _receiver = to.receiveObject('blocks', async ({ stream }) => {
     for await (const chunk of stream) received.update(chunk)
   })

@@ -148,7 +148,8 @@ test('if UDP is blocked, datagrams are sent as messages, and the statistics show
     server.destroy()
     await tcp.close()
   })
-  const [atA, atB] = [listenTo(a), listenTo(b)]
+  const atA = listenTo(a)
+  const atB = listenTo(b)
   expect(say(a, 'one')).toBe(true)
   expect(say(b, 'two')).toBe(true)
   await until(() => atA.length > 0 && atB.length > 0)

@@ -4,7 +4,8 @@ import { Network } from './relays.ts'
 
 test('a dial to an address names the node there, and its session is the one that both use', async () => {
   const network = new Network()
-  const [a, b] = [await network.start('a'), await network.start('b')]
+  const a = await network.start('a')
+  const b = await network.start('b')
   const named: string[] = []
   expect(await a.transport.dialAddress?.(b.address, { onName: (name) => named.push(name) })).toBe('b')
   expect(named).toEqual(['b'])
@@ -19,7 +20,8 @@ test('a dial to an address names the node there, and its session is the one that
 
 test('a transport that closes while it dials an address keeps no session', async () => {
   const network = new Network()
-  const [a, b] = [await network.start('a'), await network.start('b')]
+  const a = await network.start('a')
+  const b = await network.start('b')
   const dialling = a.transport.dialAddress?.(b.address).catch((error: unknown) => error)
   await a.transport.close()
   expect(await dialling).toMatchObject({ code: 'ERR_AMST_CLOSED' })

@@ -41,7 +41,8 @@ describe.each(['plaintext', 'TLS 1.3'])('a session over %s', (security) => {
     const block = randomBytes(1 << 20)
     let isDone = false
     const flow = async (from: Session, to: Session): Promise<void> => {
-      const [sent, received] = [createHash('sha256'), createHash('sha256')]
+      const sent = createHash('sha256')
+      const received = createHash('sha256')
       async function* source(): AsyncGenerator<Uint8Array> {
         for (let number = 0; !isDone; number += 1) {
           const bytes = Buffer.concat([Buffer.from(String(number)), block])

@@ -31,8 +31,10 @@ test.each([
   const pair = await pairThroughProxy({ ...options, delayMs: 5 })
   const { a, b } = pair
   await until(() => a.stats().streams.length === 4)
-  const [there, back] = [randomBytes(20_000_000), randomBytes(5_000_000)]
-  const [got, asked]: [number[], number[]] = [[], []]
+  const there = randomBytes(20_000_000)
+  const back = randomBytes(5_000_000)
+  const got: number[] = []
+  const asked: number[] = []
   b.handle('n', async (payload) => void got.push(Buffer.from(payload).readUInt32BE(0)))
   b.handle('q', async (payload) => {
     asked.push(payload[0] ?? -1)

@@ -37,7 +37,8 @@ const OBJECT = randomBytes(30_000_000)
 
 async function carry(from: Session, to: Session): Promise<void> {
   const sending = from.send(OBJECT)
-  let [at, wrongParts] = [0, 0]
+  let at = 0
+  let wrongParts = 0
   const transfer = await firstOf(to)
   for await (const part of transfer.stream) {
     if (!OBJECT.subarray(at, at + part.length).equals(part)) wrongParts += 1

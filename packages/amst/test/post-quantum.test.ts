@@ -12,7 +12,8 @@ import { openProxy } from './proxy.ts'
 const X25519_MLKEM768 = 0x11ec
 const KEY_SHARE = 51
 const authority = await createAuthority()
-const [a, b] = [await authority.credentials('a'), await authority.credentials('b')]
+const a = await authority.credentials('a')
+const b = await authority.credentials('b')
 const required = { nodeId: 'a', tls: a, postQuantum: 'require', streams: 1 } as const
 const request = async (): Promise<string> => 'hello'
 

@@ -141,8 +141,9 @@ test.each(['path', 'open'])(
     const draw = drawsFrom(SEED)
     const { at, from } = await fileToSend()
     let port = 0
-    for (let [kills, files] = [0, 0]; kills < KILLS; files += 1) {
-      let [killed, sentBytes] = [0, 0]
+    for (let kills = 0, files = 0; kills < KILLS; files += 1) {
+      let killed = 0
+      let sentBytes = 0
       // Repeats until the file has arrived. After the last kill, one process may live.
       for (;;) {
         const child = start('keep', at, String(port), sink)
@@ -196,7 +197,7 @@ test(
       }
     })()
     // Ends after KILLS processes were killed and the last one's file has arrived.
-    for (let [kills, files] = [0, 0], isUnderWay = true; kills < KILLS || isUnderWay; ) {
+    for (let kills = 0, files = 0, isUnderWay = true; kills < KILLS || isUnderWay; ) {
       const goal = kills < KILLS ? String(Math.floor((draw() * FILE_BYTES) / 5)) : 'Infinity'
       const child = start('give', from, String(server.address.port), `file ${files}`, goal)
       const told = once(child, 'message')

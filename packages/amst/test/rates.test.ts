@@ -34,7 +34,8 @@ const flood = (session: Session, name: string, className: TrafficClass): void =>
 
 /** Counts the bytes that arrive within a time, and measures how long that really was. */
 async function during(bytes: ReadonlyMap<string, number>, ms: number): Promise<{ readonly bytes: number; readonly ms: number }> {
-  const [startBytes, startMs] = [sumOf(bytes), performance.now()]
+  const startBytes = sumOf(bytes)
+  const startMs = performance.now()
   await new Promise((resolve) => setTimeout(resolve, ms))
   return { bytes: sumOf(bytes) - startBytes, ms: performance.now() - startMs }
 }

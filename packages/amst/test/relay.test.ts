@@ -40,7 +40,8 @@ const redeem = (address: Address, ticket: Uint8Array, socket = open(address)): P
 
 /** A target that gets calls, and leaves it to the test to call back. */
 async function startTarget(relay: Address, callsBack: boolean): Promise<{ session: Session; tokens: Uint8Array[] }> {
-  const [session, tokens]: [Session, Uint8Array[]] = [await call('target', relay), []]
+  const session: Session = await call('target', relay)
+  const tokens: Uint8Array[] = []
   session.handle(CALL_CHANNEL, async (token) => {
     tokens.push(Uint8Array.from(token))
     if (callsBack)
@@ -112,7 +113,10 @@ test('a ticket serves once, for a minute, while its session lasts and "allows" a
   let isAllowed = true
   const { address, transport } = await startRelay(new Network(), { clock, relay: { allows: () => isAllowed } })
   const [caller] = await Promise.all([call('caller', address), startTarget(address, true)])
-  const [used, late, denied, orphan] = [await ticketOf(caller), await ticketOf(caller), await ticketOf(caller), await ticketOf(caller)]
+  const used = await ticketOf(caller)
+  const late = await ticketOf(caller)
+  const denied = await ticketOf(caller)
+  const orphan = await ticketOf(caller)
   expect(await redeem(address, used)).toBe('joined')
   expiries[1]?.()
   for (const ticket of [used, late, new Uint8Array(16)]) expect(await redeem(address, ticket)).toContain('unknown, used or expired')
@@ -144,7 +148,8 @@ test.each(['tickets', 'waiting', 'pairs'] as const)('a relay bounds its %s, in a
   const take = async (caller: Session): Promise<() => unknown> => {
     const ticket = await ticketOf(caller)
     if (kind === 'tickets') return () => redeem(address, ticket)
-    const [socket, before] = [open(address), tokens.length]
+    const socket = open(address)
+    const before = tokens.length
     let answer: string | undefined
     void redeem(address, ticket, socket).then((text) => (answer = text))
     await until(() => answer !== undefined || (kind === 'waiting' && tokens.length > before))

@@ -118,11 +118,13 @@ test('the dead connections of a hidden node that has a new address do not keep i
 
 test('a session through a frozen relay that is doubted goes on through the other home', async () => {
   const network = new Network()
-  const [first] = [await network.startRelay('first'), await network.startRelay('second')]
+  const first = await network.startRelay('first')
+  await network.startRelay('second')
   const proxy = await openProxy(first.address)
   network.announce('first', proxy.address)
   const options = { limits: { idleTimeoutMs: 600_000 }, datagrams: false }
-  const [a, b] = [await network.startHidden('a', ['first', 'second'], options), await network.startHidden('b', ['first'], options)]
+  const a = await network.startHidden('a', ['first', 'second'], options)
+  const b = await network.startHidden('b', ['first'], options)
   await until(() => a.say('b', 'before') && b.got.length > 0)
   b.say('second', 'join')
   await until(() => b.transport.sessionStats('second') !== undefined)
@@ -158,7 +160,8 @@ test('a relayed session makes way for a direct one only when it is quiet at both
   await network.startRelay('relay')
   // The time of "a" stands still, so that its last message is recent until the test moves it on. "b" looks for quiet more often.
   let nowMs = 0
-  let [waits, refusals] = [0, 0]
+  let waits = 0
+  let refusals = 0
   const after: Clock['after'] = (delayMs, callback) => {
     if (delayMs === QUIET_MS) waits += 1
     return systemClock.after(delayMs === QUIET_MS ? 5 : delayMs, callback)

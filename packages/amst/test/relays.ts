@@ -42,7 +42,8 @@ export class Network {
 
   /** Starts a node that nobody knows of yet. */
   async start(self: NodeId, options: Partial<TransportOptions> = {}): Promise<TestNode> {
-    const [got, failures]: [string[], AmstError[]] = [[], []]
+    const got: string[] = []
+    const failures: AmstError[] = []
     const transport = await createTransport({
       self,
       directory: this.#directory,

@@ -199,7 +199,8 @@ test('a transfer is not continued by another peer, or with an object of another 
 test('a sender that starts again replaces its earlier transfer, even if the receiver has not noticed its end', async () => {
   const at = await folder()
   const journal = await journalIn(at)
-  const [stuck, next] = [await pairThroughProxy(), await pairThroughProxy()]
+  const stuck = await pairThroughProxy()
+  const next = await pairThroughProxy()
   let began = (): void => undefined
   const halfway = new Promise<void>((resolve) => {
     began = resolve
@@ -258,7 +259,8 @@ test.each<[string, (path: string) => Promise<unknown>]>([
   ['another file took its place', (path) => writeFile(path, 'new')],
 ])('into an open file an object goes on where it was; %s since', async (what, damage) => {
   const at = await folder()
-  const [journal, path] = [await journalIn(at), join(at, 'device')]
+  const journal = await journalIn(at)
+  const path = join(at, 'device')
   await writeFile(path, Buffer.alloc(BYTES.byteLength + 5, 7))
   await half(await openFile(path), journal)
   await damage(path)
@@ -275,7 +277,8 @@ test.each<[string, (path: string) => Promise<unknown>]>([
 
 test('an open file that already has an object is compared with it, and gets only what it lacks', async () => {
   const at = await folder()
-  const [journal, path] = [await journalIn(at), join(at, 'device')]
+  const journal = await journalIn(at)
+  const path = join(at, 'device')
   const lengthBytes = BYTES.byteLength
   const carried = async (bytes: Uint8Array): Promise<unknown> => {
     const [sent, saved] = await carry(await pairThroughProxy(), bytes, await openFile(path, 'r+'), journal)
@@ -300,7 +303,8 @@ test('an open file that already has an object is compared with it, and gets only
 
 test('an open file that cannot be read is refused before anything is written, and none is ever deleted', async () => {
   const at = await folder()
-  const [journal, path] = [await openTransferJournal(join(at, 'journal')), join(at, 'device')]
+  const journal = await openTransferJournal(join(at, 'journal'))
+  const path = join(at, 'device')
   await writeFile(path, 'old')
   const [, saved] = await carry(await pairThroughProxy(), BYTES, await openFile(path, 'a'), journal)
   expect(saved).toMatchObject({ reason: { code: 'ERR_AMST_SINK', cause: { code: 'EBADF' } } })

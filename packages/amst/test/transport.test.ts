@@ -88,7 +88,9 @@ test('a node keeps its name against a clone, whose messages are not heard, until
   const clock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 10, callback) }
   const said: unknown[] = []
   const logger = { ...silentLogger, warn: ({ error }: Readonly<Record<string, unknown>>): void => void said.push(error) }
-  const [nodeBook, originalBook, cloneBook] = [book(), book(), book()]
+  const nodeBook = book()
+  const originalBook = book()
+  const cloneBook = book()
   const node = await open('node', nodeBook, { listen: {}, clock, limits: { keepAliveMs: 50_000, idleTimeoutMs: 200_000 } })
   const proxy = await openProxy(node.address as Address)
   onTestFinished(() => proxy.close())

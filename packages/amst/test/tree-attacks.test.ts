@@ -44,7 +44,8 @@ interface Scene {
 
 async function scene(options: TreeDirectoryOptions = {}): Promise<Scene> {
   const home = ground()
-  const [to, outside] = [join(home, 'served'), join(home, 'outside')]
+  const to = join(home, 'served')
+  const outside = join(home, 'outside')
   mkdirSync(to)
   mkdirSync(outside)
   writeFileSync(join(outside, 'secret'), 'secret')
@@ -153,7 +154,8 @@ describe('symbolic links that lead out of the directory are refused, unless all 
 
 test('directories that are replaced by links while files arrive are not followed', async () => {
   const { to, outside, session } = await scene()
-  const [aside, victim] = [join(to, 'aside'), join(to, 'victim')]
+  const aside = join(to, 'aside')
+  const victim = join(to, 'victim')
   mkdirSync(victim)
   let isOver = false
   const swapping = (async () => {
@@ -316,7 +318,8 @@ test('a second tree at the same time is refused, and a third one after the first
 })
 
 test('the staging folder of another user, and a link in its place, are not used: each user has one of their own', async () => {
-  const [to, outside] = [ground(), ground()]
+  const to = ground()
+  const outside = ground()
   const own = `.dwcp-${process.geteuid?.()}`
   symlinkSync(outside, join(to, '.dwcp'))
   const served = await serve(to)

@@ -37,7 +37,8 @@ test('on a long path up to 256 KiB of small files are sent before they are reque
 })
 
 test('early files arrive once, and those that were already there are reported as such', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   plantMany(from, 100)
   const served = await serve(to)
   const all = { files: 100, bytes: 500_000, failed: 0 }
@@ -51,7 +52,8 @@ test('early files arrive once, and those that were already there are reported as
 })
 
 test('there and back', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   plantMany(from, 30)
   const served = await serve(from)
   await using directory = await openTreeDirectory(to)
@@ -60,7 +62,8 @@ test('there and back', async () => {
 })
 
 test('empty files count too, and early packs that are not needed end with the report', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (let one = 0; one < 2000; one += 1) plant(from, `f${one}`, { kind: 'file', bytes: Buffer.alloc(0) })
   const served = await serve(to)
   expect(await sendTree(await served.call(FAR), [`${from}/`])).toMatchObject({ movedFiles: 2000 })
@@ -90,7 +93,8 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
 )
 
 test('a receiver that refuses early files gets them after it has requested them', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   plantMany(from, 100)
   const served = await serve(to, {}, (session) =>
     session.receiveObject('tree.ahead', async () => {

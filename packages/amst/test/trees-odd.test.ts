@@ -34,7 +34,8 @@ async function ends(): Promise<{ readonly near: Session; readonly far: Session }
 }
 
 test('times that the wire format does not cover become the nearest one, and everything else arrives', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const one of ['early', 'late', 'lateLarge', 'usual'])
     plant(from, one, { kind: 'file', bytes: Buffer.alloc(one === 'lateLarge' ? MIB : 5, 1) })
   execFileSync('touch', ['-d', '2300-01-01 UTC', join(from, 'late'), join(from, 'lateLarge')])
@@ -45,7 +46,8 @@ test('times that the wire format does not cover become the nearest one, and ever
 })
 
 test('a directory that is too deep and a link with too long a target do not stop the rest', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   // The tree is made by a shell that enters one directory after the other, because a system call takes no path of more than 4,095 bytes.
   const deep = 'n=$(printf "d%.0s" $(seq 250)); mkdir a && cd a && for i in $(seq 19); do mkdir $n && cd -P $n; done; echo x >x && ln x y'
   execFileSync('sh', ['-c', deep], { cwd: from })
@@ -60,7 +62,8 @@ test('a directory that is too deep and a link with too long a target do not stop
 })
 
 test('a file that is too large for any session is reported, and everything else arrives', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'huge'), '')
   truncateSync(join(from, 'huge'), 5 * 2 ** 40)
   writeFileSync(join(from, 'usual'), 'x')
@@ -71,7 +74,8 @@ test('a file that is too large for any session is reported, and everything else 
 })
 
 test('a large file that cannot be stored is reported by the receiver, and everything else arrives', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const [one, length] of Object.entries({ large: 2 * MIB, small: 5 })) writeFileSync(join(from, one), randomBytes(length))
   const served = await serve(to)
   // This is the temporary name of the first file that cannot be resumed.
@@ -85,7 +89,8 @@ test.each([
   ['once comes again', 1],
   ['all the time is told, and leaves nothing behind', 1e9],
 ])('a large file that changes on its way, %s', async (_, most) => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'large'), randomBytes(24 * MIB))
   const served = await serve(to)
   let changes = 0
@@ -106,7 +111,8 @@ test.each([
 })
 
 test('files in a directory that could not be created count neither as sent nor as present', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   mkdirSync(join(from, 'd'))
   for (const one of ['1', '2', '3']) writeFileSync(join(from, 'd', one), one)
   for (const one of ['p', 'q']) execFileSync('mkfifo', [join(from, one)])
@@ -117,7 +123,8 @@ test('files in a directory that could not be created count neither as sent nor a
 })
 
 test('a peer that requests a tree is told what the server could not send', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   execFileSync('mkfifo', [join(from, 'pipe')])
   writeFileSync(join(from, 'a'), 'a')
   await using directory = await openTreeDirectory(to)
@@ -126,12 +133,14 @@ test('a peer that requests a tree is told what the server could not send', async
 })
 
 test('two transfers of the same file at the same time both succeed, and the file is sent once', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'big'), randomBytes(24 * MIB))
   mkdirSync(join(from, 'own'))
   linkSync(join(from, 'big'), join(from, 'own', 'other'))
   const served = await serve(to)
-  const [first, second] = [await served.call(), await served.call()]
+  const first = await served.call()
+  const second = await served.call()
   first.setRate(16 * MIB)
   const slow = sendTree(first, [join(from, 'big'), join(from, 'own')])
   await until(() => first.stats().sentBytes > 2 * MIB)
@@ -143,7 +152,8 @@ test('two transfers of the same file at the same time both succeed, and the file
 })
 
 test('a transfer that has lost its connection is stopped, and the next one gets the file only when it has let go', async () => {
-  const [lost, next] = [await ends(), await ends()]
+  const lost = await ends()
+  const next = await ends()
   const locks = new FileLocks()
   let stops = 0
   const former = await locks.acquire('file', lost.far, () => (stops += 1))
@@ -222,7 +232,8 @@ test('a receiver gets reports of changed files only if it has said that it accep
 })
 
 test('a directory replaces a file or link, and a file or link replaces an empty directory', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const name of ['file', 'link']) {
     mkdirSync(join(from, `was-${name}`))
     writeFileSync(join(from, `was-${name}`, 'new'), name)
@@ -240,7 +251,8 @@ test('a directory replaces a file or link, and a file or link replaces an empty 
 })
 
 test('directories keep their sticky and set-group-id bits, and files get no such bits', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   const modes = { drop: 0o1777, team: 0o2775, program: 0o6755 }
   for (const name of ['drop', 'team']) mkdirSync(join(from, name))
   writeFileSync(join(from, 'program'), '')
@@ -250,7 +262,8 @@ test('directories keep their sticky and set-group-id bits, and files get no such
 })
 
 test('a requested path leads through links that stay inside the served directory, and through no others', async () => {
-  const [from, outside] = [ground(), ground()]
+  const from = ground()
+  const outside = ground()
   mkdirSync(join(from, 'releases', '1'), { recursive: true })
   writeFileSync(join(from, 'releases', '1', 'app'), '1')
   const links = {

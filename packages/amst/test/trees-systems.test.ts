@@ -20,7 +20,8 @@ function imitate(platform: string): void {
 /** Serves an empty directory, and makes one to send that has a file for each path, with that path as its content. */
 async function scene(platform: string, paths: readonly string[] = [], allowsLinksOut = false) {
   imitate(platform)
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const path of paths) {
     mkdirSync(join(from, path, '..'), { recursive: true })
     writeFileSync(join(from, path), path)

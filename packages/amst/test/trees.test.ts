@@ -66,7 +66,9 @@ test('any tree arrives unchanged in both directions, with names of any bytes, pe
 }, async () => {
   await fc.assert(
     fc.asyncProperty(inside, async (entries) => {
-      const [from, to, back] = [ground(), ground(), ground()]
+      const from = ground()
+      const to = ground()
+      const back = ground()
       for (const [entry, what] of entries) plant(from, entry, what)
       const served = await serve(to)
       const sent = await sendTree(await served.call(), [`${from}/`])
@@ -85,7 +87,8 @@ test('any tree arrives unchanged in both directions, with names of any bytes, pe
 })
 
 test('small files are sent in packs and large ones alone, and later only those that differ are sent', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   const src = join(from, 'src')
   mkdirSync(src)
   for (let folder = 0; folder < 20; folder += 1) {
@@ -121,7 +124,8 @@ test('small files are sent in packs and large ones alone, and later only those t
 })
 
 test('when contents are compared, only files with other bytes are sent, whatever their times are', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const [index, one] of ['a', 'b', 'c'].entries()) plant(from, one, { kind: 'file', bytes: Buffer.alloc(5000, index), seconds: 1e9 })
   const served = await serve(to)
   await sendTree(await served.call(), [`${from}/`])
@@ -132,7 +136,8 @@ test('when contents are compared, only files with other bytes are sent, whatever
 })
 
 test('an interrupted large file continues where it stopped, in another session and after the receiver’s restart', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   const bytes = randomBytes(24 * MIB)
   writeFileSync(join(from, 'disk'), bytes)
   const first = await serve(to)
@@ -154,7 +159,8 @@ test('an interrupted large file continues where it stopped, in another session a
 })
 
 test('without resuming, nothing of an interrupted transfer is used', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'disk'), randomBytes(12 * MIB))
   const served = await serve(to)
   const session = await served.call()
@@ -172,7 +178,8 @@ test('without resuming, nothing of an interrupted transfer is used', async () =>
 })
 
 test('holes arrive as holes', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   truncateSync(writeEmpty(join(from, 'sparse')), 40 * MIB)
   execFileSync('dd', ['if=/dev/urandom', `of=${join(from, 'sparse')}`, 'bs=1M', 'count=1', 'seek=20', 'conv=notrunc', 'status=none'])
   utimesSync(join(from, 'sparse'), 1e9, 1e9)
@@ -183,7 +190,8 @@ test('holes arrive as holes', async () => {
 })
 
 test('entries that cannot be read or created are reported at both ends, and the rest arrives', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const one of ['a', 'b', 'c']) plant(from, one, { kind: 'file', bytes: Buffer.from(one) })
   execFileSync('mkfifo', [join(from, 'pipe')])
   mkdirSync(join(to, 'b', 'kept'), { recursive: true })
@@ -201,7 +209,8 @@ test('entries that cannot be read or created are reported at both ends, and the 
 })
 
 test('files that change after they were listed are sent as they are then, and deleted ones are reported', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   const sizes = { gone: 50, grown: 100, grownLarge: 2 * MIB, shrunk: 3 * MIB }
   for (const [one, length] of Object.entries(sizes)) writeFileSync(join(from, one), randomBytes(length))
   linkSync(join(from, 'grown'), join(from, 'other'))
@@ -222,7 +231,8 @@ test('files that change after they were listed are sent as they are then, and de
 })
 
 test('paths from several directories can be sent together, unless two have the same name', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const one of ['x', 'y'])
     plant(from, one, { kind: 'directory', inside: new Map([['same', { kind: 'file', bytes: Buffer.from(one) }]]) })
   const served = await serve(to)
@@ -233,7 +243,8 @@ test('paths from several directories can be sent together, unless two have the s
 })
 
 test('times are exact to a microsecond', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   plant(from, 'x', { kind: 'file', bytes: Buffer.from('1') })
   execFileSync('touch', ['-d', '2026-01-02 03:04:05.123456789Z', join(from, 'x')])
   const served = await serve(to)
@@ -244,7 +255,8 @@ test('times are exact to a microsecond', async () => {
 })
 
 test('names that are not text are reported with escapes', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   plant(from, 'caf\xe9\n', { kind: 'file', bytes: Buffer.from('1') })
   mkdirSync(at(to, 'caf\xe9\n/kept'), { recursive: true })
   const served = await serve(to)

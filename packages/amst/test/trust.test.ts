@@ -115,7 +115,8 @@ test('a session ends at once when either end revokes the other; others continue,
   const server = await serve({ trust })
   const first = await connect(server.address, { nodeId: 'a', tls: tls.a, trust: mine })
   const other = await connect(server.address, { nodeId: 'c', tls: c })
-  const [accepted, still] = [(await server[Symbol.asyncIterator]().next()).value, (await server[Symbol.asyncIterator]().next()).value]
+  const accepted = (await server[Symbol.asyncIterator]().next()).value
+  const still = (await server[Symbol.asyncIterator]().next()).value
   expect(trust.listeners).toBe(2)
   trust.revoke('a')
   expect(await accepted.closed).toMatchObject({ code: 'ERR_AMST_UNTRUSTED' })

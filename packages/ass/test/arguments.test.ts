@@ -43,8 +43,12 @@ test('openState and Replica, which are all exports, refuse wrong arguments', asy
 
 test('the handles refuse wrong arguments, and store nothing of them', async () => {
   const state = await testFleet('a').open('a')
-  const [map, owned, set, counter] = [state.map('x'), state.ownedMap('x'), state.set('x'), state.counter('x')]
-  const [register, document] = [state.register('x'), state.document('x')]
+  const map = state.map('x')
+  const owned = state.ownedMap('x')
+  const set = state.set('x')
+  const counter = state.counter('x')
+  const register = state.register('x')
+  const document = state.document('x')
   const found = await unrefused([
     ...(['map', 'ownedMap', 'set', 'counter', 'register', 'document'] as const).map((type) => [type, state[type], NO_NAME] as const),
     ...[map, owned, set, counter, register].flatMap((handle) => [

@@ -7,8 +7,10 @@ const HOUR_MS = 3_600_000
 const OFFSETS_MS = [2 * HOUR_MS, -2 * HOUR_MS, 4000 * HOUR_MS, -4000 * HOUR_MS]
 
 test.each(OFFSETS_MS)('writes count while a clock is off by %i ms, and after it is set right', (wrongMs) => {
-  let [nowMs, offsetMs] = [NOW_MS, wrongMs]
-  const [a, b] = [replicaOf('a', { now: () => nowMs }), replicaOf('b', { now: () => nowMs + offsetMs })]
+  let nowMs = NOW_MS
+  let offsetMs = wrongMs
+  const a = replicaOf('a', { now: () => nowMs })
+  const b = replicaOf('b', { now: () => nowMs + offsetMs })
   const takeTurns = (one: typeof a, other: typeof a, key: string): void => {
     for (const [value, writer] of [one, other, one, other].entries()) {
       writer.set(MAP, key, { value })
@@ -45,13 +47,15 @@ test.each(OFFSETS_MS)('writes count while a clock is off by %i ms, and after it 
 })
 
 test('a fleet goes on after all of its clocks were ahead, and each log names the clock', async () => {
-  const [fleet, directory] = [testFleet('a', 'b'), newDirectory()]
+  const fleet = testFleet('a', 'b')
+  const directory = newDirectory()
   const ahead = await fleet.open('a', { directory, clock: { ...systemClock, nowMs: () => Date.now() + 2 * HOUR_MS } })
   ahead.map('m').set('k', 'early')
   await ahead.close()
   const warn = vi.fn<(fields: object, message: string) => void>()
   const logger = { ...silentLogger, warn }
-  const [a, b] = [await fleet.open('a', { directory, logger }), await fleet.open('b', { logger })]
+  const a = await fleet.open('a', { directory, logger })
+  const b = await fleet.open('b', { logger })
   a.map('m').set('k', 'late')
   expect(await a.flush()).toEqual({ copies: 1 })
   expect(b.map('m').get('k')).toBe('late')

@@ -8,8 +8,10 @@ import { liarOf } from './replica/replicas.ts'
 import { eventually, newDirectory, STRONG, testFleet } from './state-fleet.ts'
 
 test('every type reaches the other node by flush, and survives a restart', async () => {
-  const [fleet, directory] = [testFleet('a', 'b'), newDirectory()]
-  const [a, b] = [await fleet.open('a'), await fleet.open('b', { directory })]
+  const fleet = testFleet('a', 'b')
+  const directory = newDirectory()
+  const a = await fleet.open('a')
+  const b = await fleet.open('b', { directory })
   for (const key of ['bob', 'ann', 'gone']) {
     a.map('x').set(key, { photo: Uint8Array.of(1) })
     a.set('x').add(key)
@@ -40,7 +42,8 @@ test('every type reaches the other node by flush, and survives a restart', async
 
 test('explains concurrent writes, and settles them by rules that only one node has declared', async () => {
   const fleet = testFleet('a', 'b')
-  const [a, b] = [await fleet.open('a'), await fleet.open('b')]
+  const a = await fleet.open('a')
+  const b = await fleet.open('b')
   a.map('players', { rules: { score: 'largest', lap: 'smallest' } }).set('ann', { score: 9, lap: 70 })
   b.map('players').set('ann', { score: 3, lap: 60 })
   a.register('motto').set('one')
@@ -59,7 +62,8 @@ test('explains concurrent writes, and settles them by rules that only one node h
 
 test('a watch begins at the call, keeps the latest change of each key, and ends with the state or its signal', async () => {
   const fleet = testFleet('a', 'b')
-  const [a, b] = [await fleet.open('a'), await fleet.open('b')]
+  const a = await fleet.open('a')
+  const b = await fleet.open('b')
   using _warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   b.map('m').onChange(() => {
     throw new Error('a mistake of the application')
@@ -107,7 +111,8 @@ test('refuses what it cannot store or do, and changes nothing', async () => {
 
 test('a write stays on a node whose disk is full, and leaves when there is room', async () => {
   const fleet = testFleet('a', 'b')
-  const [a, b] = [await fleet.open('a', { directory: newDirectory() }), await fleet.open('b')]
+  const a = await fleet.open('a', { directory: newDirectory() })
+  const b = await fleet.open('b')
   await using probe = await open(import.meta.filename)
   using full = vi.spyOn(Object.getPrototypeOf(probe), 'write').mockRejectedValue(Object.assign(new Error('full'), { code: 'ENOSPC' }))
   a.counter('c').increment()
@@ -121,8 +126,10 @@ test('a write stays on a node whose disk is full, and leaves when there is room'
 })
 
 test('a node with a damaged file gets its own writes back, and is not taken for a liar', async () => {
-  const [fleet, directory] = [testFleet('a', 'b'), newDirectory()]
-  const [a, b] = [await fleet.open('a', { directory }), await fleet.open('b')]
+  const fleet = testFleet('a', 'b')
+  const directory = newDirectory()
+  const a = await fleet.open('a', { directory })
+  const b = await fleet.open('b')
   for (const by of [1, 10]) {
     a.counter('c').increment(by)
     await a.flush()
@@ -137,7 +144,9 @@ test('a node with a damaged file gets its own writes back, and is not taken for 
 })
 
 test('reports a stored proof at the start, and so does the peer that learns of it', async () => {
-  const [fleet, directory, liar] = [testFleet('a', 'b'), newDirectory(), liarOf()]
+  const fleet = testFleet('a', 'b')
+  const directory = newDirectory()
+  const liar = liarOf()
   const proof = encodeProof(liar.claim, liar.sign([]), liar.sign([], { opensCheckpoint: true }))
   mkdirSync(directory)
   writeFileSync(join(directory, 'records'), Buffer.concat([encodeHeader(20), ...encodeFrames([proof])]))
@@ -153,7 +162,8 @@ test('reports a stored proof at the start, and so does the peer that learns of i
 test('a node whose values another one deletes gets its room back without waiting for the next compaction', async () => {
   const fleet = testFleet('a', 'b')
   const limits = { maxNodeBytes: 100_000 }
-  const [a, b] = [await fleet.open('a', { limits }), await fleet.open('b', { limits })]
+  const a = await fleet.open('a', { limits })
+  const b = await fleet.open('b', { limits })
   const write = (job: number): void => a.map('jobs').set(`job ${job}`, new Uint8Array(9000))
   for (let job = 0; job < 10; job++) write(job)
   expect(() => write(10)).toThrow(expect.objectContaining({ code: 'ERR_ASS_FULL', retryable: false }))

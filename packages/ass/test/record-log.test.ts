@@ -63,7 +63,9 @@ test('keeps what it has confirmed if the process dies or the power fails at any 
   const path = join(directory, 'records')
   const syncedByInode = new Map<number, Buffer>()
   const images = new Map<string, number>()
-  let [confirmed, durableInode, isRecording] = [0, -1, true]
+  let confirmed = 0
+  let durableInode = -1
+  let isRecording = true
   const record = () => {
     const synced = syncedByInode.get(durableInode)
     if (confirmed > 0) expect(synced).toBeDefined()
@@ -109,7 +111,8 @@ test.each([
   ['ENOSPC', 'ERR_ASS_DISK_FULL', 3],
   ['EIO', 'ERR_ASS_STORAGE', 1],
 ])('reports %s at any step, and loses nothing', async (code, reported, failures) => {
-  let [left, reports] = [0, 0]
+  let left = 0
+  let reports = 0
   interceptWrites(() => {
     left -= 1
     if (left < 0 && left >= -failures) throw Object.assign(new Error(code), { code })

@@ -10,10 +10,13 @@ import { eventually, LazyLog, newDirectory, STRONG, testFleet } from './state-fl
 
 /** Opens the members a and b, and the node `out`, which is not in their group. */
 async function openGroup() {
-  const [fleet, log] = [testFleet('a', 'b', 'out'), new LazyLog()]
+  const fleet = testFleet('a', 'b', 'out')
+  const log = new LazyLog()
   const member = (id: string) => fleet.open(id, { group: { log: log.member(), members: () => ['a', 'b'] } })
   const states = { a: await member('a'), b: await member('b'), out: await fleet.open('out') }
-  const [a, b, out] = [states.a.map('m'), states.b.map('m'), states.out.map('m')]
+  const a = states.a.map('m')
+  const b = states.b.map('m')
+  const out = states.out.map('m')
   const expectEverywhere = (entries: object) =>
     eventually(() => expect([a, b, out].map(Object.fromEntries)).toEqual([entries, entries, entries]))
   return { fleet, log, states, a, b, out, expectEverywhere }
@@ -112,8 +115,10 @@ test('proposes nothing while a member may lack the machine', async () => {
 })
 
 test('another member passes on a strong write whose author has died', async () => {
-  const [fleet, log] = [testFleet('a', 'out'), new LazyLog()]
-  const [a, out] = [await fleet.open('a', { group: { log: log.member(), members: () => [] } }), await fleet.open('out')]
+  const fleet = testFleet('a', 'out')
+  const log = new LazyLog()
+  const a = await fleet.open('a', { group: { log: log.member(), members: () => [] } })
+  const out = await fleet.open('out')
   log.commands.push(encodeWrite(write('k', encodeValue(1))))
   expect(await a.map('m').get('k', STRONG)).toBe(1)
   await eventually(() => expect(out.map('m').get('k')).toBe(1))
@@ -130,7 +135,8 @@ test('a late copy replaces nothing, and the highest rank that a liar can claim i
 })
 
 test('the machine has a limit, and continues from a snapshot as it would have', async () => {
-  const [machine, restored] = [new MapMachine(() => undefined), new MapMachine(() => undefined)]
+  const machine = new MapMachine(() => undefined)
+  const restored = new MapMachine(() => undefined)
   const put = (to: MapMachine, key: number, bytes = 256 * 1024) =>
     to.apply({ command: encodeWrite(write(`${key}`, new Uint8Array(bytes))) })[0]
   for (let key = 0; key < 127; key += 1) expect(put(machine, key)).toBe(OUTCOME.applied)
@@ -156,7 +162,9 @@ test('a mutated command never stops the machine', () => {
 }, 600_000)
 
 test('a fleet that succeeds another one begins with its values, once', async () => {
-  const [fleet, formerDirectory, directory] = [testFleet('a', 'b'), newDirectory(), newDirectory()]
+  const fleet = testFleet('a', 'b')
+  const formerDirectory = newDirectory()
+  const directory = newDirectory()
   const a = await fleet.open('a', { directory: formerDirectory })
   const lost = await fleet.open('b', { group: { log: new LazyLog().member(), members: () => [] } })
   for (const key of ['strong', 'plain']) await lost.map('m').set(key, 1, STRONG)
@@ -167,7 +175,8 @@ test('a fleet that succeeds another one begins with its values, once', async () 
   await Promise.all([a.close(), lost.close()])
   const successor = { fleet: 'next', directory, formerDirectory }
   await (await fleet.open('a', successor)).close()
-  const [again, b] = [await fleet.open('a', successor), await fleet.open('b', { fleet: 'next' })]
+  const again = await fleet.open('a', successor)
+  const b = await fleet.open('b', { fleet: 'next' })
   expect(again.counter('c').get()).toBe(3)
   await eventually(() => expect(Object.fromEntries(b.map('m'))).toEqual({ strong: 1, plain: 2 }))
 })

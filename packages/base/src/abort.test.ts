@@ -5,7 +5,8 @@ import { LinkedAbort, SharedAbort, unlessAborted, unlessLate } from './abort.ts'
 import { Notifier } from './notifier.ts'
 
 test('aborts with the reason of the first signal that does', () => {
-  const [first, second] = [new AbortController(), new AbortController()]
+  const first = new AbortController()
+  const second = new AbortController()
   const linked = new LinkedAbort(first.signal, undefined, second.signal)
   expect(linked.signal.aborted).toBe(false)
   second.abort('second')
@@ -81,7 +82,8 @@ test('only bytes that have not arrived before give a transfer more time', () => 
 })
 
 test('a shared signal has no limit of listeners', () => {
-  const [{ signal }, warnings] = [new SharedAbort(), vi.spyOn(process, 'emitWarning')]
+  const { signal } = new SharedAbort()
+  const warnings = vi.spyOn(process, 'emitWarning')
   for (let count = 0; count < 20; count++) signal.addEventListener('abort', () => undefined)
   expect(warnings).not.toHaveBeenCalled()
 })

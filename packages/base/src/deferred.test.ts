@@ -2,7 +2,8 @@ import { expect, test } from 'vitest'
 import { Deferred } from './deferred.ts'
 
 test('a deferred promise settles as it is told, once', async () => {
-  const [kept, broken] = [new Deferred<number>(), new Deferred()]
+  const kept = new Deferred<number>()
+  const broken = new Deferred()
   kept.resolve(1)
   kept.resolve(2)
   broken.reject(new Error('no'))

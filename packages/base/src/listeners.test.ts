@@ -17,7 +17,9 @@ test('a listener that is added during an event hears only later ones, and one th
 
 test('what a listener throws goes to the log, or without one to the process, and the other listeners are called', () => {
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
-  const [error, logged, next] = [new Error('oops'), vi.fn<() => void>(), vi.fn<() => void>()]
+  const error = new Error('oops')
+  const logged = vi.fn<() => void>()
+  const next = vi.fn<() => void>()
   for (const logger of [silentLogger, { ...silentLogger, error: logged }]) {
     const listeners = new Listeners<[]>((thrown) => reportThrown(logger, { error: thrown }, 'a listener threw'))
     listeners.add(() => {

@@ -4,12 +4,10 @@ import { Deferred } from './deferred.ts'
 import { LoadQueue } from './load-queue.ts'
 
 function open(longMs = 60_000) {
-  const [queue, ending, begun, ends] = [
-    new LoadQueue<string>(1, longMs),
-    new AbortController(),
-    [] as string[],
-    new Map<string, Deferred>(),
-  ]
+  const queue = new LoadQueue<string>(1, longMs)
+  const ending = new AbortController()
+  const begun = [] as string[]
+  const ends = new Map<string, Deferred>()
   const add = (key: string): Promise<unknown> => {
     const end = new Deferred()
     ends.set(key, end)
@@ -35,10 +33,12 @@ test('hurried tasks have a place of their own and go first, also if they were hu
 
 test('a task that fails or takes long gives up its place, and an abort ends only those that wait', async () => {
   const { add, begun, ending, ends, finish } = open(1)
-  const [a, b] = [add('a'), add('b')]
+  const a = add('a')
+  const b = add('b')
   await vi.waitFor(() => expect(begun).toEqual(['a', 'b']))
   ends.get('a')?.reject('failed')
-  const [c, d] = [add('c'), add('d')]
+  const c = add('c')
+  const d = add('d')
   ending.abort('closed')
   await Promise.all([finish('b'), finish('c')])
   expect([await a, await b, await d]).toEqual(['failed', undefined, 'closed'])

@@ -27,7 +27,8 @@ function editDistance(word: string, known: string): number {
 export function similarWord(word: string, known: readonly string[]): string | undefined {
   const typed = lettersOf(word)
   const distanceTo = (other: string): number => {
-    const [letters, shorter] = [lettersOf(other), Math.min(typed.length, lettersOf(other).length)]
+    const letters = lettersOf(other)
+    const shorter = Math.min(typed.length, lettersOf(other).length)
     const distance = isSwapOf(typed, letters) ? 1 : editDistance(typed, letters)
     if (distance <= (shorter < 3 ? 0 : shorter < 7 ? 1 : 2)) return distance
     return typed.length >= 3 && letters.startsWith(typed) ? 2 + distance : Number.POSITIVE_INFINITY

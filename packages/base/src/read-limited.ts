@@ -36,7 +36,8 @@ export async function readInto(file: FileHandle, position: number, bytes: Uint8A
 
 /** Reads the first `maxBytes` of a short text file, given by its path or descriptor. */
 export function readStartSync(source: string | number, maxBytes: number): string {
-  const [file, bytes] = [typeof source === 'string' ? openSync(source, 'r') : source, Buffer.alloc(maxBytes)]
+  const file = typeof source === 'string' ? openSync(source, 'r') : source
+  const bytes = Buffer.alloc(maxBytes)
   try {
     return bytes.toString('utf8', 0, readSync(file, bytes, 0, maxBytes, 0))
   } finally {

@@ -36,7 +36,8 @@ export function FleetPicture({ fleet, selected, onSelect }: PictureProps): VNode
   }
   const places = new Map(nodes.map(({ id }, index) => [id, placeAt(index)]))
   const curve = (from: string, to: string): string => {
-    const [a, b] = [places.get(from), places.get(to)]
+    const a = places.get(from)
+    const b = places.get(to)
     const bend = isDense ? 0.2 : 0.33
     return a && b ? `M${a.x} ${a.y}Q${(a.x + b.x) * bend} ${(a.y + b.y) * bend} ${b.x} ${b.y}` : ''
   }

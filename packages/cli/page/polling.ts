@@ -30,7 +30,8 @@ export function usePolled<T>(ask: (options: { readonly signal: AbortSignal }, la
     let round = new AbortController()
     let timer: number | undefined
     const poll = async (cancel: AbortSignal): Promise<void> => {
-      const [startedMs, late] = [performance.now(), AbortSignal.timeout(TIMEOUT_MS)]
+      const startedMs = performance.now()
+      const late = AbortSignal.timeout(TIMEOUT_MS)
       let failure: string | undefined
       try {
         value = await ask({ signal: AbortSignal.any([cancel, late]) }, value)

@@ -56,7 +56,8 @@ export function createNodeLog(output: Output, lowest: LogLevel, jsonLog?: Logger
   /** When each warning was printed last, by its subject. */
   const said = new Map<unknown, Map<string, number>>()
   const isRepeated = (subject: unknown, text: string): boolean => {
-    const [nowMs, saidMs] = [performance.now(), said.get(subject) ?? new Map<string, number>()]
+    const nowMs = performance.now()
+    const saidMs = said.get(subject) ?? new Map<string, number>()
     if (nowMs - (saidMs.get(text) ?? -REPEAT_MS) < REPEAT_MS) return true
     remember(saidMs, text, nowMs, MAX_WARNINGS_OF_SUBJECT)
     remember(said, subject, saidMs)

@@ -13,7 +13,8 @@ export function formatTable(columns: readonly Column[], rows: readonly (readonly
   const widths = columns.map((_, index) => Math.max(...lines.map((cells) => cells[index]?.length ?? 0)))
   return lines.map((cells) => {
     const padded = columns.map((column, index) => {
-      const [cell, width] = [cells[index] ?? '', widths[index] ?? 0]
+      const cell = cells[index] ?? ''
+      const width = widths[index] ?? 0
       return typeof column === 'string' ? cell.padEnd(width) : cell.padStart(width)
     })
     return padded.join('  ').trimEnd()

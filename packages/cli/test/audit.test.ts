@@ -17,7 +17,8 @@ test('a report fails in all three forms, and an administrator from afar cannot s
   const far = (...words: readonly string[]): ReturnType<typeof run> => run(...words, '--api', api)
   onTestFinished(() => void vi.unstubAllEnvs())
   vi.stubEnv('DWCP_TOKEN', (await a.dwcp('token', 'create', '--role', 'admin', '--name', 'root')).stdout)
-  const [page, store] = [join(home, 'report.html'), join(home, 'store.bak')]
+  const page = join(home, 'report.html')
+  const store = join(home, 'store.bak')
   await a.dwcp('backup', 'run', '--to', join(home, '<script>'))
 
   const text = await a.dwcp('audit', 'report', '--html', page)

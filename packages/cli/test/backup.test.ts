@@ -62,7 +62,8 @@ const valueOf = (serial: number): Buffer =>
 test(`no backup restores wrongly after ${KILLS} kills while they are written (DWCP_SEED=${SEED})`, {
   timeout: 120_000 + 20_000 * KILLS,
 }, async () => {
-  const [home, random] = [await openHome(), seededRandom(SEED)]
+  const home = await openHome()
+  const random = seededRandom(SEED)
   const to = join(home, 'backups')
   let a = await startMember(home, 'a')
   await a.prints('start kv --id ledger --durable', 'ledger')
@@ -73,9 +74,12 @@ test(`no backup restores wrongly after ${KILLS} kills while they are written (DW
   }
   while (written < SLOTS) await write()
   // The newest backup must have all that was answered before the last confirmed one began.
-  let [promised, tookMs, unfinished] = [0, 0, 0]
+  let promised = 0
+  let tookMs = 0
+  let unfinished = 0
   const backUp = async (): Promise<void> => {
-    const [before, startMs] = [written, performance.now()]
+    const before = written
+    const startMs = performance.now()
     await a.caller.call('backup.run', { to, keep: 2 })
     ;[promised, tookMs] = [before, performance.now() - startMs]
   }
@@ -177,7 +181,9 @@ test.runIf(process.env['DWCP_S3'])('restic takes backups to an S3 server', LONG,
 
 test.runIf(IS_WHOLE)('the shards of a class come back together, under another name and in a new cluster', LONG, async () => {
   const home = await openHome()
-  const [to, file, objects] = [join(home, 'backups'), join(home, 'counter.ts'), ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']]
+  const to = join(home, 'backups')
+  const file = join(home, 'counter.ts')
+  const objects = ['a', 'b', 'c', 'd', 'e', 'f', 'g', 'h']
   const [a, x] = await Promise.all([startMember(home, 'a'), startMember(home, 'x')])
   writeFileSync(file, 'export default class Counter { count = 0; add() { return ++this.count } }')
   await a.prints(`start ${file} --id counter --durable --shards 3`, 'counter')
@@ -230,7 +236,8 @@ test.runIf(hasScript)('on a terminal, a restore asks first and takes only yes', 
 
 test('the commands refuse what is mistyped, and say what is damaged or left out', LONG, async () => {
   const home = await openHome()
-  const [a, to] = [await startMember(home, 'a'), join(home, 'backups')]
+  const a = await startMember(home, 'a')
+  const to = join(home, 'backups')
   await a.prints('backup run', 'give --to', 1)
   await a.prints('backup drill', 'with --from', 1)
   await a.prints(`backup list --from ${to}`, `there is no backup in ${to}`)

@@ -58,7 +58,8 @@ test.skipIf(!hasChromium)('three browsers draw while the board moves, is upgrade
   // On a busy machine, a browser may have given up its first attempt and joined at another node.
   const firstPorts = sockets.map((ports) => ports.splice(0).at(-1))
 
-  let [strokes, isDrawing] = [0, true]
+  let strokes = 0
+  let isDrawing = true
   const drawing = Promise.all(
     pages.map(async (page) => {
       while (isDrawing) {

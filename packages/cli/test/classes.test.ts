@@ -24,7 +24,8 @@ export default class Room {
 
 test('a class is built, run in shards, called, upgraded and ended, and its call counts once through kill -9', LONG, async () => {
   const home = await openHome()
-  const [file, built] = [join(home, 'room.ts'), join(home, 'other.wasm')]
+  const file = join(home, 'room.ts')
+  const built = join(home, 'other.wasm')
   await writeFile(file, source(''))
   expect(lastObject(await run('build', file, '-o', built, '--json'))).toEqual({ file: built, bytes: (await readFile(built)).length })
   const b = await startIn(home, 'run', built, '--node-id', 'b')

@@ -23,7 +23,8 @@ beforeAll(async () => {
 afterAll(() => rm(home, { recursive: true, force: true }))
 
 test('a file goes through encode, stat and decode', async () => {
-  const [delta, output] = [join(home, 'one.delta'), join(home, 'one')]
+  const delta = join(home, 'one.delta')
+  const output = join(home, 'one')
   const encoded = lastObject(await run('delta', 'encode', '--base', older, newer, '-o', delta, '--level', 'small', '--json'))
   expect(encoded).toMatchObject({ rawBytes: edited.length, wireBytes: (await readFile(delta)).length, level: 'small' })
   expect(lastObject(await run('delta', 'stat', delta, '--json'))).toMatchObject({ baseBytes: content.length, targetBytes: edited.length })
@@ -39,7 +40,8 @@ test('a person is told sizes, ratio and speed', async () => {
 })
 
 test('several bases are taken in their order, and none is fine too', async () => {
-  const [delta, output] = [join(home, 'three.delta'), join(home, 'three')]
+  const delta = join(home, 'three.delta')
+  const output = join(home, 'three')
   await run('delta', 'encode', '--base', older, '--base', newer, newer, '-o', delta)
   expect((await run('delta', 'decode', '--base', older, '--base', newer, delta, '-o', output)).status).toBe(0)
   expect((await readFile(output)).equals(edited)).toBe(true)
@@ -117,7 +119,8 @@ test('a delta is closed again if the output is refused', async () => {
 
 test('an output may have the longest name there is, and one that is replaced keeps its permissions and the links to it', async () => {
   const folder = await mkdtemp(join(home, 'names-'))
-  const [file, link] = [join(folder, 'x'.repeat(255)), join(folder, 'link')]
+  const file = join(folder, 'x'.repeat(255))
+  const link = join(folder, 'link')
   expect((await run('delta', 'encode', newer, '-o', file)).status).toBe(0)
   await chmod(file, 0o666)
   await symlink(file, link)
@@ -129,7 +132,8 @@ test('an output may have the longest name there is, and one that is replaced kee
 })
 
 test('a pipe as the output is written into, and stays one', async () => {
-  const [pipe, delta] = [join(home, 'pipe'), join(home, 'piped.delta')]
+  const pipe = join(home, 'pipe')
+  const delta = join(home, 'piped.delta')
   expect(spawnSync('mkfifo', [pipe]).status).toBe(0)
   await run('delta', 'encode', newer, '-o', delta)
   expect(await run('delta', 'decode', delta, '-o', pipe)).toMatchObject({ status: 2, stderr: expect.stringContaining('--force') })

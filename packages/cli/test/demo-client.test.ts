@@ -28,7 +28,8 @@ afterAll(async () => {
 
 /** Runs the demo's client in this process, controlled as by the demo. */
 function openClient(): { readonly caller: ControlCaller; readonly ended: Promise<void> } {
-  const [orders, answers] = [new PassThrough(), new PassThrough()]
+  const orders = new PassThrough()
+  const answers = new PassThrough()
   const ended = runClientProcess({ input: orders, output: answers })
   return { caller: createCaller({ input: answers, output: orders }, 'the client'), ended }
 }
@@ -82,7 +83,8 @@ test('talks to every workload, counts, and proves all of their state', async () 
 })
 
 test('the client gives up a request at once when the demo is gone', async () => {
-  const [input, output] = [new PassThrough(), new PassThrough()]
+  const input = new PassThrough()
+  const output = new PassThrough()
   const args = { nodes: [`127.0.0.1:${await reservePort()}`], plaintext: true, order: planWorkloads({ workload: 'kv' })[0]?.order }
   input.end(`${JSON.stringify({ id: 1, op: 'begin', args })}\n`)
   const [answer] = await Promise.all([text(output), runClientProcess({ input, output })])

@@ -18,7 +18,8 @@ test('each command that is given the directory of a node with TLS needs nothing 
   expect(dialling.map((one) => one.name()).sort()).toEqual([...Object.keys(DIALLING), 'get', 'serve'].sort())
 
   const home = await openHome()
-  const [identity, source] = [join(home, 'identity'), join(home, 'count.ts')]
+  const identity = join(home, 'identity')
+  const source = join(home, 'count.ts')
   writeFileSync(source, 'export default class { n = 0; add() { return ++this.n } }')
   await run('trust', 'init', '--cluster', 'lab', '--node-id', 'a', '--identity', identity)
   const a = await startIn(home, 'node', '--identity', identity, '--listen', '127.0.0.1:0')

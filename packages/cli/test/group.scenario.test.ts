@@ -165,7 +165,8 @@ test.each(['SIGKILL', 'SIGTERM'] as const)(
   'a lock is held until its command and all its steps have ended, also where the one that asked for it gets %s',
   { timeout: 60_000 },
   async (signal) => {
-    const [log, go] = [join(home, `${signal}-turns`), join(home, `${signal}-go`)]
+    const log = join(home, `${signal}-turns`)
+    const go = join(home, `${signal}-go`)
     const step = `echo held; until [ -e ${go} ]; do sleep 0.05; done; echo first >> ${log}`
     const first = begin('kv', 'lock', signal, ...at('a'), '--', 'sh', '-c', `sh -c '${step}'; true`)
     await once(first.stdout, 'data')

@@ -37,7 +37,8 @@ interface Host {
 }
 
 async function openHost(lab: GuestLab, id: string, ...words: readonly string[]): Promise<Host> {
-  const [home, shared] = [join(lab.directory, id), join(lab.directory, 'host')]
+  const home = join(lab.directory, id)
+  const shared = join(lab.directory, 'host')
   for (const directory of [shared, ...['config/libvirt', 'run', 'host'].map((name) => join(home, name))])
     mkdirSync(directory, { recursive: true })
   writeFileSync(join(home, 'config/libvirt/libvirtd.conf'), `host_uuid = "${randomUUID()}"\n`)

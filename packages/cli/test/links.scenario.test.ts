@@ -46,7 +46,8 @@ async function identityOf(nodeId: string, founder: string): Promise<Partial<Node
     using identity = await openIdentity(at(nodeId), { nodeId })
     await installBundle(at(nodeId), (await enroll(at(founder), await identity.request(), { domain: 'trusted' })).bundle)
   }
-  const [tls, trust] = [await openIdentity(at(nodeId)), await openTrustStore(at(nodeId))]
+  const tls = await openIdentity(at(nodeId))
+  const trust = await openTrustStore(at(nodeId))
   onTestFinished(() => [tls, trust].forEach((one) => one[Symbol.dispose]()))
   return { tls, trust, membership: at(nodeId) }
 }
@@ -108,7 +109,8 @@ test('a relayed link is shown and is no problem, and the lead and the copies go 
   const p = await start('p', { ...(await identityOf('p', 'p')), group })
   const hidden = async (id: string): Promise<DwcpNode> =>
     start(id, { ...(await identityOf(id, 'p')), group, join: [p.address], advertise: await nowhere() })
-  const [a, b] = [await hidden('a'), await hidden('b')]
+  const a = await hidden('a')
+  const b = await hidden('b')
   await eventually(async () => {
     const { status, stdout } = await fleetOn('a', '--check')
     expect(stdout).toMatch(/^b .* alive, hidden .* datacenter, relayed by p /m)

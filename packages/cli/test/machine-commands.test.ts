@@ -18,7 +18,8 @@ test.skipIf(problem !== undefined)(
   async () => {
     const home = await openHome()
     onTestFinished(() => processesIn(home).forEach((pid) => process.kill(pid, 'SIGKILL')))
-    const [machines, others] = [join(home, 'machines'), join(home, 'others')]
+    const machines = join(home, 'machines')
+    const others = join(home, 'others')
     for (const folder of [machines, others]) mkdirSync(folder)
     writeFileSync(
       join(machines, 'db.json'),
@@ -55,7 +56,8 @@ test.skipIf(problem !== undefined)(
 )
 
 test('a long move says how much time is left, also without a terminal', async () => {
-  const [lines, records]: [string[], object[]] = [[], []]
+  const lines: string[] = []
+  const records: object[] = []
   const output = {
     ...outputFor(false),
     live: false,

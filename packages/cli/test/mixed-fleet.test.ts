@@ -137,7 +137,8 @@ describe.skipIf(RELEASED === '').each(Object.entries(RELEASES))('with nodes of %
     }
     await using old = await start('released', [])
     await using today = await start('today', [old])
-    const [theirs, ours] = [old.state.document('rules'), today.state.document('rules')]
+    const theirs = old.state.document('rules')
+    const ours = today.state.document('rules')
     await theirs.editText('notes', () => 'kind')
     await expect.poll(() => ours.read(), PATIENCE).toEqual({ notes: 'kind' })
     await Promise.all([theirs.editText('notes', (text) => `Be ${text}`), ours.editText('notes', (text) => `${text}.`)])

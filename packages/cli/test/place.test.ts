@@ -9,7 +9,8 @@ let files: readonly string[]
 
 beforeAll(async () => {
   home = await mkdtemp(join(tmpdir(), 'dwcp-place-'))
-  const [nodes, tasks] = [join(home, 'nodes.csv'), join(home, 'tasks.csv')]
+  const nodes = join(home, 'nodes.csv')
+  const tasks = join(home, 'tasks.csv')
   await writeFile(nodes, 'sn,cpu_milli,memory_mib,gpu,model\na,32000,131072,2,T4\nb,32000,131072,2,T4\n')
   await writeFile(
     tasks,
@@ -66,7 +67,8 @@ test('a table of a spreadsheet gives what the plain one gives', async () => {
   const text = (await readFile(nodes, 'utf8')).replaceAll(',', ';').replace('sn', 'SN')
   await writeFile(saved, Buffer.from(`\uFEFFNodes;;;;\n\n${text};;;;\n`, 'utf16le'))
   const options = ['--tasks', tasks, '--policy', 'first-fit', '--seeds', '1', '--json'] as const
-  const [plain, other] = [await run('place', '--nodes', nodes, ...options), await run('place', '--nodes', saved, ...options)]
+  const plain = await run('place', '--nodes', nodes, ...options)
+  const other = await run('place', '--nodes', saved, ...options)
   expect(other.stdout.split('\n')[0]).toBe(plain.stdout.split('\n')[0])
   expect(lastObject(other)).toMatchObject({ policy: 'first-fit' })
 })

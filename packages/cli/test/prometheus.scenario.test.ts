@@ -18,7 +18,8 @@ const DAY_MS = 86_400_000
 
 /** Gives the flags for a certificate of seven days, of which `usedMs` are over. Nobody renews it. */
 async function certify(home: string, nodeId: string, usedMs: number): Promise<readonly string[]> {
-  const [authority, directory] = [join(home, 'authority'), join(home, `${nodeId}.identity`)]
+  const authority = join(home, 'authority')
+  const directory = join(home, `${nodeId}.identity`)
   const clock = { ...systemClock, nowMs: () => Date.now() - usedMs }
   using unsigned = await openIdentity(directory, { nodeId })
   await installBundle(directory, (await enroll(authority, await unsigned.request(), { clock })).bundle)
@@ -58,12 +59,17 @@ test.skipIf(!isInstalled && process.env['CI'] !== 'true')('Prometheus answers th
   writeFileSync(join(home, 'given.yml'), rules)
   expect(promtool('', 'rules', join(home, 'given.yml'))).toMatchObject({ status: 0 })
   const address = async (): Promise<string> => `127.0.0.1:${await reservePort()}`
-  const [apiA, apiB, apiC, seed] = [await address(), await address(), await address(), await address()]
+  const apiA = await address()
+  const apiB = await address()
+  const apiC = await address()
+  const seed = await address()
   const query = await startPrometheus(home, [apiA, apiB, apiC], rules)
 
   const clock = { ...systemClock, nowMs: () => Date.now() - 6 * DAY_MS }
   await foundCluster(join(home, 'authority'), { cluster: 'lab', nodeId: 'operator', clock })
-  const [tlsC, tlsA, tlsB] = [await certify(home, 'c', 6 * DAY_MS), await certify(home, 'a', 0), await certify(home, 'b', 0)]
+  const tlsC = await certify(home, 'c', 6 * DAY_MS)
+  const tlsA = await certify(home, 'a', 0)
+  const tlsB = await certify(home, 'b', 0)
   const member = (id: string, ...words: readonly string[]) => startIn(home, 'node', '--node-id', id, '--group', 'a,b,c', ...words)
   const [a, b, c] = await Promise.all([
     member('a', '--api', apiA, ...tlsA, '--listen', seed),

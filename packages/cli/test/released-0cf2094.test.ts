@@ -83,7 +83,8 @@ test('a PBFT group has its store, and its backup is restored', async () => {
 })
 
 test.each(['pages', 'blocks'])('a delta of %s is decoded', async (kind) => {
-  const [base, output] = [join(stored, 'base'), join(stored, 'decoded')]
+  const base = join(stored, 'base')
+  const output = join(stored, 'decoded')
   expect(await run('delta', 'decode', join(stored, `${kind}.delta`), '--base', base, '-o', output)).toMatchObject({ status: 0 })
   expect(readFileSync(output).equals(readFileSync(join(stored, 'changed')))).toBe(true)
 })

@@ -118,7 +118,8 @@ test('a server with files of its own warns before its certificate ends', { timeo
 })
 
 test('a server leaves out the events below its --log-level', { timeout: 30_000 }, async () => {
-  const [served, file] = [await mkdtemp(join(home, 'served-')), join(home, 'sent')]
+  const served = await mkdtemp(join(home, 'served-'))
+  const file = join(home, 'sent')
   await writeFile(file, 'x')
   const server = start('serve', '--dir', served, '--port', '0', '--log-level', 'warn')
   const { address } = (await server.event('listening')) as { address: { port: number } }

@@ -214,7 +214,8 @@ test('names: a foreign workload answers as a missing one, and leaves the same tr
     ['feeds/written', undefined],
   ] as const
   const traces = async (name: string): Promise<unknown> => {
-    const [lines, metrics] = [logged.length, await counted()]
+    const lines = logged.length
+    const metrics = await counted()
     const answers: string[] = []
     for (const [route, body] of routes) answers.push(await send('shop admin', pathOf(name, route), body, { 'idempotency-key': 'k' }))
     expect(metrics).not.toEqual([])

@@ -57,7 +57,9 @@ describe.skipIf(!isPossible)('over ssh', { timeout: 60_000 }, () => {
   const over = (...words: readonly string[]) => run(...words, '--ssh', ssh, '--remote-dwcp', dwcp, '--json')
 
   test('files go and come without a server, a certificate or a question', async () => {
-    const [from, to, back] = [ground(), join(ground(), 'with a space', "and a 'quote'"), ground()]
+    const from = ground()
+    const to = join(ground(), 'with a space', "and a 'quote'")
+    const back = ground()
     mkdirSync(join(from, 'd'))
     writeFileSync(join(from, 'd', 'small'), 'small')
     writeFileSync(join(from, 'large'), randomBytes(5 * MIB))
@@ -75,7 +77,8 @@ describe.skipIf(!isPossible)('over ssh', { timeout: 60_000 }, () => {
   })
 
   test('Ctrl-C ends the agent too, and the next run goes on with what it left', async () => {
-    const [from, to] = [ground(), ground()]
+    const from = ground()
+    const to = ground()
     writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
     const sending = over('send', join(from, 'large'), `root@127.0.0.1:${to}`, '--rate', '1MiB/s')
     // The loop is bounded by the test's time limit.
@@ -106,7 +109,8 @@ describe.skipIf(!isPossible)('over ssh', { timeout: 60_000 }, () => {
     })
     onTestFinished(() => void agent.kill('SIGKILL'))
     const { createEphemeralCredentials, connect: dial } = await import('@dwcp/core/transfer')
-    const [mine, other] = [await createEphemeralCredentials('dwcp-ssh-caller'), await createEphemeralCredentials('dwcp-ssh-caller')]
+    const mine = await createEphemeralCredentials('dwcp-ssh-caller')
+    const other = await createEphemeralCredentials('dwcp-ssh-caller')
     const order = { version: 1, direction: 'in', cert: mine.cert, port: 0, paths: [ground()], links: 'inside', staging: 'x' }
     agent.stdin.write(`${JSON.stringify(order)}\n`)
     const [line] = await once(agent.stdout, 'data')

@@ -43,7 +43,8 @@ async function serve(directory: string, ...flags: readonly string[]): Promise<Se
 }
 
 test('a file goes to a server by v1, which serves v3 at the same time', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   const file = join(from, 'disk.img')
   writeFileSync(file, randomBytes(3_000_001))
   const { ports, event } = await serve(to)
@@ -68,8 +69,10 @@ test('a file goes to a server by v1, which serves v3 at the same time', async ()
 })
 
 test('a v1 transfer may be as long as --max-size says, and who sends a longer one is named', async () => {
-  const [from, to] = [ground(), ground()]
-  const [allowed, longer] = [join(from, 'allowed'), join(from, 'longer')]
+  const from = ground()
+  const to = ground()
+  const allowed = join(from, 'allowed')
+  const longer = join(from, 'longer')
   writeFileSync(allowed, randomBytes(5000))
   writeFileSync(longer, randomBytes(5001))
   const { ports, event } = await serve(to, '--max-size', '5000')
@@ -83,7 +86,8 @@ test('a v1 transfer may be as long as --max-size says, and who sends a longer on
 test('what a v1 sender began that died is not completed by the next object of that length', async () => {
   const to = ground()
   const { ports, event } = await serve(to)
-  const [old, changed] = [randomBytes(300_000), randomBytes(300_000)]
+  const old = randomBytes(300_000)
+  const changed = randomBytes(300_000)
   for (const [object, chunks] of [
     [old, 3],
     [changed, 5],
@@ -121,7 +125,8 @@ test.each([
   [['serve', '--dir', 'DIRECTORY', '--port', '0', '--v1', '0', '--v1-from', 'somewhere'], 'no address and no network'],
   [['serve', '--dir', 'DIRECTORY', '--address', 'example.org'], '--address example.org'],
 ])('%j says what is wrong', async (words, said) => {
-  const [file, directory] = [join(ground(), 'f'), ground()]
+  const file = join(ground(), 'f')
+  const directory = ground()
   writeFileSync(file, 'x')
   mkdirSync(join(directory, 'd'))
   const result = await run(...words.map((word) => (word === 'FILE' ? file : word === 'DIRECTORY' ? directory : word)))

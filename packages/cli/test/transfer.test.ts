@@ -84,7 +84,9 @@ function contents(directory: string): Readonly<Record<string, string>> {
 }
 
 test('what is sent is there, what is got is here, and again there is nothing to do', async () => {
-  const [from, to, back] = [ground(), ground(), join(ground(), 'new')]
+  const from = ground()
+  const to = ground()
+  const back = join(ground(), 'new')
   plant(from)
   const { at } = await serve(to)
   const sent = await run('send', `${from}/`, `${at}/in/side`, '--json')
@@ -99,7 +101,8 @@ test('what is sent is there, what is got is here, and again there is nothing to 
 })
 
 test('what could not be made is told, the status is 1, and the rest is there', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'a'), 'a')
   symlinkSync('/etc', join(from, 'out'))
   const { at } = await serve(to)
@@ -126,7 +129,8 @@ const isRoot = process.geteuid?.() === 0
 test.skipIf(!isRoot && process.env['CI'] !== 'true')(
   'what a server may not read is told to whoever gets it, each with its reason',
   async () => {
-    const [from, to] = [ground(), ground()]
+    const from = ground()
+    const to = ground()
     chmodSync(from, 0o755)
     mkdirSync(join(from, 'closed'), 0o700)
     for (const one of ['open', 'small', 'large']) writeFileSync(join(from, one), Buffer.alloc(one === 'large' ? 2 * MIB : 5))
@@ -143,7 +147,8 @@ test.skipIf(!isRoot && process.env['CI'] !== 'true')(
 test.skipIf(!isRoot && process.env['CI'] !== 'true')(
   'what its owner may not read is taken again by a server that is not root',
   async () => {
-    const [from, to] = [ground(), ground()]
+    const from = ground()
+    const to = ground()
     mkdirSync(join(from, 'closed'))
     writeFileSync(join(from, 'closed', 'inside'), 'inside')
     writeFileSync(join(from, 'shadow'), 'shadow')
@@ -164,7 +169,8 @@ test('a directory that is missing is not served, and the message says what to do
 })
 
 test('paths that are no UTF-8 are sent, and refused where they cannot be used', async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   for (const one of ['caf\xe8', 'caf\xe9']) writeFileSync(Buffer.concat([Buffer.from(`${from}/`), Buffer.from(one, 'latin1')]), one)
   const { at } = await serve(to)
   const inShell = (line: string) => spawnSync('sh', ['-c', line, 'sh', process.execPath, main, at], { cwd: from, encoding: 'utf8' })
@@ -174,7 +180,8 @@ test('paths that are no UTF-8 are sent, and refused where they cannot be used', 
       .filter((name) => name !== '.dwcp')
       .sort(),
   ).toEqual(['caf\xe8', 'caf\xe9'])
-  const [one, back] = ['caf\xe9', ground()]
+  const one = 'caf\xe9'
+  const back = ground()
   expect(inShell(`"$1" "$2" get "$3/$(printf 'caf\\351')" '${back}'`)).toMatchObject({ status: 0, stderr: '' })
   expect(readdirSync(back, 'latin1')).toEqual([one])
   expect(inShell('"$1" "$2" delta encode "$2" -o "$(printf \'x\\351\')"')).toMatchObject({
@@ -194,7 +201,8 @@ test('limits of a server hold', async () => {
 })
 
 test('Ctrl-C on either side ends it in order: the server with 0, the sender with 130 and how to go on', { timeout: 60_000 }, async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
   const { child, at } = await serve(to)
   const sending = run('send', join(from, 'large'), at, '--rate', '1MiB/s')
@@ -245,7 +253,8 @@ test(`killed ${KILLS} times at any moment, either end, and run again, all is the
 })
 
 test('a server that comes back is found again, and the transfer goes on by itself', { timeout: 60_000 }, async () => {
-  const [from, to] = [ground(), ground()]
+  const from = ground()
+  const to = ground()
   writeFileSync(join(from, 'large'), randomBytes(16 * MIB))
   const { child, at, port } = await serve(to)
   const sending = run('send', join(from, 'large'), at, '--rate', '4MiB/s', '--json')
@@ -289,7 +298,9 @@ async function staged(to: string): Promise<void> {
 }
 
 test('--rate holds what is sent, what is asked for and what a server gives, in bits and in bytes', async () => {
-  const [from, other, to] = [ground(), ground(), ground()]
+  const from = ground()
+  const other = ground()
+  const to = ground()
   // The file is larger than what can be sent at once: a burst of 50 ms, a chunk for each stream, and the sockets' buffers.
   for (const directory of [from, other]) writeFileSync(join(directory, 'a'), randomBytes(6 * MIB))
   const server = await serve(from)

@@ -50,7 +50,8 @@ export class Renter {
 
   async round(): Promise<void> {
     const { clock, newName, revoke, self } = this.#parts
-    const [state, nowMs] = [this.#parts.state(), clock.nowMs()]
+    const state = this.#parts.state()
+    const nowMs = clock.nowMs()
     const renter = state.notes('renter').get('')
     const hasWork = ['specs/pool/', 'machines/', 'pools/'].some((prefix) => state.notes(prefix).size > 0)
     if (!hasWork || state.isPaused || renter !== self) {
@@ -124,7 +125,8 @@ export class Renter {
   }
 
   async #list(site: PoolSite, signal: AbortSignal): Promise<void> {
-    const [place, atMs] = [placeOf(site), this.#parts.clock.nowMs()]
+    const place = placeOf(site)
+    const atMs = this.#parts.clock.nowMs()
     const former = this.#listings.get(place)
     let listing: Listing = { atMs }
     try {
@@ -166,7 +168,9 @@ export class Renter {
     obstacles: ReadonlyMap<string, string>,
     nowMs: number,
   ): Generator<readonly [string, unknown]> {
-    const [orders, written, bills] = [ordersIn(state), state.notes('pools/'), billsIn(state)]
+    const orders = ordersIn(state)
+    const written = state.notes('pools/')
+    const bills = billsIn(state)
     for (const name of new Set([...pools.map((pool) => pool.name), ...written.keys()])) {
       const pool = pools.find((one) => one.name === name)
       const own = [...orders].filter(([, order]) => order.pool === name)

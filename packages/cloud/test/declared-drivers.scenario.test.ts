@@ -12,7 +12,8 @@ const SPEC = { kind: 'workload', name: 'w', driver: 'memory', config: { pages: 1
 
 test('a declared workload of a third driver starts where that driver is, moves in a drain and ends', { timeout: 180_000 }, async () => {
   const home = mkdtempSync(join(tmpdir(), 'dwcp-drivers-'))
-  const [nodes, controls]: [DwcpNode[], Control[]] = [[], []]
+  const nodes: DwcpNode[] = []
+  const controls: Control[] = []
   onTestFinished(async () => {
     await Promise.all(nodes.map((node) => node.close()))
     await Promise.all(controls.map((control) => control.close()))

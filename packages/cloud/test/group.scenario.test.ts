@@ -39,7 +39,8 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   })
   const start = async (id: string, options: Partial<NodeOptions>, renting?: RentingOptions): Promise<Member> => {
     const membership = join(home, id)
-    const [tls, trust] = [await openIdentity(membership), await openTrustStore(membership)]
+    const tls = await openIdentity(membership)
+    const trust = await openTrustStore(membership)
     const node = await startNode({
       id,
       dataDirectory: join(home, `${id}-data`),

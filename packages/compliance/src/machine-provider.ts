@@ -45,7 +45,8 @@ export function providerCompliance(name: string, openLab: () => Promise<Provider
     })
 
     test('lists all machines of its cluster, spot ones too, and none of another', async ({ lab }) => {
-      const [own, other] = [await lab.open('Lab.One'), await lab.open('Lab.One-2')]
+      const own = await lab.open('Lab.One')
+      const other = await lab.open('Lab.One-2')
       const wanted = Array.from({ length: lab.many ?? 3 }, (_, index) => `m-${index}`)
       await other.create(lab.order('other'), signal)
       for (const [index, one] of wanted.entries()) await own.create({ ...lab.order(one), isSpot: index === 0 }, signal)

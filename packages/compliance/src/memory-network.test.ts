@@ -4,7 +4,8 @@ import { createMemoryNetwork } from './memory-network.ts'
 
 test('a link that was cut comes back by itself once healed', async () => {
   const network = createMemoryNetwork()
-  const [a, b] = [network.transport('a'), network.transport('b')]
+  const a = network.transport('a')
+  const b = network.transport('b')
   const got: number[] = []
   b.receive('n', (_from, payload) => got.push(payload[0] ?? -1))
   const seen: string[] = []

@@ -47,7 +47,8 @@ export function createMemoryNetwork(options: MemoryNetworkOptions = {}): MemoryN
     },
     heal(a, b) {
       cuts.delete(link(a, b))
-      const [here, there] = [nodes.get(a), nodes.get(b)]
+      const here = nodes.get(a)
+      const there = nodes.get(b)
       if (here && there && (here.remembers(b) || there.remembers(a))) here.open(there)
     },
   }

@@ -126,7 +126,8 @@ export function ownershipCompliance(name: string, open: () => Promise<OwnershipL
       await lab.of('a').create('w')
       const route: readonly NodeId[] = ['a', 'b', 'c', 'a', 'b', 'a']
       for (let hop = 1; hop < route.length; hop++) {
-        const [from = '', to = ''] = [route[hop - 1], route[hop]]
+        const from = route[hop - 1] ?? ''
+        const to = route[hop] ?? ''
         const { granted } = expectAt(lab, to, from, hop)
         await lab.of(from).transfer('w', hop, to)
         await lab.of(to).activate(await granted)
@@ -136,7 +137,8 @@ export function ownershipCompliance(name: string, open: () => Promise<OwnershipL
 
     test('says that it does not know while the target cannot be asked, and knows afterwards', async ({ lab }) => {
       await lab.of('a').create('w')
-      const [asked, answer] = [new Deferred(), new Deferred<boolean>()]
+      const asked = new Deferred()
+      const answer = new Deferred<boolean>()
       const { granted } = expectAt(lab, 'b', 'a', 1, () => {
         asked.resolve()
         return answer.promise

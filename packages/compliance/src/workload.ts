@@ -209,9 +209,11 @@ export function workloadCompliance(name: string, open: () => Promise<WorkloadLab
     })
 
     test('two targets of one driver do not share state', async ({ lab }) => {
-      const [one, two] = [await lab.run('one'), await lab.run('two')]
+      const one = await lab.run('one')
+      const two = await lab.run('two')
       await lab.work(one)
-      const [a, b] = [await move(lab, one), await move(lab, two)]
+      const a = await move(lab, one)
+      const b = await move(lab, two)
       await lab.work(a.moved)
       await lab.work(b.moved)
     })

@@ -237,7 +237,8 @@ export class Control extends ControlClient implements AsyncDisposable {
 
   #report(error: unknown): void {
     const { logger, store } = this.#parts
-    const [message, atMs] = [messageOf(error), store.clock.monotonicMs()]
+    const message = messageOf(error)
+    const atMs = store.clock.monotonicMs()
     if (store.closing.aborted || (message === this.#reported.message && atMs - this.#reported.atMs < REPEAT_MS)) return
     this.#reported = { message, atMs }
     // A node says by itself that its group has no majority.

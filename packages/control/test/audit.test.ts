@@ -30,7 +30,8 @@ async function certify(home: string, nodeId: string, usedMs: number): Promise<Pa
     const { bundle } = await enroll(join(home, 'a.identity'), await unsigned.request(), { clock, domain: 'trusted', roles: ['web'] })
     await installBundle(directory, bundle)
   }
-  const [tls, trust] = [await openIdentity(directory), await openTrustStore(directory)]
+  const tls = await openIdentity(directory)
+  const trust = await openTrustStore(directory)
   onTestFinished(() => [tls, trust].forEach((opened) => opened[Symbol.dispose]()))
   return { tls, trust, plaintext: false }
 }
@@ -39,7 +40,8 @@ test('a cluster that is in order passes, and each fault fails its own check', LO
   const members = new Members('a')
   const { home } = members
   const a = await members.start('a', await certify(home, 'a', 0))
-  const [to, store] = [join(home, 'backups'), await a.control.store]
+  const to = join(home, 'backups')
+  const store = await a.control.store
   await a.control.apply([{ kind: 'workload', name: 'cart', program: counter(1), replicas: 0 }], { wait: true })
   expect(await failures(a)).toEqual({ backup: 'the cluster has had no backup', drill: 'the cluster has had no drill' })
   const { auditHead } = (await a.node.operations.call('backup.run', { to, jurisdiction: 'us' })) as BackupReport
@@ -81,8 +83,10 @@ test('a cluster that is in order passes, and each fault fails its own check', LO
 
 test('the report asks each node, and what it cannot learn does not pass', LONG, async () => {
   const members = new Members('a')
-  const [optionsA, optionsB] = [await certify(members.home, 'a', 6 * DAY_MS), await certify(members.home, 'b', 0)]
-  const [a, b] = [await members.start('a', optionsA), await members.start('b', optionsB)]
+  const optionsA = await certify(members.home, 'a', 6 * DAY_MS)
+  const optionsB = await certify(members.home, 'b', 0)
+  const a = await members.start('a', optionsA)
+  const b = await members.start('b', optionsB)
   await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
   await a.node.run(counter(1), { id: 'cart', durable: { replicas: 1 } })
   await eventually(async () => expect(Object.keys(await failures(b))).toEqual(['certificates', 'backup', 'drill']))

@@ -11,7 +11,8 @@ test("eventual state that is more than one node's share is restored by several m
   // Two nodes fill five eighths of their shares each.
   const [options, valueBytes] = IS_WHOLE ? [{}, 1_000_000] : [{ stateBytes: 640_000 }, 10_000]
   const old = new Members('a')
-  const [a, b] = [await old.start('a', options), await old.start('b', options)]
+  const a = await old.start('a', options)
+  const b = await old.start('b', options)
   const values = new Map<string, Uint8Array>()
   for (const { node } of [a, b]) {
     for (let at = 0; at < 40; at++) values.set(`${node.id}${at}`, new Uint8Array(randomBytes(valueBytes)))
@@ -23,7 +24,8 @@ test("eventual state that is more than one node's share is restored by several m
   await a.node.operations.call('backup.run', { to: order.from })
 
   const fresh = new Members('x', 'y')
-  const [x, y] = [await fresh.start('x', options), await fresh.start('y', options)]
+  const x = await fresh.start('x', options)
+  const y = await fresh.start('y', options)
   await expect(x.node.operations.call('backup.restore', order)).rejects.toThrow(
     'x has written its share of the shared state. Repeat the command on another member',
   )

@@ -87,7 +87,8 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
   expect([await count(a, 'earlier'), await count(a, 'cart')]).toEqual([2, 4])
 
   const fresh = new Members('x', 'y')
-  const [x, y] = [await fresh.start('x', { capacity: { cpuMilli: 200, memoryBytes: 2 ** 30 } }), await fresh.start('y')]
+  const x = await fresh.start('x', { capacity: { cpuMilli: 200, memoryBytes: 2 ** 30 } })
+  const y = await fresh.start('y')
   await eventually(() => expect(x.node.fleet.nodes().filter(({ kinds }) => kinds)).toHaveLength(2))
   await expect(x.node.operations.call('backup.restore', { from: to })).rejects.toThrow('"isConfirmed" is missing')
 
@@ -118,7 +119,8 @@ test('a cluster is backed up while it runs, and comes back whole on other machin
 
 test('a backup that would lack a workload fails, names it, and leaves nothing', LONG, async () => {
   const members = new Members('a')
-  const [a, b] = [await members.start('a'), await members.start('b')]
+  const a = await members.start('a')
+  const b = await members.start('b')
   await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
   await eventually(() => b.node.run(counter(1), { id: 'far', durable: true }))
   await b.node.close()

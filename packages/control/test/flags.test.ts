@@ -44,7 +44,8 @@ test('a new leader carries a rollout on, and goes back when the new nodes fail r
 
 test('an order without a majority is recorded afterwards, once, also if its node is gone by then', async () => {
   const members = new Members('a', 'b', 'c', 'd', 'e')
-  const [a, b] = [await members.start('a'), await members.start('b')]
+  const a = await members.start('a')
+  const b = await members.start('b')
   await eventually(() => expect(b.node.fleet.nodes().filter(({ kinds }) => kinds)).toHaveLength(2))
   await call(b, 'flags.kill', { reason: 'a drill' })
   await call(b, 'flags.restore')

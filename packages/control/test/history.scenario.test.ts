@@ -104,7 +104,8 @@ test('a spec without a history is the first revision, and large specs keep fewer
 
 test("a tenant's rollback keeps to its quota, and its oldest programs make room first", LONG, async () => {
   const a = await new Members('a').start('a')
-  const [shop, spec] = [as(a, { role: 'deployer', tenant: 'shop' }), { ...idle, name: 'shop/cart' }]
+  const shop = as(a, { role: 'deployer', tenant: 'shop' })
+  const spec = { ...idle, name: 'shop/cart' }
   const tenant = { kind: 'tenant', name: 'shop', quota: { store: '400KiB' } } as const
   await a.control.apply([tenant, { ...idle, program: counter(1) }, { ...spec, program: counter(1) }])
   for (const cpu of [100, 100, 100, 50]) await shop.apply([{ ...spec, program: large(), demand: { cpu } }])
@@ -131,7 +132,8 @@ test('a deletion and a restore do only what their dry runs have shown', LONG, as
   await declare(2)
   await call('backup.run', { to: join(members.home, 'backups') })
   await declare(1)
-  const [deletion, planned] = [await preview(), await restore({ dryRun: true })]
+  const deletion = await preview()
+  const planned = await restore({ dryRun: true })
   expect(planned).toMatchObject({ workloads: ['cart-0'], stays: [expect.stringMatching(/does not declare.*: cart-1$/)] })
 
   await declare(2)

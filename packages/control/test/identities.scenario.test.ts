@@ -85,7 +85,9 @@ test.each(Object.entries(NAMESAKES))('a backup is neither deleted nor built on b
 
 test('a place with the backups of two clusters gives each its own, and a third must choose', LONG, async () => {
   const { a, to } = await site()
-  const [staging, fresh, next] = [await new Members('s').start('s'), await new Members('x').start('x'), await new Members('y').start('y')]
+  const staging = await new Members('s').start('s')
+  const fresh = await new Members('x').start('x')
+  const next = await new Members('y').start('y')
   await (await a.node.kv).put('whose', 'production')
   await a.node.operations.call('flags.set', { flags: { enableV3Compression: false } })
   const own = await backup(a, 'run', { to })
@@ -108,7 +110,8 @@ test('a place with the backups of two clusters gives each its own, and a third m
 test.skipIf(!HAS_RESTIC)('in a restic repository, keep waits for another job and counts only its own snapshots', LONG, async () => {
   const { a, members } = await site()
   const other = await new Members('a').start('a')
-  const [repository, bases] = [join(members.home, 'repository'), a.node.backups.directory]
+  const repository = join(members.home, 'repository')
+  const bases = a.node.backups.directory
   const to = `restic:${repository}`
   vi.stubEnv('RESTIC_PASSWORD', 'made up')
   onTestFinished(() => void vi.unstubAllEnvs())

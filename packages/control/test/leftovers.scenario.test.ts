@@ -110,7 +110,8 @@ test('a store that its history has filled does not stop the loop', LONG, async (
 
 test('the node that a workload has left deletes its baselines when it ends', LONG, async () => {
   const members = new Members('a')
-  const [a] = [await members.start('a', { mode: 'internet' }), await members.start('b', { mode: 'internet' })]
+  const a = await members.start('a', { mode: 'internet' })
+  await members.start('b', { mode: 'internet' })
   await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
   await a.node.run(await loadWorkload('kv'), { id: 'cache' })
   await a.node.request('cache', kv.put('secret', randomBytes(500_000)))
@@ -144,7 +145,8 @@ test('a dry run says which backups go, and a base that is cut short shows and is
   await control.apply([{ kind: 'workload', name: 'cart', program: release() }], { wait: true })
   const to = join(members.home, 'backups')
   const run = async (args = {}) => (await node.operations.call('backup.run', { to, ...args })) as { id: string; isDelta: boolean }
-  const [base, delta] = [await run(), await run()]
+  const base = await run()
+  const delta = await run()
   expect(await run({ keep: 1, dryRun: true })).toMatchObject({
     effects: [expect.anything(), expect.stringContaining(`${base.id} would stay`), `the backup ${delta.id} would be deleted`],
   })

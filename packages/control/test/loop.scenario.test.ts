@@ -179,7 +179,8 @@ test('the loop relieves a full node, drains one, and goes on when its leader is 
     )
 
   const { leader = '' } = await a.control.get()
-  const [gone, other] = [all.find(({ node }) => node.id === leader), all.find(({ node }) => node.id !== leader)]
+  const gone = all.find(({ node }) => node.id === leader)
+  const other = all.find(({ node }) => node.id !== leader)
   if (gone === undefined || other === undefined) throw new Error('nobody leads')
   await other.control.apply([{ kind: 'node', name: leader, drain: true }], { wait: true })
   expect(other.node.ownership.allKnown().flatMap(({ keepers }) => keepers)).not.toContain(leader)

@@ -8,8 +8,11 @@ import { eventually, Members, stateOf } from './members.ts'
 
 test('a machine is backed up on and off, later by its changes, and comes back whole on an empty host', OPTIONS, async () => {
   const old = new Members('a', 'b')
-  const [a, b] = [await startHost(old, 'a'), await startHost(old, 'b')]
-  const [to, base, data] = [join(old.home, 'backups'), randomBytes(2 * MIB), randomBytes(8 * MIB)]
+  const a = await startHost(old, 'a')
+  const b = await startHost(old, 'b')
+  const to = join(old.home, 'backups')
+  const base = randomBytes(2 * MIB)
+  const data = randomBytes(8 * MIB)
   writeFileSync(join(b.folder, 'base.raw'), base)
   writeFileSync(join(b.folder, 'data.raw'), data)
   const disks = [
@@ -82,7 +85,8 @@ test('a machine is backed up on and off, later by its changes, and comes back wh
 
 test('an archive has all disks as they were at one moment, and gives way to a move', OPTIONS, async () => {
   const members = new Members('a', 'b')
-  const [a, b] = [await startHost(members, 'a'), await startHost(members, 'b')]
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b')
   for (const host of [a, b]) host.define({ disks: [{ size: '8MiB' }, { size: '8MiB' }] })
   await eventually(() => a.node.run({ machine: 'db' }))
   const { ask, onDisk } = await openMonitor(a)

@@ -23,7 +23,8 @@ async function restored(host: Host, from: string, workload: string, disk = DISK)
 
 test('backups follow a machine through a restart of its node and a move, and keep spares the one that they build on', OPTIONS, async () => {
   const members = new Members('a', 'b')
-  const [a, former] = [await startHost(members, 'a'), await startHost(members, 'b')]
+  const a = await startHost(members, 'a')
+  const former = await startHost(members, 'b')
   const expected = Buffer.concat([randomBytes(2 * MIB)], 4 * MIB)
   writeFileSync(join(former.folder, 'data.raw'), expected)
   for (const host of [a, former]) host.define({ disks: [{ size: '4MiB', from: 'data.raw' }] })
@@ -60,7 +61,8 @@ test("a backup has the disks as they are after their user's changes, or refuses"
   const members = new Members('a')
   const a = await startHost(members, 'a')
   const to = join(members.home, 'backups')
-  const [old, next] = [join(a.folder, 'old.raw'), join(a.folder, 'next.raw')]
+  const old = join(a.folder, 'old.raw')
+  const next = join(a.folder, 'next.raw')
   const expected = randomBytes(MIB)
   writeFileSync(old, expected)
   a.define({ disks: [{ size: '1MiB', base: old }] })
@@ -68,7 +70,8 @@ test("a backup has the disks as they are after their user's changes, or refuses"
   const { ask } = await openMonitor(a)
 
   // A drive that a monitor has added is named, and an external snapshot leaves the disk out of date.
-  const [extra, overlay] = [join(a.folder, 'extra.raw'), join(a.folder, 'overlay.qcow2')]
+  const extra = join(a.folder, 'extra.raw')
+  const overlay = join(a.folder, 'overlay.qcow2')
   writeFileSync(extra, Buffer.alloc(MIB))
   await ask('human-monitor-command', { 'command-line': `drive_add 0 if=none,format=raw,file=${extra}` })
   expect((await eventually(() => call(a, 'run', { to }))).leftOut).toContainEqual(expect.stringContaining(extra))
@@ -89,7 +92,8 @@ test("a backup has the disks as they are after their user's changes, or refuses"
 test('a machine without disks comes back under another name, and a tenant has only its own machines', OPTIONS, async () => {
   const members = new Members('a')
   const a = await startHost(members, 'a')
-  const [to, ofTenant] = [join(members.home, 'backups'), join(members.home, 'shop')]
+  const to = join(members.home, 'backups')
+  const ofTenant = join(members.home, 'shop')
   a.define({ args: ['-nodefaults', '-bios', 'rom'] })
   await eventually(() => a.control.apply([{ kind: 'tenant', name: 'shop' }]))
   for (const id of ['own', 'shop/web']) await a.node.run({ machine: 'db' }, { id })
@@ -116,8 +120,10 @@ test('the UEFI variables come back from restic', { ...OPTIONS, skip: OPTIONS.ski
 
 test('a durable machine comes back on a new site, and gets a keeper when another member has its definition', OPTIONS, async () => {
   const old = new Members('a', 'b')
-  const [a, b] = [await startHost(old, 'a'), await startHost(old, 'b')]
-  const [from, definition] = [join(old.home, 'backups'), { disks: [{ size: '1MiB', base: 'base.raw' }] }]
+  const a = await startHost(old, 'a')
+  const b = await startHost(old, 'b')
+  const from = join(old.home, 'backups')
+  const definition = { disks: [{ size: '1MiB', base: 'base.raw' }] }
   const expected = randomBytes(MIB)
   writeFileSync(join(a.folder, 'base.raw'), expected)
   for (const host of [a, b]) host.define(definition)
@@ -125,7 +131,8 @@ test('a durable machine comes back on a new site, and gets a keeper when another
   await call(a, 'run', { to: from })
 
   const fresh = new Members('x', 'y')
-  const [x, y] = [await startHost(fresh, 'x'), await startHost(fresh, 'y')]
+  const x = await startHost(fresh, 'x')
+  const y = await startHost(fresh, 'y')
   await y.node.kv
   expect((await call(x, 'restore', { from })).note).toBeUndefined()
   expect(x.read('db', DISK).equals(expected)).toBe(true)

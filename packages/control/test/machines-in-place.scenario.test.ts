@@ -8,7 +8,8 @@ import { eventually, Members, stateOf } from './members.ts'
 
 const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'
 const LONG = { ...OPTIONS, timeout: 480_000, skip: OPTIONS.skip || !IS_WHOLE }
-const [NAME, DISK] = ['shop/db', 'disk-0.qcow2']
+const NAME = 'shop/db'
+const DISK = 'disk-0.qcow2'
 const SAVED = Buffer.alloc(MIB, 1)
 const TENANT = { kind: 'tenant', name: 'shop', machines: ['db'] } as const
 const SPEC = { kind: 'workload', name: NAME, machine: 'db' } as const
@@ -83,7 +84,8 @@ test('a stopped machine stays stopped, and a deleted one comes back with its ten
 
 test.for([{}, { durable: true, replicas: 1 }])('a machine on another node is restored there, with %o', LONG, async (more) => {
   const members = new Members('a', 'b')
-  const [a, b] = [await startHost(members, 'a'), await startHost(members, 'b')]
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b')
   const restore = await backedUp(members, [a, b], more)
   await write(b, 2)
   expect((await restore({ tenant: 'shop' })).note).toBeUndefined()
@@ -97,7 +99,8 @@ test.for(['before', 'after'])('a node that crashes %s the mark of a restore has 
   const former = await startHost(members, 'a')
   const restore = await backedUp(members, [former])
   await write(former, 2)
-  const [own, aside] = [former.fileOf(NAME, ''), join(members.home, 'aside')]
+  const own = former.fileOf(NAME, '')
+  const aside = join(members.home, 'aside')
   const { machines } = former.node.backups
   const restoreDisks = machines.restore
   const FILES = [DISK, 'machine.json', 'lineage.json']

@@ -81,7 +81,8 @@ test('the loop starts a machine only where its disks are, and leaves a stopped o
   await reaches(/^running/)
 
   // The loop makes no blank disk for one that is gone.
-  const [disk, kept] = [fileOf(other.node.id, 'disk-0.qcow2'), join(machines, 'kept')]
+  const disk = fileOf(other.node.id, 'disk-0.qcow2')
+  const kept = join(machines, 'kept')
   renameSync(disk, kept)
   await other.node.end(NAME)
   await reaches(/^waiting.*has lost/)

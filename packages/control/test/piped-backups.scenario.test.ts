@@ -29,12 +29,14 @@ async function expectValues({ node }: TestMember): Promise<void> {
 
 test('a large program comes back in place and in an empty cluster, and a wrong bit changes nothing', { timeout: 120_000 }, async () => {
   const old = new Members('a', 'b')
-  const [a, b] = [await old.start('a'), await old.start('b')]
+  const a = await old.start('a')
+  const b = await old.start('b')
   await eventually(async () => a.node.run(await loadWorkload('kv'), { id: 'ledger', durable: true }))
   for (const [index, value] of VALUES.entries()) await a.node.request('ledger', kv.put(`${index}`, value))
   // Each checkpoint brings the pages of the one before it into the image, from which a pipe takes them.
   for (const _ of [1, 2]) await a.node.backups.copy('ledger', async () => undefined)
-  const [to, remote] = [join(old.home, 'backups'), join(old.home, 'remote')]
+  const to = join(old.home, 'backups')
+  const remote = join(old.home, 'remote')
   const path = fileOfWorkload(join(to, (await eventually(() => call(a, 'run', { to }))).id))
   const copies = vi.spyOn(b.node.backups, 'inspect')
   await call(b, 'run', { to: remote })
@@ -65,7 +67,8 @@ test('the file and the stream of an archive are the same, and each way restores 
   skip: OPTIONS.skip || !HAS_ADDON,
 }, async () => {
   const members = new Members('a', 'b')
-  const [a, b] = [await startHost(members, 'a'), await members.start('b')]
+  const a = await startHost(members, 'a')
+  const b = await members.start('b')
   writeFileSync(join(a.folder, 'base.raw'), randomBytes(2 * MIB + 512))
   writeFileSync(join(a.folder, 'data.raw'), randomBytes(10 * MIB))
   const disks = [
@@ -94,7 +97,8 @@ test('the file and the stream of an archive are the same, and each way restores 
   await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
   const expected = contentOf('db')
 
-  const [streamed, piped] = [join(members.home, 'streamed'), join(members.home, 'piped')]
+  const streamed = join(members.home, 'streamed')
+  const piped = join(members.home, 'piped')
   writeFileSync(piped, '')
   await machines.copy('db', { node: 'a', signal }, (bytes) => writeFile(streamed, bytes))
   await machines.copy('db', { node: 'a', signal }, async ({ writeTo }) => {

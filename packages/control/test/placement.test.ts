@@ -118,7 +118,8 @@ test('a spec returns to a site that has come back', () => {
 test('nothing is spread to a node that comes and goes, is nearly full, is rented or may not have it, and no machine is', () => {
   const pair = (nodes: readonly ObservedNode[], more: object = {}): World =>
     new World([spec('w', { count: 2, ...more })], nodes, allOn('a', ['w-0', 'w-1']))
-  const [a, closed] = [node('a', { labels: { disk: 'ssd' } }), ['x', 'y'].map((id) => node(id, { isDraining: true }))]
+  const a = node('a', { labels: { disk: 'ssd' } })
+  const closed = ['x', 'y'].map((id) => node(id, { isDraining: true }))
   const flapping = pair([])
   for (let turn = 0; turn < 6; turn++) {
     flapping.nodes = [a, ...closed, node('b', { state: turn % 2 === 0 ? 'alive' : 'suspect' })]

@@ -190,7 +190,8 @@ function simulate(seed: number): void {
   const holders = (name: string): readonly string[] => HOSTS.filter((id) => copies.get(id)?.has(name))
 
   function carryOut(host: string, { action, epoch, program }: Extract<Message, { kind: 'order' }>): void {
-    const [name, grant] = [action.subject, grants.get(action.subject)]
+    const name = action.subject
+    const grant = grants.get(action.subject)
     const copy = copies.get(host)?.get(name)
     if (epoch !== grant?.epoch || (action.action !== 'start' && copy === undefined)) return
     if (action.action === 'upgrade' && copy) return void copies.get(host)?.set(name, { ...copy, program })
@@ -250,7 +251,8 @@ function simulate(seed: number): void {
           if (subject === 'by hand' || !['start', 'move', 'upgrade'].includes(action.action)) throw new Error(`${action.action} ${subject}`)
           if (action.memo) memos.set(subject, action.memo)
           busy.set(subject, action)
-          const [grant, { spec } = job('', 0)] = [grants.get(subject), specs[0]]
+          const grant = grants.get(subject)
+          const { spec } = specs[0] ?? job('', 0)
           const order = { kind: 'order', action, epoch: grant?.epoch, program: (spec.kind === 'workload' && spec.program) || '' } as const
           loop.send(action.action === 'start' ? action.node : (grant?.node ?? ''), order)
           loop.after(1000, () => settle(action, Object.assign(new Error('no answer'), { code: 'ERR_CORE_NO_ANSWER' })))

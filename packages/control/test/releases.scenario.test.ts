@@ -30,7 +30,8 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
   await a.control.apply(await specsOf(members, GOOD, { count: 2 }), { wait: true })
   await callOften(50, a, 'cart-0', 'version')
   const bad = await specsOf(members, BAD, { count: 2, upgradePause: '1h' })
-  let [isOver, acknowledged] = [false, 0]
+  let isOver = false
+  let acknowledged = 0
   onTestFinished(() => void (isOver = true))
   const load = (async () => {
     for (; !isOver; acknowledged++) await Promise.all([call(a, 'cart-0', 'add'), callOften(3, a, 'cart-0', 'version')])

@@ -179,10 +179,8 @@ test('stopping the workload that has shown the failures does not lift the halt',
 test('failures that are spread thinly count together, and one bad workload is not hidden by good ones', () => {
   const thin = { before: counts(0, 1000), after: counts(1, 1) }
   expect([findWorse([thin]), findWorse([thin, thin, thin])]).toEqual([[], [thin, thin, thin]])
-  const [good, bad] = [
-    { before: counts(0, 1e5), after: counts(0, 1e5) },
-    { before: counts(0, 100), after: counts(20, 20) },
-  ]
+  const good = { before: counts(0, 1e5), after: counts(0, 1e5) }
+  const bad = { before: counts(0, 100), after: counts(20, 20) }
   expect(findWorse([good, bad, good])).toEqual([bad])
 })
 

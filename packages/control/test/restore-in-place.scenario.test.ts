@@ -19,7 +19,8 @@ test('a workload is restored on its owner without ending, its keeper has that st
   const all = await members.three()
   await all[0].control.apply([{ ...workload, name: 'cart', program: counter(1) }], { wait: true })
   const grant = await all[0].node.ownership.current('cart')
-  const [owner, other] = [all.find(({ node }) => node.id === grant?.owner), all.find(({ node }) => node.id !== grant?.owner)]
+  const owner = all.find(({ node }) => node.id === grant?.owner)
+  const other = all.find(({ node }) => node.id !== grant?.owner)
   if (owner === undefined || other === undefined) throw new Error('cart has no owner')
   await count(other, 'cart')
   await other.node.operations.call('backup.run', { to: join(members.home, 'backups') })
@@ -99,7 +100,8 @@ test('a tenant gets its state, its keys and its deleted specs back, also after a
 test('a stopped namesake takes the state of its predecessor, and a backup has the programs of former revisions', LONG, async () => {
   const members = new Members('a')
   const a = await members.start('a')
-  const [to, cart] = [join(members.home, 'backups'), { ...workload, name: 'shop/cart' }]
+  const to = join(members.home, 'backups')
+  const cart = { ...workload, name: 'shop/cart' }
   await a.control.apply(
     [
       { kind: 'tenant', name: 'shop' },

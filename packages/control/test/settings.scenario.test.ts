@@ -100,7 +100,8 @@ test('a secret is in no spec, log, audit record, answer or program of another te
   expect(filesWith(members.home, NEEDLE)).toEqual([])
 
   await control.apply(specs('hello'), { wait: true })
-  const [bank, shop] = [node.program<Greeter>('bank/app'), node.program<Greeter>('shop/app')]
+  const bank = node.program<Greeter>('bank/app')
+  const shop = node.program<Greeter>('shop/app')
   expect(await bank.atStart()).toEqual({ GREETING: 'hello', KEY: SECRET })
   expect(await shop.atStart()).toEqual({ GREETING: 'hello' })
   await control.apply(specs('hi'), { wait: true })
@@ -146,7 +147,9 @@ test('a secret is in no spec, log, audit record, answer or program of another te
 test('the key of the secrets enters a backup only under its passphrase', LONG, async () => {
   const old = new Members('a')
   const { node } = await old.start('a')
-  const [from, plain, passphraseFile] = [join(old.home, 'sealed'), join(old.home, 'plain'), join(old.home, 'passphrase')]
+  const from = join(old.home, 'sealed')
+  const plain = join(old.home, 'plain')
+  const passphraseFile = join(old.home, 'passphrase')
   writeFileSync(passphraseFile, 'correct horse battery\n')
   await node.env.setSecrets('room', { KEY: SECRET })
   const key = readFileSync(join(old.home, 'a/secrets/keys'), 'utf8').trim()

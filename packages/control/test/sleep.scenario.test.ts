@@ -9,7 +9,8 @@ test.runIf(IS_WHOLE)(
   'a declared sleeper wakes for a change of its env, and not for a restart, a backup or its logs',
   { timeout: 240_000 },
   async () => {
-    const [members, program] = [new Members('a'), await buildProgram(new URL('greeter.ts', import.meta.url))]
+    const members = new Members('a')
+    const program = await buildProgram(new URL('greeter.ts', import.meta.url))
     let slices = 0
     const start = () => members.start('a', { wasm: { sleepAfterMs: 100, record: () => void slices++ } })
     const asleep = ({ node }: TestMember) => eventually(() => expect(node.workload('app')?.sleep?.note).toBeDefined())

@@ -12,7 +12,8 @@ function read(...lines: readonly string[]): ReturnType<typeof readSpecs> {
 }
 
 test('each amount of each kind of spec takes the usual spellings, and is stored as released members read it', async () => {
-  const [typed, stored] = ['cpu: 500m, memory: 128Mi', { cpu: 0.5, memory: '128MiB' }]
+  const typed = 'cpu: 500m, memory: 128Mi'
+  const stored = { cpu: 0.5, memory: '128MiB' }
   const specs = await read(
     `- { kind: workload, name: w, program: kv, upgradePause: 1m30s, demand: { ${typed} } }`,
     `- { kind: node, name: a, replaceAfter: 1w, reserved: { ${typed} } }`,

@@ -129,7 +129,8 @@ test('the key and the order each lift only their own stop, for all workloads of 
 
 test('a program that has failed is no problem while it is stopped, and moves', LONG, async () => {
   const members = new Members('a')
-  const [a, b] = [await members.start('a'), await members.start('b')]
+  const a = await members.start('a')
+  const b = await members.start('b')
   await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
   await eventually(() => a.node.run(counter(1), { id: 'cart', durable: true }))
   await ask(a)
@@ -148,7 +149,9 @@ test('a program that has failed is no problem while it is stopped, and moves', L
 
 test('a backup of a stopped program comes back stopped', LONG, async () => {
   const members = new Members('a')
-  const [a, x, to] = [await members.start('a'), await new Members('x').start('x'), join(members.home, 'backups')]
+  const a = await members.start('a')
+  const x = await new Members('x').start('x')
+  const to = join(members.home, 'backups')
   await a.control.apply([cart()], { wait: true })
   await ask(a)
   await order(a, 'stop')
@@ -168,7 +171,8 @@ test('replicas and labels change while it answers, and no copy goes before anoth
   for (const id of ['b', 'c', 'd'] as const) all.push(await members.start(id, { labels: labels[id] }))
   await eventually(() => Promise.any(all.map(({ node }) => node.group.reconfigure({ addLearners: ['d'] }))))
   await eventually(() => expect(a.node.fleet.nodes().filter(({ kinds }) => kinds)).toHaveLength(4))
-  let [count, fewest] = [0, Number.POSITIVE_INFINITY]
+  let count = 0
+  let fewest = Number.POSITIVE_INFINITY
   const change = async (more: Partial<WorkloadSpec>, check: (keepers: readonly string[]) => void): Promise<void> => {
     await a.control.apply([cart(more)])
     await eventually(async () => {

@@ -21,7 +21,8 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
   beforeAll(async () => {
     if (place !== 'etcd' || !hasEtcd) return undefined
     const directory = await mkdtemp(join(tmpdir(), 'dwcp-control-etcd-'))
-    const [client, peer] = [`http://127.0.0.1:${await reservePort()}`, `http://127.0.0.1:${await reservePort()}`]
+    const client = `http://127.0.0.1:${await reservePort()}`
+    const peer = `http://127.0.0.1:${await reservePort()}`
     const flags = { 'data-dir': directory, 'listen-client-urls': client, 'advertise-client-urls': client, 'listen-peer-urls': peer }
     const etcd = spawn(
       'etcd',
@@ -49,7 +50,8 @@ describe.for(['group', 'etcd'])('in the store of the %s', (place) => {
 
   test('a large program is stored in parts, verified, and collected when no revision names it', LONG, async ({ skip }) => {
     const { control, kv, members, node } = await start(skip)
-    const [first, second] = [counter(1, { paddingMiB: 2 }), counter(2)]
+    const first = counter(1, { paddingMiB: 2 })
+    const second = counter(2)
     const cart = (program: Uint8Array | string): WorkloadSpec[] => [{ kind: 'workload', name: 'cart', program, upgradePause: '0s' }]
     const partsOf = async (module: Uint8Array): Promise<readonly string[]> =>
       (await kv.range({ prefix: `dwcp/control/programs/${digestOf(module)}/` }, { keysOnly: true })).entries.map(({ key }) => key)

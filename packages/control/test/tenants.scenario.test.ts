@@ -41,7 +41,8 @@ test('names: a tenant is declared only over free names, and deleted only when it
   await control.apply([workload('shop/cart'), { kind: 'tenant', name: 'shop', machines: ['db'] }, { kind: 'tenant', name: 'bank' }], {
     wait: true,
   })
-  const [shop, bank] = [clientOf(a, 'shop'), clientOf(a, 'bank')]
+  const shop = clientOf(a, 'shop')
+  const bank = clientOf(a, 'bank')
   await fails(shop.apply([workload('cart')]), 'ERR_CONTROL_SPEC', 'begin with "shop/"')
   await fails(shop.apply([{ kind: 'tenant', name: 'shop' }]), 'ERR_CORE_DENIED', 'only the specs of its workloads')
 
@@ -67,7 +68,8 @@ test('compute: a quota is refused with its figure, and a demand is a limit', LON
     { kind: 'tenant', name: 'shop', quota: { cpu: 1, memory: '200MiB', workloads: 3 } },
     { kind: 'tenant', name: 'bank' },
   ])
-  const [shop, bank] = [clientOf(a, 'shop'), clientOf(a, 'bank')]
+  const shop = clientOf(a, 'shop')
+  const bank = clientOf(a, 'bank')
   const over = (more: Partial<WorkloadSpec>, figure: string): Promise<void> =>
     fails(shop.apply([workload('shop/large', more)]), 'ERR_CONTROL_QUOTA', `the tenant shop would pass its quota of ${figure}`)
   await over({ count: 4, demand: { memory: '1MiB' } }, '3 workloads (it would have 4)')
@@ -95,7 +97,8 @@ test('compute: a quota is refused with its figure, and a demand is a limit', LON
   // On a slow host it only runs less. Its savings and one slice may be beyond its share.
   await bank.apply([workload('bank/loop', { program: 'hash-chain' })], { wait: true })
   await node.request('bank/loop', hashChain.pace(0))
-  const [startMs, before] = [performance.now(), await node.workload('bank/loop')?.stats()]
+  const startMs = performance.now()
+  const before = await node.workload('bank/loop')?.stats()
   await sleep(200)
   const { busyMs = Number.NaN, longestSliceMs = 0 } = (await node.workload('bank/loop')?.stats()) ?? {}
   expect(busyMs - Number(before?.busyMs) - 2 * longestSliceMs).toBeLessThan(0.1 * (performance.now() - startMs + 200) + 5)
@@ -216,7 +219,8 @@ test('data and process: owners, keepers and each kind of move stay where the spe
   expect(JSON.stringify(await clientOf(a, 'shop').explain('shop/cart'))).not.toMatch(/bank|cores|MiB/)
 
   // A rule that forbids all nodes costs no copy. And a forbidden keeper takes nothing over, while one that is allowed does.
-  const [owner, witness] = [ownerOf('shop/cart'), first === a.node ? a : b]
+  const owner = ownerOf('shop/cart')
+  const witness = first === a.node ? a : b
   if (ownerOf('mall/w') !== owner) await ownerOf('mall/w').node.migrate('mall/w', owner.node.id)
   await a.control.apply([{ kind: 'tenant', name: 'shop', jurisdictions: ['ch'] }])
   await eventually(() => expect(all.map(({ control }) => control.rules.jurisdictionsOf('shop/cart'))).toEqual(all.map(() => ['ch'])))

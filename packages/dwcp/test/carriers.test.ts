@@ -35,20 +35,23 @@ async function move(from: DwcpNode, to: DwcpNode): ReturnType<DwcpNode['migrate'
 const carrierOf = (node: DwcpNode, peer: string) => expect.poll(() => node.links(peer)[0]?.carrier, { timeout: 10_000 })
 
 test.runIf(hasAddon)('nodes of one host use shared memory, and encode nothing', async () => {
-  const [a, b] = [await nodeOf('a', {}), await nodeOf('b', {})]
+  const a = await nodeOf('a', {})
+  const b = await nodeOf('b', {})
   const { wireBytes } = await move(a, b)
   expect(wireBytes).toBeGreaterThan(1_000_000)
   expect([a.links('b'), b.links('a')]).toMatchObject([0, 1].map(() => [{ carrier: 'shared-memory', mode: 'datacenter' }]))
 })
 
 test.runIf(hasAddon && existsSync('/usr/include/rdma/fabric.h'))('nodes use RDMA if that is all that both allow', async () => {
-  const [a, b] = [await nodeOf('a', {}), await nodeOf('b', { carriers: ['rdma'] })]
+  const a = await nodeOf('a', {})
+  const b = await nodeOf('b', { carriers: ['rdma'] })
   await move(a, b)
   await carrierOf(a, 'b').toBe('rdma')
 })
 
 test('a node can insist on TCP, and refuses a carrier that does not exist', async () => {
-  const [a, b] = [await nodeOf('a', { carriers: [] }), await nodeOf('b', {})]
+  const a = await nodeOf('a', { carriers: [] })
+  const b = await nodeOf('b', {})
   await move(a, b)
   await carrierOf(b, 'a').toBe('tcp')
   await expect(nodeOf('c', { carriers: ['udp' as 'rdma'] })).rejects.toThrow('carriers has "udp"')

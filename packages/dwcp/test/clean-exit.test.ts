@@ -28,7 +28,8 @@ describe('a node that is told to end in the middle of a migration', () => {
       const [leaver, other] = side === 'source' ? ['a', 'b'] : ['b', 'a']
       for (const { phase, delayMs } of shareOf(side, MOMENTS, 1)) {
         const workload = `${phase}-${delayMs}`
-        const [leaving, staying] = [fleet.node(leaver), fleet.node(other)]
+        const leaving = fleet.node(leaver)
+        const staying = fleet.node(other)
         await fleet.node('a').call('run', { workload, program: 'hash-chain', seed: 1 })
         const blow = { pid: leaving.pid, signal: 'SIGTERM', name: workload, phase, delayMs } as const
         const over = unlessEnded(fleet.node('a').call('migrate', { workload, to: fleet.address('b'), blow }))

@@ -29,7 +29,8 @@ export async function createCluster(lifetimeMs: number, ...names: readonly strin
   return Promise.all(
     ['op', ...names].map(async (name) => {
       const home = join(root, name)
-      const [identity, trust] = [await openIdentity(home), await openTrustStore(home)]
+      const identity = await openIdentity(home)
+      const trust = await openTrustStore(home)
       onTestFinished(() => {
         identity[Symbol.dispose]()
         trust[Symbol.dispose]()

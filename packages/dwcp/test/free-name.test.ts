@@ -25,7 +25,9 @@ async function start(id: string): Promise<DwcpNode> {
 const isTaken = (why: RegExp): object => expect.objectContaining({ code: 'ERR_OWNERSHIP_EPOCH', message: expect.stringMatching(why) })
 
 test('a name is free again once the workload has ended, however far it went', async () => {
-  const [a, b, c] = [await start('a'), await start('b'), await start('c')]
+  const a = await start('a')
+  const b = await start('b')
+  const c = await start('c')
   await a.run(module, { id: 'w' })
   await a.migrate('w', b.address)
   await expect(a.run(module, { id: 'w' })).rejects.toEqual(isTaken(/it is on b; end it there/))
@@ -36,7 +38,8 @@ test('a name is free again once the workload has ended, however far it went', as
 })
 
 test('a node that cannot be asked keeps the name, and the error says which; it is free when that one is back', async () => {
-  const [a, b] = [await start('a'), await start('b')]
+  const a = await start('a')
+  const b = await start('b')
   await a.run(module, { id: 'w' })
   await a.migrate('w', b.address)
   await b.close()

@@ -77,10 +77,12 @@ test('the types name each global and member that the engine has, and no other', 
     ])
   writeFileSync(join(folder, 'probe.js'), probeOf(ours.map(({ name }) => name)))
   const { main } = await testProgram<{ globals(): string[]; members(): string[] }>(join(folder, 'probe.js'))
-  const [globals, members] = [await main.globals(), await main.members()]
+  const globals = await main.globals()
+  const members = await main.members()
   const only = (some: readonly string[], others: readonly string[]): string =>
     [...new Set(some)].filter((name) => !others.includes(name) && !/[.#](_|(constructor|prototype|length|name)$)/.test(name)).join(' ')
-  const [ourNames, allNames] = [ours.map(({ name }) => name), all.map(({ name }) => name)]
+  const ourNames = ours.map(({ name }) => name)
+  const allNames = all.map(({ name }) => name)
   expect([ours.length > 45, typed.length > 250]).toEqual([true, true])
   expect({
     lacking: only([...ourNames, ...typed], [...globals, ...members]),

@@ -42,7 +42,8 @@ async function moveInto(
 describe('an outcome in doubt', () => {
   test('stays so while the peer is away, and nothing runs and the name stays taken until it is back', { timeout: 120_000 }, async () => {
     const fleet = await openFleet()
-    const [a, b] = [await fleet.start('a'), await fleet.start('b')]
+    const a = await fleet.start('a')
+    const b = await fleet.start('b')
     void moveInto({ source: OFFERED }, [a, b], fleet, 'w')
     await a.exited
     b.kill()
@@ -79,7 +80,8 @@ describe('an outcome in doubt', () => {
     { timeout: 120_000 },
     async (_name, source, target) => {
       const fleet = await openFleet()
-      const [a, b] = [await fleet.start('a'), await fleet.start('b')]
+      const a = await fleet.start('a')
+      const b = await fleet.start('b')
       const over = moveInto({ source, target }, [a, b], fleet, 'w')
       await b.exited
       // Only once the target is back does a source that has heard nothing go on to where it dies.

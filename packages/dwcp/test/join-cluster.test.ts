@@ -25,7 +25,8 @@ async function place(): Promise<string> {
 async function operator(cluster = 'lab'): Promise<Operator> {
   const home = join(await place(), 'op')
   await foundCluster(home, { cluster, nodeId: 'op' })
-  const [identity, trust] = [await openIdentity(home), await openTrustStore(home)]
+  const identity = await openIdentity(home)
+  const trust = await openTrustStore(home)
   const server = await listen({
     nodeId: 'op',
     tls: identity,
@@ -135,7 +136,8 @@ test('a token that has expired is refused', async () => {
 })
 
 test('a token for another cluster is not shown to a listener of this one', async () => {
-  const [here, there] = [await operator('here'), await operator('there')]
+  const here = await operator('here')
+  const there = await operator('there')
   const joined = joinCluster(join(await place(), 'a'), await there.invite(), here.server.address)
   await expect(joined).rejects.toMatchObject({ code: 'ERR_SECURITY_UNTRUSTED' })
 })

@@ -71,7 +71,8 @@ describe('a node killed at any write of its journal in a migration', () => {
 describe('a node killed at any write of its start', () => {
   test('starts the next time, and knows what it knew', { timeout: 240_000 }, async () => {
     const fleet = await openFleet()
-    let [a, b] = [await fleet.start('a'), await fleet.start('b')]
+    let a = await fleet.start('a')
+    let b = await fleet.start('b')
     const run = async (workload: string): Promise<unknown> => a.call('run', { workload, program: 'kv', seed: 1 })
     await run('away')
     await a.call('migrate', { workload: 'away', to: fleet.address('b') })

@@ -158,7 +158,8 @@ class Storm {
   async #begin(): Promise<Life> {
     const number = ++this.#lives
     const program = PROGRAMS[number % 2] ?? 'kv'
-    const [owner, workload] = [this.#chance.pick(['a', 'b']), `${program}-${number}`]
+    const owner = this.#chance.pick(['a', 'b'])
+    const workload = `${program}-${number}`
     const { epoch } = await this.#fleet.node(owner).call('run', { workload, program, seed: number })
     const life = { workload, owner, epoch, questions: startQuestions(this.#client, workload, program) }
     this.#life = life

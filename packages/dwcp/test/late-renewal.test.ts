@@ -16,7 +16,8 @@ const offBy = (ms: number): Clock => ({ ...systemClock, nowMs: () => Date.now() 
 async function clusterOf(offMs: number, ...names: readonly string[]): Promise<(name: string) => string> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-renewal-'))
   onTestFinished(() => rm(root, { recursive: true, force: true }))
-  const [at, clock] = [(name: string): string => join(root, name), offBy(offMs)]
+  const at = (name: string): string => join(root, name)
+  const clock = offBy(offMs)
   await core.foundCluster(at('op'), { cluster: 'lab', nodeId: 'op', clock })
   for (const nodeId of names) {
     using identity = await core.openIdentity(at(nodeId), { nodeId })
@@ -26,7 +27,9 @@ async function clusterOf(offMs: number, ...names: readonly string[]): Promise<(n
 }
 
 async function start(home: string, more: Partial<core.NodeOptions> = {}): Promise<core.DwcpNode & { readonly log: string[] }> {
-  const [tls, trust, log] = [await core.openIdentity(home), await core.openTrustStore(home), new Array<string>()]
+  const tls = await core.openIdentity(home)
+  const trust = await core.openTrustStore(home)
+  const log = new Array<string>()
   const warn = ({ error }: { error?: unknown }, message: string): void => void log.push(`${message} ${String(error)}`)
   const node = await core.startNode({
     id: tls.nodeId,

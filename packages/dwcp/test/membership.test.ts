@@ -53,7 +53,9 @@ test('who is admitted, revoked or a new authority is known to nodes that never m
   const [op, a, b, c] = await createCluster(7 * DAY_MS, 'a', 'b', 'c')
   if (!op || !a || !b || !c) throw new RangeError('four')
   expect(members(a)).toEqual(['op', 'a'])
-  const [first, second, third] = [await node(op), await node(a), await loner(b)]
+  const first = await node(op)
+  const second = await node(a)
+  const third = await loner(b)
   await first.run(await loadWorkload('kv'), { id: 'w' })
   await first.migrate('w', second.address)
   await vi.waitFor(() => expect(members(a)).toEqual(['op', 'a', 'b', 'c']), POLL)
@@ -80,7 +82,8 @@ test('who was let in by a token, and signed for only later, is known to the othe
   using joining = await openIdentity(join(op.home, '..', 'b'), { nodeId: 'b' })
   const request = await joining.joinRequest((await op.trust.invite()).token)
   await op.trust.admit(request)
-  const [first, second] = [await node(op), await node(a)]
+  const first = await node(op)
+  const second = await node(a)
   await first.run(await loadWorkload('kv'), { id: 'w' })
   await first.migrate('w', second.address)
   expect(members(a)).toEqual(['op', 'a'])
@@ -119,7 +122,8 @@ test('a newcomer takes part in gossip only when it knows all statements', async 
 test('a certificate is renewed by the peer that has the authority, before it ends, and no link goes down', async () => {
   const [op, a] = await createCluster(60_000, 'a')
   if (!op || !a) throw new RangeError('two')
-  const [first, second] = [await node(op), await node(a)]
+  const first = await node(op)
+  const second = await node(a)
   const former = a.identity.certificate()
   await first.run(await loadWorkload('kv'), { id: 'w' })
   await first.migrate('w', second.address)

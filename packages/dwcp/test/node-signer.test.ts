@@ -60,7 +60,8 @@ it('signs as its identity does if it has a trust store, which decides on certifi
   await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
   using identity = await openIdentity(home)
   using trust = await openTrustStore(home)
-  const [short, long] = [await signed('op', { tls: identity, trust }), await signed('op', { tls: identity })]
+  const short = await signed('op', { tls: identity, trust })
+  const long = await signed('op', { tls: identity })
   expect(short.signature).toEqual(await identity.sign(short.domain, short.message))
   const signer = signerOf({ tls: identity, trust })
   expect(await signer.verify([short, long, { ...short, signer: 'other' }])).toEqual([true, true, false])

@@ -61,7 +61,8 @@ describe('a node', () => {
   })
 
   test('moves a program to another node and back while a client keeps asking, and the chain holds', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     await a.run(await loadWorkload('hash-chain'), { id: 'chain' })
     const user = await client(a, b)
     const verifier = new HashChainVerifier()
@@ -87,7 +88,8 @@ describe('a node', () => {
   })
 
   test('says how the state of a workload was encoded', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     await a.run(await loadWorkload('kv'), { id: 'store' })
     const { encoding, rawBytes } = await a.migrate('store', b.address)
     const pages = Object.values(encoding.pages).reduce((sum, count) => sum + count, 0)
@@ -97,21 +99,26 @@ describe('a node', () => {
 
   test('takes what it has of another workload for one that comes for the first time, where both ends say so', async () => {
     const willing = { sharedBaselines: 4, mode: 'hybrid' } as const
-    const [a, b, c] = [await node('a', willing), await node('b', willing), await node('c', { mode: 'hybrid' })]
+    const a = await node('a', willing)
+    const b = await node('b', willing)
+    const c = await node('c', { mode: 'hybrid' })
     const module = await loadWorkload('kv')
     for (const id of ['one', 'two', 'three']) await a.run(module, { id })
     const pagesOf = async (id: string, to: DwcpNode): Promise<number> => {
       const { encoding } = await a.migrate(id, to.address)
       return encoding.pages.full + encoding.pages.delta
     }
-    const [first, second, elsewhere] = [await pagesOf('one', b), await pagesOf('two', b), await pagesOf('three', c)]
+    const first = await pagesOf('one', b)
+    const second = await pagesOf('two', b)
+    const elsewhere = await pagesOf('three', c)
     expect(second).toBeLessThan(first)
     expect(elsewhere).toBeGreaterThanOrEqual(first)
   })
 
   test('brings back only what has changed, after a restart too', async () => {
     const modes = { mode: 'hybrid' } as const
-    const [a, b] = [await node('a', modes), await node('b', modes)]
+    const a = await node('a', modes)
+    const b = await node('b', modes)
     await a.run(await loadWorkload('kv'), { id: 'store' })
     const user = await client(a)
     for (const key of 'abcdefgh') await user.request('store', kv.put(key, randomFillSync(new Uint8Array(30_000))))
@@ -138,14 +145,17 @@ describe('a node', () => {
   })
 
   test('chooses the encoding by what the link gives, unless it is to follow the profile of the link alone', async () => {
-    const [target, learned, plain] = [await node('t'), await node('l'), await node('p', { encodingChoice: 'profile' })]
+    const target = await node('t')
+    const learned = await node('l')
+    const plain = await node('p', { encodingChoice: 'profile' })
     for (const source of [learned, plain]) await source.run(await loadWorkload('kv'), { id: `of-${source.id}` })
     expect((await learned.migrate('of-l', target.address)).encoding).toHaveProperty('choice.model')
     expect((await plain.migrate('of-p', target.address)).encoding).not.toHaveProperty('choice')
   })
 
   test('counts each request of each client once, however often it moves', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     await a.run(await loadWorkload('kv'), { id: 'store' })
     const users = await Promise.all([1, 2, 3].map(() => client(a, b)))
     let done = 0
@@ -165,7 +175,8 @@ describe('a node', () => {
   })
 
   test('says where a workload went, and that it knows none of another', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     await a.run(await loadWorkload('kv'), { id: 'store' })
     await a.migrate('store', b.address)
     await expect(a.migrate('store', b.address)).rejects.toMatchObject({
@@ -179,7 +190,8 @@ describe('a node', () => {
   })
 
   test('refuses a name that is taken, here and on the way', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     const module = await loadWorkload('kv')
     await a.run(module, { id: 'store' })
     await b.run(module, { id: 'store' })
@@ -266,7 +278,8 @@ describe('the links of a node', () => {
   })
 
   test('are not opened anew where a peer is named by its address', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     await a.run(await loadWorkload('kv'), { id: 'w' })
     await a.migrate('w', b.address)
     await b.migrate('w', 'a')
@@ -286,7 +299,8 @@ describe('the links of a node', () => {
   })
 
   test('carry a migration to a connected peer that is named by another of its addresses', async () => {
-    const [a, b] = [await node('a'), await node('b')]
+    const a = await node('a')
+    const b = await node('b')
     const proxy = createServer((socket) => pipeline(socket, connect(b.address.port, b.address.host), socket, () => undefined))
     await once(proxy.listen(0, '127.0.0.1').unref(), 'listening')
     await a.run(await loadWorkload('kv'), { id: 'w' })
@@ -297,7 +311,8 @@ describe('the links of a node', () => {
   })
 
   test('can be forced', async () => {
-    const [a, b] = [await node('a', { mode: 'internet' }), await node('b')]
+    const a = await node('a', { mode: 'internet' })
+    const b = await node('b')
     await a.run(await loadWorkload('kv'), { id: 'w' })
     await a.migrate('w', b.address)
     expect(a.links().find((link) => link.peer === 'b')).toMatchObject({ mode: 'internet', forced: true })
@@ -312,7 +327,8 @@ describe('flags', () => {
     await writeFile(flags, '{"forceV1Mode":true}')
     const module = await loadWorkload('kv')
     const returnTrip = async (name: string, options: Partial<NodeOptions>): Promise<number> => {
-      const [here, there] = [await node(`${name}-1`, options), await node(`${name}-2`, options)]
+      const here = await node(`${name}-1`, options)
+      const there = await node(`${name}-2`, options)
       const user = await client(here, there)
       await here.run(module, { id: name })
       for (let n = 0; n < 40; n++) await user.request(name, kv.put(String(n), randomFillSync(new Uint8Array(20_000))))
@@ -328,7 +344,8 @@ describe('flags', () => {
   test('are obeyed within 5 s of a change by sessions that are open, with nothing lost', async () => {
     const flags = join(root, 'flags.json')
     await writeFile(flags, '{}')
-    const [a, b] = [await node('a', { flags, mode: 'hybrid' }), await node('b', { mode: 'hybrid' })]
+    const a = await node('a', { flags, mode: 'hybrid' })
+    const b = await node('b', { mode: 'hybrid' })
     const module = await loadWorkload('kv')
     for (const id of ['first', 'second', 'third']) await a.run(module, { id })
     const streams = (): number | undefined => a.links().find((link) => link.peer === 'b')?.streams

@@ -28,7 +28,8 @@ describe.runIf(hasPipes)('a program on a fast link', { timeout: 60_000 }, () => 
     await using a = await startNode(first)
     const env = { DWCP_NATIVE: 'off', DWCP_TEST_MODE: 'datacenter' }
     await using b = startProcess([process.execPath, join(import.meta.dirname, 'node-process.mjs')], { env, stdout: 'ignore' })
-    const [port, peers] = [await reservePort(), { [a.id]: `127.0.0.1:${a.address.port}` }]
+    const port = await reservePort()
+    const peers = { [a.id]: `127.0.0.1:${a.address.port}` }
     await b.ask({ method: 'start', argument: { id, dataDirectory, port, peers, trace: `${dataDirectory}-trace` } })
     await runFilled(a)
     expect((await a.migrate('w', { host: '127.0.0.1', port }, { exceedDowntime: true })).lanes).toBeUndefined()

@@ -16,7 +16,8 @@ const directory = await mkdtemp(join(tmpdir(), 'dwcp-rdma-'))
 // With a given class, nobody probes the link, so the device counts only the workloads.
 const start = (id) =>
   startNode({ id, dataDirectory: join(directory, id), listen: { host }, plaintext, carriers: ['rdma'], mode: 'datacenter' })
-const [a, b] = [await start('a'), await start('b')]
+const a = await start('a')
+const b = await start('b')
 const links = () => [...a.links(), ...b.links()].filter(({ peer }) => peer === 'a' || peer === 'b')
 const module = await loadWorkload('kv')
 

@@ -40,7 +40,8 @@ test('a new member gets what a node wrote and deleted before it was revoked', { 
 })
 
 test('an expired certificate counts as a former key, but only for its own name and under a trusted authority', async () => {
-  const [[op], [foreign]] = [await createCluster(WEEK_MS), await createCluster(WEEK_MS)]
+  const [op] = await createCluster(WEEK_MS)
+  const [foreign] = await createCluster(WEEK_MS)
   if (!op || !foreign) throw new RangeError('two operators are needed')
   const message = Uint8Array.of(1)
   const signedBy = async ({ identity, trust }: ClusterMember) => {

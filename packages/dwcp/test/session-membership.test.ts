@@ -52,7 +52,8 @@ test('what a brief caller knows of others counts at the server when it hangs up,
   await expect(call(c, server)).rejects.toMatchObject({ code: 'ERR_AMST_UNTRUSTED' })
   await callBriefly(op, server)
   expect(b.trust.list().members.map(({ nodeId }) => nodeId)).toEqual(['op', 'b', 'c', 'd'])
-  const [revoked, other] = [await call(c, server), await call(d, server)]
+  const revoked = await call(c, server)
+  const other = await call(d, server)
   expect([await echo(revoked), await echo(other)]).toEqual([7, 7])
 
   await revokeMember(op.home, 'c')
@@ -67,7 +68,8 @@ test('a caller that stays hears what another has told', async () => {
   if (!op || !b || !c || !d) throw new RangeError('four')
   const server = await serve(b)
   await callBriefly(op, server)
-  const [kept, session] = [await membership(c), await call(c, server)]
+  const kept = await membership(c)
+  const session = await call(c, server)
   kept.join(session)
   await vi.waitFor(() => expect(c.trust.list().members).toHaveLength(4), POLL)
   await revokeMember(op.home, 'd')
@@ -146,7 +148,8 @@ test('a server that has the authority renews its own certificate, and those of b
   if (!op || !a) throw new RangeError('two')
   const { bundle } = await enroll(op.home, await op.identity.request(), { lifetimeMs: 60_000 })
   await installBundle(op.home, bundle)
-  const [own, former] = [op.identity.certificate(), a.identity.certificate()]
+  const own = op.identity.certificate()
+  const former = a.identity.certificate()
   const server = await serve(op)
   await vi.waitFor(() => expect(op.identity.certificate()?.serial).not.toBe(own?.serial), POLL)
   await callBriefly(a, server)

@@ -70,7 +70,8 @@ test('strong calls are linearizable across both switches and a restart of the le
   const client = async ({ id, state }: DwcpNode) => {
     const map = state.map<number>('m')
     for (let step = 0; step < (process.env['DWCP_WHOLE'] ? 200 : 4); step += 1) {
-      const [key, value] = [`k${step % 2}`, ++written]
+      const key = `k${step % 2}`
+      const value = ++written
       history.call(id, { kind: 'get', key }).answered(await map.get(key, STRONG))
       const put = history.call(id, { kind: 'put', key, value })
       await map.set(key, value, STRONG)

@@ -41,7 +41,8 @@ async function createCluster(...names: readonly string[]): Promise<readonly Clus
   return Promise.all(
     ['op', ...names].map(async (name) => {
       const home = join(root, name)
-      const [identity, trust] = [await openIdentity(home), await openTrustStore(home)]
+      const identity = await openIdentity(home)
+      const trust = await openTrustStore(home)
       onTestFinished(() => {
         identity[Symbol.dispose]()
         trust[Symbol.dispose]()
@@ -60,7 +61,8 @@ async function node({ home, identity, trust }: ClusterMember): Promise<DwcpNode>
 test('nodes with identities move a workload; certificates change meanwhile and no link is lost; who is revoked is cut off', async () => {
   const [op, b, client] = await createCluster('b', 'client')
   if (op === undefined || b === undefined || client === undefined) throw new RangeError('three')
-  const [first, second] = [await node(op), await node(b)]
+  const first = await node(op)
+  const second = await node(b)
   await first.run(await loadWorkload('hash-chain'), { id: 'chain', seed: 1 })
   await using questions = await connectClient({
     id: 'client',

@@ -71,7 +71,8 @@ export class Catalogue {
       follow(this.#border.transport.peers({ signal }), ({ kind, peer: { nodeId } }) => kind !== 'path' && this.#onSession(nodeId, kind)),
     ])
     while (!signal.aborted) {
-      const [changed, startMs] = [this.#changed.wait(), clock.monotonicMs()]
+      const changed = this.#changed.wait()
+      const startMs = clock.monotonicMs()
       using _tick = clock.after(TICK_MS, () => this.#changed.notify())
       try {
         // Until the store is read, the revocations in it are not known.

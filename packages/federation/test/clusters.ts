@@ -145,7 +145,8 @@ export class Clusters {
       using identity = await openIdentity(own, { nodeId: name })
       await installBundle(own, (await enroll(directory, await identity.request())).bundle)
     }
-    const [tls, trust] = [await openIdentity(own), await openTrustStore(own)]
+    const tls = await openIdentity(own)
+    const trust = await openTrustStore(own)
     for (const opened of [tls, trust]) onTestFinished(() => opened[Symbol.dispose]())
     return { nodes: [node.address], tls, trust }
   }
@@ -166,7 +167,8 @@ export class Clusters {
   async #startMember(cluster: Cluster, id: string): Promise<Member> {
     const { ids = [], options = {} } = this.#clusters.get(cluster) ?? {}
     const directory = this.#directory(cluster, id)
-    const [tls, trust] = [await openIdentity(directory), await openTrustStore(directory)]
+    const tls = await openIdentity(directory)
+    const trust = await openTrustStore(directory)
     const build = options.buildOf?.(id) ?? TODAY
     const node = await build.startNode({
       id,

@@ -9,7 +9,8 @@ test('a client follows a workload to the clusters that it was given and back, an
   const [lab, paris] = await Promise.all([clusters.start('lab'), clusters.start('paris')])
   await clusters.link(lab, paris, { quota: { workloads: 1 } })
   await lab.first.node.run(await buildProgram(join(import.meta.dirname, 'cart.ts')), { id: 'cart', durable: true })
-  const [here, there] = [await clusters.access(lab, 'till'), await clusters.access(paris, 'till')]
+  const here = await clusters.access(lab, 'till')
+  const there = await clusters.access(paris, 'till')
   await expect(connectClient({ ...here, clusters: { paris: await clusters.access(paris, 'other') } })).rejects.toThrow('the same name')
   await using client = await connectClient({ ...here, clusters: { paris: there } })
   await using homebound = await connectClient(await clusters.access(lab, 'kiosk'))

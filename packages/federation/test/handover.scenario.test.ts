@@ -43,7 +43,8 @@ async function startKv(name: string, on = 'a'): Promise<void> {
 }
 
 test('a class goes to another cluster and back, with its spec, its answers and its pending effect', async () => {
-  const [here, there] = [lab.first, paris.first]
+  const here = lab.first
+  const there = paris.first
   const spec = { kind: 'workload', name: 'cart', program: await buildProgram(join(import.meta.dirname, 'cart.ts')) } as const
   await here.control.apply([spec], { wait: true })
   const call = ({ node }: Member, method: string, sequence?: number): Promise<unknown> =>
@@ -146,7 +147,8 @@ test('a downtime that cannot be kept leaves the workload running here, unless it
 }, 120_000)
 
 test('a class that sleeps is handed over although the target takes a checkpoint of its copy on the way', async () => {
-  const [here, there] = [lab.first.node, paris.first.node]
+  const here = lab.first.node
+  const there = paris.first.node
   const add = (node: Member['node']): Promise<unknown> => node.programs.call({ workload: 'tally', object: 'x' }, 'add', [])
   await here.run(await buildProgram(join(import.meta.dirname, 'tally.ts')), { id: 'tally', durable: true })
   const receive = there.handOvers.receive.bind(there.handOvers)

@@ -48,7 +48,8 @@ test('a request reaches the object that its URL names, if the class lets it in',
 
 test('a reader follows the feed of an object until that is deleted, and cannot bring it back', async () => {
   await using web = await serveProgram(a, 'room', { objects: 'admit', feeds: ['said'] })
-  const [url, room] = [`${web.url}/objects/feed/feeds/said`, a.program<Room>('room', 'feed')]
+  const url = `${web.url}/objects/feed/feeds/said`
+  const room = a.program<Room>('room', 'feed')
   const events = collect(await open(url, MEMBER))
   await a.program<Room>('room').say('main')
   await room.say('one')

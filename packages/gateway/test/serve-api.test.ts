@@ -132,7 +132,8 @@ test('an added operation gets its user and trace, streams its events, and is can
 test('a call with an idempotency key counts once, at whichever gateway', async () => {
   const add = (client: ApiClient, idempotencyKey?: string, amount = 1): Promise<unknown> =>
     client.invoke('shop/room', 'add', [amount], { idempotencyKey })
-  const [here, there] = [as('caller'), as('caller', other)]
+  const here = as('caller')
+  const there = as('caller', other)
   expect(await Promise.all([add(here, 'k'), add(there, 'k'), add(here, 'k'), add(there, 'k')])).toEqual([1, 1, 1, 1])
   expect([await add(here), await add(here), await add(here, 'l'), await add(as('admin'), 'k')]).toEqual([2, 3, 4, 5])
   await fails(add(here, 'k', 7), 'ERR_GATEWAY_KEY_REUSED')
@@ -213,7 +214,8 @@ test('each token has its own rate, and so have unknown tokens', async () => {
 })
 
 test('an OIDC token needs the issuer’s signature, the audience, its time and a role', async () => {
-  const [provider, stranger] = [new OAuth2Issuer(), new OAuth2Issuer()]
+  const provider = new OAuth2Issuer()
+  const stranger = new OAuth2Issuer()
   const key = await provider.keys.generate('ES256')
   await stranger.keys.generate('ES256', { kid: key.kid })
   // The server has a process of its own, since Express does not load under the export conditions of the tests.

@@ -106,7 +106,9 @@ test('a slow reader holds nobody up and misses nothing, and one that takes nothi
   const clock = new ManualClock(Date.now())
   await using web = await serveProgram(a, 'room', { feeds: ['large'], clock })
   const url = `${web.url}/feeds/large`
-  const [quick, slow, stalled] = [collect(await open(url)), await open(url), await open(url)]
+  const quick = collect(await open(url))
+  const slow = await open(url)
+  const stalled = await open(url)
   await a.program<Room>('room').flood(100, 100_000)
   const hasAll = (read: () => string): Promise<void> => expect.poll(() => read().length, WAIT).toBeGreaterThan(100 * 100_016)
   await hasAll(quick)

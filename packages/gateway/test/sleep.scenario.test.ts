@@ -17,7 +17,8 @@ test('sockets stay open while their workload sleeps, and a message wakes it', { 
   await node.run(await buildProgram(join(import.meta.dirname, 'chat.ts')), { id: 'chat', durable: true })
   await using gateway = await serveProgram(node, 'chat', { sockets: { method: 'join' } })
   const enter = (name: string) => connect<Guest>(`${gateway.url}/sockets/a?name=${name}`, { WebSocket })
-  const [ann, bob] = [await enter('ann'), await enter('bob')]
+  const ann = await enter('ann')
+  const bob = await enter('bob')
   const heard = bob.said[Symbol.asyncIterator]()
   for (const count of [1, 2]) {
     const next = heard.next()

@@ -55,9 +55,11 @@ const gone = (room: string) => pair.a.program<Chat>('chat', room).gone()
 
 test('carries calls, errors, and events to all or to one, and tells who has left', async () => {
   const { url } = await serve()
-  const [ann, bob] = [await enter(`${url}/sockets/a?name=ann`), await enter(`${url}/sockets/a?name=bob`)]
+  const ann = await enter(`${url}/sockets/a?name=ann`)
+  const bob = await enter(`${url}/sockets/a?name=bob`)
   expect(await ann.say('one')).toBe(1)
-  const [said, inbox] = [read(bob.said), read(bob.inbox)]
+  const said = read(bob.said)
+  const inbox = read(bob.inbox)
   await Promise.all(Array.from({ length: 600 }, (_, at) => ann.say(`${at}`)))
   await vi.waitFor(() => expect(said).toEqual(['ann:one', ...Array.from({ length: 600 }, (_, at) => `ann:${at}`)]), WAIT)
   expect(inbox).toEqual([{ welcome: 'bob' }])
@@ -132,7 +134,8 @@ test('tells a reader that the workload of its name is a new one', async () => {
   const module = await buildProgram(join(import.meta.dirname, 'chat.ts'))
   const open = (port = 0) => serveProgram(pair.b, 'again', { sockets: { method: 'join' }, listen: { port } })
   await pair.a.run(module, { id: 'again' })
-  const [first, other] = [await open(), await open()]
+  const first = await open()
+  const other = await open()
   onTestFinished(() => other.close())
   const ann = await enter(`${first.url}/sockets/r?name=ann`)
   const said = read(ann.said)
@@ -204,7 +207,8 @@ test('drops a reader that takes nothing', async () => {
 })
 
 test('reads a long backlog in pages, and resumes at another gateway', async () => {
-  const [one, other] = [await serve(), await serve()]
+  const one = await serve()
+  const other = await serve()
   const onState = vi.fn<(state: string) => void>()
   const ann = await enter(
     [one, other].map(({ url }) => `${url}/sockets/r?name=ann`),

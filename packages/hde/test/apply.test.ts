@@ -41,7 +41,9 @@ describe.each(BACKENDS)('on %s', (backend) => {
         fc.integer({ min: 0, max: 15 }),
         async (all, profile, offset) => {
           const codec = hde.createCodec({ profile: () => profile })
-          const [encoder, decoder, other] = [codec.encoder(job), codec.decoder(job), codec.decoder(job)]
+          const encoder = codec.encoder(job)
+          const decoder = codec.decoder(job)
+          const other = codec.decoder(job)
           // The memories start at any alignment.
           const memories = job.regions.map(({ lengthBytes }) => new Uint8Array(lengthBytes + offset).subarray(offset))
           for (const round of all.keys()) {
@@ -93,7 +95,8 @@ describe.each(BACKENDS)('on %s', (backend) => {
   test('the loop turns while a frame of many pages is taken in', { timeout: 60_000 }, async () => {
     const pages = 4096
     const of = { workload: 'w', regions: [region(pages)] }
-    const [encoder, decoder] = [hde.createCodec().encoder(of), hde.createCodec().decoder(of)]
+    const encoder = hde.createCodec().encoder(of)
+    const decoder = hde.createCodec().decoder(of)
     const chunk = pagesOf(noise(1, pages * PAGE_BYTES), range(pages))
     for (const frame of await encoder.encode(chunk)) await decoder.decode(frame)
     const [same, ...more] = await encoder.encode(chunk)

@@ -20,7 +20,8 @@ memory.copyWithin(20 * PAGE_BYTES, 0, PAGE_BYTES)
 /** Moves `content` from one codec to another. Both keep it under `digest`. */
 async function move(from: PageCodec, to: PageCodec, content: Uint8Array, digest: Digest, workload = 'w'): Promise<number> {
   const of = { ...job, workload }
-  const [encoder, decoder] = [from.encoder({ ...of, have: to.baselines(workload) }), to.decoder(of)]
+  const encoder = from.encoder({ ...of, have: to.baselines(workload) })
+  const decoder = to.decoder(of)
   const arrived = new Uint8Array(content.length)
   written(arrived, await pass(encoder, decoder, pagesOf(content, range(PAGES))))
   expect(Buffer.compare(arrived, content)).toBe(0)
@@ -48,13 +49,15 @@ const BACKENDS = [
 
 describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
   test('serve both sides after their processes are gone', async () => {
-    const [here, there] = [await createMemoryStore(), await createMemoryStore()]
+    const here = await createMemoryStore()
+    const there = await createMemoryStore()
     const whole = await move(create({ store: here }), create({ store: there }), memory, digestOf(1))
     await saved(here, 1)
     await saved(there, 1)
     const newer = memory.slice()
     newer[7 * PAGE_BYTES + 1] = 99
-    const [source, target] = [create({ store: here }), create({ store: there })]
+    const source = create({ store: here })
+    const target = create({ store: there })
     expect(target.baselines('w')).toEqual([digestOf(1)])
     expect(target.baselines('v')).toEqual([])
     expect(await move(source, target, newer, digestOf(2))).toBeLessThan(whole / 100)
@@ -63,7 +66,8 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
 
   test('serve where memory had no room for them', async () => {
     const store = await createMemoryStore()
-    const [source, target] = [create(), create({ store, baselineBytes: 1.5 * memory.length })]
+    const source = create()
+    const target = create({ store, baselineBytes: 1.5 * memory.length })
     const whole = await move(source, target, memory, digestOf(1))
     await saved(store, 1)
     await move(create(), target, noise(2, memory.length), digestOf(3), 'other')
@@ -73,7 +77,8 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
 
   test('serve where they are larger than all the memory for baselines, before and after they are written', async () => {
     const store = await createMemoryStore()
-    const [source, target] = [create({ store: await createMemoryStore(), baselineBytes: 0 }), create({ store, baselineBytes: 0 })]
+    const source = create({ store: await createMemoryStore(), baselineBytes: 0 })
+    const target = create({ store, baselineBytes: 0 })
     const whole = await move(source, target, memory, digestOf(1))
     expect(await move(source, target, memory, digestOf(2))).toBeLessThan(whole / 100)
     await saved(store, 1)
@@ -81,12 +86,14 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
   })
 
   test('hold nothing of a region without an image', async () => {
-    const [source, target] = [create(), create({ baselineBytes: 1.5 * memory.length })]
+    const source = create()
+    const target = create({ baselineBytes: 1.5 * memory.length })
     const of = { workload: 'w', regions: [region(PAGES, PAGES), { ...region(PAGES, PAGES), image: false as const }] }
     const contents = [memory, noise(2, memory.length)]
     const pagesSent = []
     for (const digest of [digestOf(1), digestOf(2)]) {
-      const [encoder, decoder] = [source.encoder({ ...of, have: target.baselines('w') }), target.decoder(of)]
+      const encoder = source.encoder({ ...of, have: target.baselines('w') })
+      const decoder = target.decoder(of)
       for (const [index, content] of contents.entries()) {
         const [chunk] = await pass(encoder, decoder, pagesOf(content, range(PAGES), index))
         expect(chunk?.kind === 'pages' && Buffer.compare(chunk.bytes, content)).toBe(0)
@@ -112,7 +119,8 @@ describe.each(BACKENDS)('baselines in a store, by %s images', (_, create) => {
 
 test('as many of a workload are kept as in memory, the newest', async () => {
   const store = await createMemoryStore()
-  const [source, target] = [createCodec(), createCodec({ store, baselinesPerWorkload: 2 })]
+  const source = createCodec()
+  const target = createCodec({ store, baselinesPerWorkload: 2 })
   for (const value of [1, 2, 3]) {
     await move(source, target, noise(value, memory.length), digestOf(value))
     await expect.poll(() => store.latest()[0]?.name, { timeout: 10_000, interval: 5 }).toContain(digestOf(value))
@@ -128,7 +136,8 @@ test('are not written while a state is on its way', async () => {
   let longestGapMs = 0
   do {
     await move(createCodec(), target, noise(9, memory.length), digestOf(9), 'before')
-    const [encoder, decoder] = [createCodec().encoder(job), target.decoder(job)]
+    const encoder = createCodec().encoder(job)
+    const decoder = target.decoder(job)
     longestGapMs = 0
     for (let lastMs = performance.now(), endMs = lastMs + 800; lastMs < endMs; lastMs = performance.now()) {
       await pass(encoder, decoder, pagesOf(memory, range(PAGES)))
@@ -182,9 +191,11 @@ test('regions of any page lengths come back as they were', async () => {
       const regions = shapes.map(({ log2, pages, more }) => region(pages, pages + more, 2 ** log2))
       const of = { workload: 'many', regions }
       const store = await createMemoryStore()
-      const [source, target] = [createCodec(), createCodec({ store })]
+      const source = createCodec()
+      const target = createCodec({ store })
       const contents = regions.map(({ lengthBytes }, index) => noise(seed + index, lengthBytes))
-      const [encoder, decoder] = [source.encoder(of), target.decoder(of)]
+      const encoder = source.encoder(of)
+      const decoder = target.decoder(of)
       await pass(encoder, decoder, { kind: 'opaque', bytes: noise(seed, 10) })
       for (const [index, { pageBytes }] of regions.entries()) {
         const pages = range((contents[index]?.length ?? 0) / pageBytes).filter((page) => (page + seed) % 5 !== 0)

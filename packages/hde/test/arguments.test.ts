@@ -39,10 +39,8 @@ test('each export refuses wrong types at once, and refuses or bears extreme numb
   const chunks = Buffer.concat(await all(hde.createChunkEncoder().encode(bytes)))
   const packet = await hde.encodeV1Packet(bytes)
   const limits = hde.DEFAULT_DOCUMENT_LIMITS
-  const [encoding, decoding] = [
-    { dictionaries, kind: 'k', limits, signal },
-    { dictionaries, limits, signal },
-  ]
+  const encoding = { dictionaries, kind: 'k', limits, signal }
+  const decoding = { dictionaries, limits, signal }
   const deltas = { level: 'fast', link: nothing, baselines: store, memories: false }
   const ask = (question: Uint8Array): Promise<Uint8Array> => hde.createChunkDecoder().answer(question)
   const regions = [{ maxLengthBytes: 4096, pageBytes: 4096 }]

@@ -8,7 +8,8 @@ const memory = noise(1, 16 * PAGE_BYTES)
 
 /** Makes a codec that has the baseline `content` under digest 1. */
 async function holding(content: Uint8Array, codec: PageCodec = createCodec()): Promise<PageCodec> {
-  const [encoder, decoder] = [createCodec().encoder(options), codec.decoder(options)]
+  const encoder = createCodec().encoder(options)
+  const decoder = codec.decoder(options)
   await pass(encoder, decoder, pagesOf(content, range(16)))
   decoder.close(digestOf(1))
   return codec
@@ -48,7 +49,8 @@ test('other bytes under the same digest are found by the check, never handed out
   const now = memory.slice()
   for (const page of range(16)) now[page * PAGE_BYTES + 9] = 0
   for (const content of [memory, now]) {
-    const [encoder, decoder] = [source.encoder({ ...options, have: [digestOf(1)] }), target.decoder(options)]
+    const encoder = source.encoder({ ...options, have: [digestOf(1)] })
+    const decoder = target.decoder(options)
     expect(await codeOf(() => pass(encoder, decoder, pagesOf(content, range(16))))).toBe('ERR_HDE_CORRUPT')
   }
 })
@@ -75,7 +77,8 @@ test('a baseline of other regions is not used by an encoder and not accepted by 
 })
 
 test('transfers that build on one baseline at the same time change neither it nor one another', async () => {
-  const [source, target] = [await holding(memory), await holding(memory)]
+  const source = await holding(memory)
+  const target = await holding(memory)
   const streams = range(3).map((number) => ({
     content: noise(number + 10, memory.length),
     encoder: source.encoder({ ...options, have: [digestOf(1)] }),
@@ -130,7 +133,8 @@ test('keeps nothing of a stream that broke, is under way or described no image, 
 test('baselines past the bound go, the least recently used first', async () => {
   const codec = createCodec({ baselineBytes: 440_000, baselinesPerWorkload: 9 })
   for (const number of range(6)) {
-    const [encoder, decoder] = [createCodec().encoder(options), codec.decoder(options)]
+    const encoder = createCodec().encoder(options)
+    const decoder = codec.decoder(options)
     await pass(encoder, decoder, pagesOf(noise(number, memory.length), range(16)))
     decoder.close(digestOf(number))
   }

@@ -34,7 +34,8 @@ describe('an encoder that knows its link', () => {
 
   test.each([2e6, 30e6, 125e6, 1.25e9, 5e9])('is understood at %d bytes a second, and tells what it chose', async (bytesPerSecond) => {
     const codec = createCodec({ shareBytesPerSecond: () => bytesPerSecond })
-    const [encoder, decoder] = [codec.encoder({ workload: 'w', regions }), codec.decoder({ workload: 'w', regions })]
+    const encoder = codec.encoder({ workload: 'w', regions })
+    const decoder = codec.decoder({ workload: 'w', regions })
     for (const bytes of memories) {
       const arrived = new Uint8Array(bytes.length)
       for (const frame of await encoder.encode({ kind: 'pages', region: 0, pages: all, bytes })) {

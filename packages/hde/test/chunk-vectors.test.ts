@@ -39,7 +39,8 @@ test('questions, answers and the stream are those of the page', async () => {
   const store = await createMemoryStore()
   await store.put(bytes)
   await using decoder = createChunkDecoder({ store })
-  const [questions, answers]: [Uint8Array[], Uint8Array[]] = [[], []]
+  const questions: Uint8Array[] = []
+  const answers: Uint8Array[] = []
   await createChunkEncoder().have(object, async (question) => {
     const answer = await decoder.answer(question)
     questions.push(question)

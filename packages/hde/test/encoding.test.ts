@@ -59,7 +59,8 @@ test('a page equal to another of the same batch is no duplicate: the peer does n
 
 test('pages that change places refer to where each was before', async () => {
   const codec = createCodec()
-  const [encoder, decoder] = [codec.encoder(options), codec.decoder(options)]
+  const encoder = codec.encoder(options)
+  const decoder = codec.decoder(options)
   const memory = noise(1, 16 * PAGE_BYTES)
   await pass(encoder, decoder, pagesOf(memory, range(16)))
   const swapped = new Uint8Array(memory.length)
@@ -78,7 +79,8 @@ test('pages of equal hash and different bytes are never taken for duplicates', a
     }
     return { ...(await loadKernels()), hash, images: loadPageImages(hash, 'js') }
   })
-  const [encoder, decoder] = [codec.encoder(options), codec.decoder(options)]
+  const encoder = codec.encoder(options)
+  const decoder = codec.decoder(options)
   const arrived = new Uint8Array(16 * PAGE_BYTES)
   const memory = noise(5, arrived.length)
   for (const page of range(16)) store(arrived, await pass(encoder, decoder, pagesOf(memory, [page])))
@@ -89,7 +91,8 @@ test('pages of equal hash and different bytes are never taken for duplicates', a
 test('bytes that change under us never make the two sides disagree', async () => {
   const codec = createCodec()
   const wide = { workload: 'w', regions: [region(600)] }
-  const [encoder, decoder] = [codec.encoder(wide), codec.decoder(wide)]
+  const encoder = codec.encoder(wide)
+  const decoder = codec.decoder(wide)
   const memory = prose(1, 600 * PAGE_BYTES)
   for (const fill of [1, 2]) {
     const chunk = pagesOf(memory, range(600))
@@ -119,7 +122,8 @@ test('without a zstd encoder LZ4 serves, old pages help all the same, and the st
   const log = (_: unknown, message: string): void => void logged.push(message)
   const load = async (): ReturnType<typeof loadKernels> => ({ ...(await loadKernels()), zstdEncodes: false, zstdPrefix: false })
   const codec = createCodecOn(load, { logger: { debug: log, info: log, warn: log, error: log } })
-  const [encoder, decoder] = [codec.encoder(options), createCodec().decoder(options)]
+  const encoder = codec.encoder(options)
+  const decoder = createCodec().decoder(options)
   const memory = noise(3, 16 * PAGE_BYTES)
   const arrived = new Uint8Array(memory.length)
   store(arrived, await pass(encoder, decoder, pagesOf(memory, range(16))))

@@ -8,20 +8,23 @@ const memory = noise(1, PAGES * PAGE_BYTES)
 
 /** Transfers `content` of `workload` once, so that both sides keep it as a baseline. */
 async function agree(source: PageCodec, target: PageCodec, workload: string, content: Uint8Array, digest: number): Promise<void> {
-  const [encoder, decoder] = [source.encoder({ workload, regions }), target.decoder({ workload, regions })]
+  const encoder = source.encoder({ workload, regions })
+  const decoder = target.decoder({ workload, regions })
   await pass(encoder, decoder, pagesOf(content, range(PAGES)))
   for (const side of [encoder, decoder]) side.close(digestOf(digest))
 }
 
 test('a workload without a baseline builds on the one of another workload that has most of its pages, wherever they are', async () => {
-  const [source, target] = [createCodec({ sharedBaselines: 4 }), createCodec({ sharedBaselines: 4 })]
+  const source = createCodec({ sharedBaselines: 4 })
+  const target = createCodec({ sharedBaselines: 4 })
   await agree(source, target, 'machine', memory, 1)
   await agree(source, target, 'newer, but unlike it', noise(2, memory.length), 2)
   const moved = new Uint8Array(memory.length)
   for (const page of range(PAGES)) moved.set(memory.subarray(page * PAGE_BYTES, (page + 1) * PAGE_BYTES), (PAGES - 1 - page) * PAGE_BYTES)
   expect(target.baselines('sibling')).toEqual([digestOf(2), digestOf(1)])
   const options = { workload: 'sibling', regions }
-  const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('sibling') }), target.decoder(options)]
+  const encoder = source.encoder({ ...options, have: target.baselines('sibling') })
+  const decoder = target.decoder(options)
   const arrived = new Uint8Array(memory.length)
   store(arrived, await pass(encoder, decoder, pagesOf(moved, range(PAGES))))
   expect(Buffer.compare(arrived, moved)).toBe(0)
@@ -35,7 +38,8 @@ test('a workload without a baseline builds on the one of another workload that h
 })
 
 test('no image begins as a baseline of another workload that has no page of it, or where none shall serve', async () => {
-  const [source, target] = [createCodec({ sharedBaselines: 4 }), createCodec({ sharedBaselines: 4 })]
+  const source = createCodec({ sharedBaselines: 4 })
+  const target = createCodec({ sharedBaselines: 4 })
   await agree(source, target, 'machine', memory, 1)
   const options = { workload: 'sibling', regions, have: [digestOf(1)] }
   const unlike = source.encoder(options)

@@ -37,7 +37,8 @@ test('objects and bases of any size are described in bounded memory, and come ba
   const mostBytes = Math.max(peakBytes(), process.memoryUsage.rss() + MEMORY_BYTES)
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-large-'))
   onTestFinished(() => rm(folder, { recursive: true }))
-  const [before, after] = [join(folder, 'before'), join(folder, 'after')]
+  const before = join(folder, 'before')
+  const after = join(folder, 'after')
   await writeSparse(before, LARGE_MIB * MIB, 0)
   await writeSparse(after, LARGE_MIB * MIB + 7, SHIFT_BYTES)
   await using base = await fileBase(before)

@@ -1,6 +1,7 @@
 import { createCodec } from '../src/index.ts'
 
-const [source, target] = [createCodec(), createCodec({ baselineBytes: 256 * 1024 ** 2 })]
+const source = createCodec()
+const target = createCodec({ baselineBytes: 256 * 1024 ** 2 })
 const job = { workload: 'w1', regions: [{ pageBytes: 4096, lengthBytes: 8192, maxLengthBytes: 65_536 }] }
 const encoder = source.encoder({ ...job, have: target.baselines('w1') })
 const decoder = target.decoder(job)

@@ -32,11 +32,13 @@ const pagesTouched = (changes: readonly { readonly page: number }[], bound: numb
 test.each(PROFILES)('%s: what arrives is what was there, over rounds, growth and the way back on a baseline', async (profile) => {
   await fc.assert(
     fc.asyncProperty(rounds, fc.integer({ min: 1, max: MAX_PAGES }), async (program, firstPages) => {
-      const [here, there] = [createCodec({ profile: () => profile }), createCodec({ profile: () => profile })]
+      const here = createCodec({ profile: () => profile })
+      const there = createCodec({ profile: () => profile })
       const memory = new Uint8Array(MAX_PAGES * PAGE_BYTES)
       const arrived = new Uint8Array(memory.length)
       const options = { workload: 'w', regions: [region(firstPages, MAX_PAGES)] }
-      const [encoder, decoder] = [here.encoder(options), there.decoder(options)]
+      const encoder = here.encoder(options)
+      const decoder = there.decoder(options)
       for (const [number, changes] of program.entries()) {
         for (const one of changes) apply(memory, one)
         const pages = number === 0 ? range(MAX_PAGES) : pagesTouched(changes, MAX_PAGES)
@@ -77,7 +79,8 @@ test.each(PROFILES)('%s: what arrives is what was there, over rounds, growth and
 test('pages of other sizes and several regions go through, each in its own', async () => {
   const regions = [region(4, 4, 64), region(2, 2, 65_536), region(1, 1, 2 * 1024 * 1024), region(300, 300)]
   const codec = createCodec()
-  const [encoder, decoder] = [codec.encoder({ workload: 'w', regions }), codec.decoder({ workload: 'w', regions })]
+  const encoder = codec.encoder({ workload: 'w', regions })
+  const decoder = codec.decoder({ workload: 'w', regions })
   for (const [index, { pageBytes, lengthBytes }] of regions.entries()) {
     const memory = noise(index, lengthBytes)
     const arrived = new Uint8Array(lengthBytes)
@@ -89,7 +92,8 @@ test('pages of other sizes and several regions go through, each in its own', asy
 test('everything else passes through, in order, opaque state of any length whole', async () => {
   const codec = createCodec()
   const options = { workload: 'w', regions: [region(1)] }
-  const [encoder, decoder] = [codec.encoder(options), codec.decoder(options)]
+  const encoder = codec.encoder(options)
+  const decoder = codec.decoder(options)
   const chunks: readonly StateChunk[] = [
     { kind: 'opaque', bytes: prose(1, 3_000_000) },
     { kind: 'round', remainingBytes: 2 ** 40, dirtyBytesPerSecond: 1234.5 },

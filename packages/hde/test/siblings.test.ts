@@ -41,12 +41,14 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('pages that any sibling has, wherever it has them, cost next to nothing', { timeout: 60_000 }, async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec)
     const place = fc.record({ of: fc.integer({ min: 0, max: 2 }), from: fc.integer({ min: 0, max: PAGES - 1 }) })
     await fc.assert(
       fc.asyncProperty(fc.array(place, { minLength: PAGES, maxLength: PAGES }), async (places) => {
         const memory = patchwork(places)
-        const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+        const encoder = source.encoder({ ...options, have: target.baselines('w') })
+        const decoder = target.decoder(options)
         const arrived = new Uint8Array(memory.length)
         store(arrived, await pass(encoder, decoder, pagesOf(memory, range(PAGES))))
         expect(Buffer.compare(arrived, memory)).toBe(0)
@@ -68,7 +70,8 @@ describe.each(BACKENDS)('on %s', (backend) => {
           workload,
           regions: some.map(({ pages, pageBytes }) => region(pages, pages, pageBytes)),
         })
-        const [source, target] = [hde.createCodec({ sharedBaselines: 4 }), hde.createCodec({ sharedBaselines: 4 })]
+        const source = hde.createCodec({ sharedBaselines: 4 })
+        const target = hde.createCodec({ sharedBaselines: 4 })
         const held: Uint8Array[] = []
         for (const [of, some] of siblings.entries()) {
           const encoders = [source, target].map((codec) => codec.encoder(jobOf(`sibling ${of}`, some)))
@@ -80,7 +83,8 @@ describe.each(BACKENDS)('on %s', (backend) => {
           for (const encoder of encoders) encoder.close(digestOf(of))
         }
         const job = jobOf('w', own)
-        const [encoder, decoder] = [source.encoder({ ...job, have: target.baselines('w') }), target.decoder(job)]
+        const encoder = source.encoder({ ...job, have: target.baselines('w') })
+        const decoder = target.decoder(job)
         const next = seeded(seed)
         let known = 0
         for (const [at, { pages, pageBytes }] of own.entries()) {
@@ -100,10 +104,12 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('pages that are almost those of a sibling are told by what differs', async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec)
     const memory = patchwork(range(PAGES).map((from) => ({ of: 2, from: PAGES + ((from * 7) % PAGES) })))
     for (const page of range(PAGES)) memory[page * PAGE_BYTES + 2048] = 1
-    const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+    const encoder = source.encoder({ ...options, have: target.baselines('w') })
+    const decoder = target.decoder(options)
     const arrived = new Uint8Array(memory.length)
     store(arrived, await pass(encoder, decoder, pagesOf(memory, range(PAGES))))
     expect(Buffer.compare(arrived, memory)).toBe(0)
@@ -113,9 +119,11 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('pages are found that have moved behind others which were written over', async () => {
-    const [source, target] = [await holder(hde.createCodec, 1), await holder(hde.createCodec, 1)]
+    const source = await holder(hde.createCodec, 1)
+    const target = await holder(hde.createCodec, 1)
     const memory = patchwork(range(PAGES).map((page) => ({ of: 0, from: (page + PAGES / 2) % PAGES })))
-    const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+    const encoder = source.encoder({ ...options, have: target.baselines('w') })
+    const decoder = target.decoder(options)
     const arrived = new Uint8Array(memory.length)
     for (const first of [0, PAGES / 2]) store(arrived, await pass(encoder, decoder, pagesOf(memory, range(PAGES / 2, first))))
     expect(Buffer.compare(arrived, memory)).toBe(0)
@@ -124,8 +132,10 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('serve a stream that begins with something else than pages', async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
-    const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec)
+    const encoder = source.encoder({ ...options, have: target.baselines('w') })
+    const decoder = target.decoder(options)
     await pass(encoder, decoder, { kind: 'opaque', bytes: Uint8Array.of(1, 2, 3) })
     const memory = patchwork(range(PAGES).map((from) => ({ of: from % 2, from })))
     const arrived = new Uint8Array(memory.length)
@@ -135,12 +145,15 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('leave a baseline that stands alone', async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec)
     const memory = patchwork(range(PAGES).map((from) => ({ of: 2 - (from % 2), from })))
-    const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+    const encoder = source.encoder({ ...options, have: target.baselines('w') })
+    const decoder = target.decoder(options)
     await pass(encoder, decoder, pagesOf(memory, range(PAGES)))
     for (const side of [encoder, decoder]) side.close(digestOf(9))
-    const [again, there] = [source.encoder({ ...options, have: [digestOf(9)] }), target.decoder(options)]
+    const again = source.encoder({ ...options, have: [digestOf(9)] })
+    const there = target.decoder(options)
     const arrived = new Uint8Array(memory.length)
     store(arrived, await pass(again, there, pagesOf(memory, range(PAGES))))
     expect(Buffer.compare(arrived, memory)).toBe(0)
@@ -149,13 +162,16 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('leave a baseline in which pages are found that it shares with them', async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec)]
-    const [encoder, decoder] = [source.encoder({ ...options, have: target.baselines('w') }), target.decoder(options)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec)
+    const encoder = source.encoder({ ...options, have: target.baselines('w') })
+    const decoder = target.decoder(options)
     await pass(encoder, decoder, pagesOf(machines[0], range(PAGES)))
     for (const side of [encoder, decoder]) side.close(digestOf(9))
     const memory = patchwork(range(PAGES).map((page) => ({ of: 0, from: (page + 5) % PAGES })))
     const job = { ...options, workload: 'v' }
-    const [again, there] = [source.encoder({ ...job, have: [digestOf(9)] }), target.decoder(job)]
+    const again = source.encoder({ ...job, have: [digestOf(9)] })
+    const there = target.decoder(job)
     const arrived = new Uint8Array(memory.length)
     store(arrived, await pass(again, there, pagesOf(memory, range(PAGES))))
     expect(Buffer.compare(arrived, memory)).toBe(0)
@@ -163,7 +179,8 @@ describe.each(BACKENDS)('on %s', (backend) => {
   })
 
   test('that the decoder has lost are named, before anything is decoded', async () => {
-    const [source, target] = [await holder(hde.createCodec), await holder(hde.createCodec, 2)]
+    const source = await holder(hde.createCodec)
+    const target = await holder(hde.createCodec, 2)
     const have = source.baselines('w')
     const [start] = await frames(source.encoder({ ...options, have }), { kind: 'stopped' })
     const error: unknown = await target
@@ -193,7 +210,8 @@ test('frames of each backend are decoded by each other one', { timeout: 60_000 }
 
 test('a reference behind the last page of the last sibling is refused', async () => {
   const { hde } = await modulesOn('native')
-  const [source, fewer] = [await holder(hde.createCodec), await holder(hde.createCodec, 2)]
+  const source = await holder(hde.createCodec)
+  const fewer = await holder(hde.createCodec, 2)
   const memory = patchwork(range(PAGES).map((from) => ({ of: 2, from: PAGES + from })))
   const [, ofThree] = await frames(source.encoder({ ...options, have: [2, 1, 0].map(digestOf) }), pagesOf(memory, range(PAGES)))
   const decoder = fewer.decoder(options)

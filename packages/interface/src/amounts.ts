@@ -39,7 +39,9 @@ export function readBytes(text: string, options: { readonly isBinary?: boolean }
  */
 export function readDuration(text: string): number | undefined {
   const trimmed = text.trim()
-  let [sumMs, length, formerMs] = [0, 0, Number.POSITIVE_INFINITY]
+  let sumMs = 0
+  let length = 0
+  let formerMs = Number.POSITIVE_INFINITY
   for (const [part, number, unit = ''] of trimmed.matchAll(TIME_PART)) {
     const [, unitMs] = TIME_UNITS.find(([names]) => names.test(unit)) ?? []
     if (unitMs === undefined || unitMs >= formerMs) return undefined

@@ -46,7 +46,8 @@ const place = ([placer, fleet]: ReturnType<typeof scene>, wanted: FleetTask = TA
 
 test('each export refuses wrong types at once, and refuses or bears extreme numbers', async () => {
   expect(place(scene())).toMatchObject({ node: 'a' })
-  const [tasks, nodes] = [[task('t', { gpu: { count: 1, milli: 1000 } })], [node('a', { gpus: [gpu('T4')] })]]
+  const tasks = [task('t', { gpu: { count: 1, milli: 1000 } })]
+  const nodes = [node('a', { gpus: [gpu('T4')] })]
   const exported: Record<keyof (typeof itp & typeof optimal & typeof trace), ValidCall> = {
     createPlacer: [
       (options: itp.PlacerOptions) => place(scene(options)),

@@ -127,7 +127,8 @@ test('no constraint is ever broken, whatever counts', () => {
 test('the same fleet and tasks give the same places, and an explanation adds up to its score', () => {
   fc.assert(
     fc.property(options, nodes, tasks, (placing, known, wanted) => {
-      const [one, other] = [fill(placing, known, wanted).running, fill(placing, known, wanted).running]
+      const one = fill(placing, known, wanted).running
+      const other = fill(placing, known, wanted).running
       expect(other).toEqual(one)
       for (const { at } of one.values()) {
         expect(at.explanation.reduce((sum, { points }) => sum + points, 0)).toBe(at.score)

@@ -139,7 +139,8 @@ test('nothing is placed where one of all cannot be', () => {
 })
 
 test('what is measured between places is asked for again', () => {
-  let [nowMs, rttMs] = [0, 5]
+  let nowMs = 0
+  let rttMs = 5
   const placer = createPlacer({ clock: { nowMs: () => nowMs }, rttMs: () => rttMs })
   const fleet = placer.fleet()
   const place = { latitude: 0, longitude: 0, region: 'r', jurisdiction: 'DE' }

@@ -55,7 +55,8 @@ test('a task that went before it came is refused, and so are departures of tasks
 
 test('tasks come until they ask for all GPUs, the same ones for the same seed', () => {
   const cluster = { nodes: parseNodes(NODES), tasks: parseTasks(TASKS) }
-  const [one, other] = [replayCluster({ ...cluster, seed: 7 }), replayCluster({ ...cluster, seed: 7 })]
+  const one = replayCluster({ ...cluster, seed: 7 })
+  const other = replayCluster({ ...cluster, seed: 7 })
   expect(one.gpuAllocationRatio).toBe(other.gpuAllocationRatio)
   expect(one.gpuAllocationRatio).toBeGreaterThan(40)
   expect(one.gpuAllocationRatio).toBeLessThanOrEqual(100)

@@ -61,11 +61,14 @@ function targetValue(step: Step, target: WasteNetwork): number {
 /** Minimises the error with Adam (Kingma and Ba 2015), at a falling rate. */
 function minimise(network: WasteNetwork, turns: number, rate: number, add: (gradient: Float64Array) => void): void {
   const { weights } = network
-  const [gradient, means, squares] = [new Float64Array(weights.length), new Float64Array(weights.length), new Float64Array(weights.length)]
+  const gradient = new Float64Array(weights.length)
+  const means = new Float64Array(weights.length)
+  const squares = new Float64Array(weights.length)
   for (let turn = 1; turn <= turns; turn += 1) {
     gradient.fill(0)
     add(gradient)
-    const [first, second] = [1 - 0.9 ** turn, 1 - 0.999 ** turn]
+    const first = 1 - 0.9 ** turn
+    const second = 1 - 0.999 ** turn
     const pace = rate * (1 - turn / turns) + 1e-5
     for (let at = 0; at < weights.length; at += 1) {
       const slope = (gradient[at] ?? 0) / BATCH

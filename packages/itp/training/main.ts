@@ -55,7 +55,8 @@ function main(): void {
     process.exitCode = values.help ? 0 : 2
     return
   }
-  const [nodes, tasks] = [parseNodes(readFileSync(values.nodes, 'utf8')), parseTasks(readFileSync(values.tasks, 'utf8'))]
+  const nodes = parseNodes(readFileSync(values.nodes, 'utf8'))
+  const tasks = parseTasks(readFileSync(values.tasks, 'utf8'))
   const network = train(nodes, tasks, Number(values.rounds), Number(values.turns), Number(values.seed))
   const unseen = compareWithRules(nodes, values.unseen, network, Number(values.seeds))
   if (!values.write) return

@@ -11,7 +11,9 @@ const MAX_CHOOSY = 0.5
  */
 export function variantOf(tasks: readonly FleetTask[], nodes: readonly FleetNode[], random: () => number): readonly FleetTask[] {
   const factor = (spread: number): number => spread ** (2 * random() - 1)
-  const [none, part, several] = [factor(3), factor(2), factor(6)]
+  const none = factor(3)
+  const part = factor(2)
+  const several = factor(6)
   const weights = tasks.map(({ gpu }) => (gpu === undefined ? none : gpu.milli < 1000 ? part : gpu.count > 1 ? several : 1))
   const pick = pickerOf(tasks, weights, random)
   const choosy = random() < 0.5 ? 0 : MAX_CHOOSY * random()
@@ -38,7 +40,8 @@ function pickerOf<Item>(items: readonly Item[], weights: readonly number[], rand
   for (const weight of weights) ends.push((sum += weight))
   return () => {
     const at = random() * sum
-    let [from, to] = [0, ends.length - 1]
+    let from = 0
+    let to = ends.length - 1
     while (from < to) {
       const middle = (from + to) >>> 1
       if ((ends[middle] ?? 0) > at) to = middle

@@ -56,7 +56,8 @@ describe('a migration', () => {
 
   test('whose progress callback throws goes on, also while its outcome is unknown', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b')]
+    const a = rig.node('a')
+    const b = rig.node('b')
     const workload = await a.run('w')
     const phases = new Set<MigrationPhase>()
     const migration = a.migrator.migrate(workload, 'b', {
@@ -75,7 +76,8 @@ describe('a migration', () => {
 
   test('never takes the grant of a workload that has come back for the one it left with', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b')]
+    const a = rig.node('a')
+    const b = rig.node('b')
     const first = a.migrator.migrate(await a.run('w'), 'b', {
       onProgress({ phase }) {
         if (phase === 'transferring') void until(() => b.disk.get('w')?.state === 'held').then(() => rig.network.cut('a', 'b'))
@@ -95,7 +97,8 @@ describe('a migration', () => {
 
   test('to a node that cannot start it is told that it is lost, and nothing runs a stale copy', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b', { driver: failing('start') })]
+    const a = rig.node('a')
+    const b = rig.node('b', { driver: failing('start') })
     const workload = await a.run('w')
     expect(await codeOf(a.migrator.migrate(workload, 'b'))).toBe('ERR_MIGRATION_LOST')
     expect(rig.running).toEqual([])
@@ -104,7 +107,8 @@ describe('a migration', () => {
 
   test('to an application that does not take it in is told that it is lost, and nothing is left running there', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b', { onArrived: () => Promise.reject(new Error('no room in the table')) })]
+    const a = rig.node('a')
+    const b = rig.node('b', { onArrived: () => Promise.reject(new Error('no room in the table')) })
     expect(await codeOf(a.migrator.migrate(await a.run('w'), 'b'))).toBe('ERR_MIGRATION_LOST')
     expect(rig.running).toEqual([])
     expect(await b.ownership.current('w')).toMatchObject({ ended: 'could not begin: no room in the table' })
@@ -112,7 +116,8 @@ describe('a migration', () => {
 
   test('to a node that cannot make room leaves no place taken', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b', { driver: failing('prepare') })]
+    const a = rig.node('a')
+    const b = rig.node('b', { driver: failing('prepare') })
     await expect(a.migrator.migrate(await a.run('w'), 'b')).rejects.toMatchObject({
       code: 'ERR_MIGRATION_REFUSED',
       message: 'cannot prepare',
@@ -194,7 +199,8 @@ describe('a migration', () => {
 
   test('whose source cannot free what is left says so, and that it has moved', async () => {
     await using rig = openRig()
-    const [a, b] = [rig.node('a'), rig.node('b')]
+    const a = rig.node('a')
+    const b = rig.node('b')
     const workload = await a.run('w')
     workload.release = () => Promise.reject(new Error('still in use'))
     expect(await codeOf(a.migrator.migrate(workload, 'b'))).toBe('ERR_MIGRATION_RELEASE_FAILED')
@@ -206,7 +212,8 @@ test('more workloads than a node takes in at once can be told to move there toge
   await using rig = openRig()
   // A workload waits for its turn for as long as the others take, which depends on the machine.
   const limits = { prepareTimeoutMs: 60_000, idleTimeoutMs: 60_000 }
-  const [a, b] = [rig.node('a', { limits }), rig.node('b', { limits })]
+  const a = rig.node('a', { limits })
+  const b = rig.node('b', { limits })
   const names = Array.from({ length: 40 }, (_, number) => `w${number}`)
   const workloads = await Promise.all(names.map((name) => a.run(name)))
   let stopped = 0
@@ -251,7 +258,8 @@ describe('a node that closes', () => {
   test('has closed when every call of close has resolved', async () => {
     await using rig = openRig()
     const a = rig.node('a')
-    const [first, second] = [a.migrator.close(), a.migrator.close()]
+    const first = a.migrator.close()
+    const second = a.migrator.close()
     expect(second).toBe(first)
     await second
   })

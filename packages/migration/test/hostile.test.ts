@@ -180,7 +180,8 @@ describe('a hostile peer', () => {
   test('cannot offer, cancel or send in the name of another', async () => {
     await using rig = openRig()
     const b = rig.node('b')
-    const [source, thief] = [rig.peer('s'), rig.peer('c')]
+    const source = rig.peer('s')
+    const thief = rig.peer('c')
     await source.ask('b', 'migration', prepare('m', 'w'))
     expect(await thief.ask('b', 'ownership', offer('w'))).toMatchObject({
       body: { outcome: 'refused', reason: 'it does not expect this workload' },

@@ -157,7 +157,8 @@ describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, (
 
   test('is refused without room, and is not given up because its disk is full', async ({ skip }) => {
     const { booted, contentOf, drop, filesOf, io, keeper, link, root } = await openOwner()
-    const [filler, kept] = [join(root, 'k', 'filler'), `${filesOf('k').directory}.kept`]
+    const filler = join(root, 'k', 'filler')
+    const kept = `${filesOf('k').directory}.kept`
     if (!mountSmallDisk(join(root, 'k'))) skip('this process may not mount')
     const fill = (mib: number) => appendFile(filler, Buffer.alloc(mib << 20)).catch(() => undefined)
     await io('write -P 1 0 2M')

@@ -194,7 +194,8 @@ export function openTransferModel(): TransferModel {
   }
 
   const begin = (async (): Promise<void> => {
-    const [a, b] = [start('a'), start('b')]
+    const a = start('a')
+    const b = start('b')
     await a.ownership.activate(await a.ownership.create('w'))
     started = true
     target(b).catch((error: unknown) => trace.push(`b: ${isDwcpError(error) ? error.code : String(error)}`))

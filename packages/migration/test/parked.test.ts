@@ -86,7 +86,8 @@ async function checked(workload: WasmWorkload): Promise<void> {
 
 describe.runIf(isLent)('a workload that has left', () => {
   test('comes back with what has changed, again and again, and goes on where it was', async () => {
-    const [here, there] = [openDriver(), openDriver()]
+    const here = openDriver()
+    const there = openDriver()
     const first = await filled(here, 'w')
     let at = await move(first, there)
     expect(at.pages).toBeGreaterThanOrEqual(options.pages)
@@ -103,7 +104,8 @@ describe.runIf(isLent)('a workload that has left', () => {
 
   test('brings everything where its memory was not kept, or another workload has come meanwhile', async () => {
     for (const given of [{ parkedMemoryBytes: 0 }, { parkedMemoryBytes: 1 << 20 }, {}]) {
-      const [here, there] = [openDriver(given), openDriver()]
+      const here = openDriver(given)
+      const there = openDriver()
       const { moved } = await move(await filled(here, 'w'), there)
       if (given.parkedMemoryBytes === undefined) await move(await filled(there, 'other'), here)
       const back = await move(moved, here)
@@ -113,7 +115,8 @@ describe.runIf(isLent)('a workload that has left', () => {
   })
 
   test('is still there after an arrival that was given up before any state came', async () => {
-    const [here, there] = [openDriver(), openDriver()]
+    const here = openDriver()
+    const there = openDriver()
     const { moved } = await move(await filled(here, 'w'), there)
     const target = here.target()
     await target.prepare(await moved.describe())
@@ -124,7 +127,8 @@ describe.runIf(isLent)('a workload that has left', () => {
 
   test('is given back with its driver, and after its time', async () => {
     const threads = (): number => process.getActiveResourcesInfo().filter((name) => name === 'MessagePort').length
-    const [here, there] = [openDriver({ parkedMemoryMs: 1 }), openDriver()]
+    const here = openDriver({ parkedMemoryMs: 1 })
+    const there = openDriver()
     const before = threads()
     const { moved } = await move(await filled(here, 'w'), there)
     const formerOf = async (): Promise<Digest | undefined> => {
@@ -141,7 +145,8 @@ describe.runIf(isLent)('a workload that has left', () => {
   })
 
   test('is no ground for changes to another state', async () => {
-    const [here, there] = [openDriver(), openDriver()]
+    const here = openDriver()
+    const there = openDriver()
     const { moved } = await move(await filled(here, 'w'), there)
     const target = here.target()
     await target.prepare(await moved.describe())

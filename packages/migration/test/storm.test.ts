@@ -51,11 +51,13 @@ async function storm(lab: StormLab, random: (below: number) => number): Promise<
     breakRatio: random(3) * 0.15,
   })
   lab.dieAtWriteRatio = random(3) * 0.01
-  const [cutsRatio, killsRatio] = [random(3), random(4)]
+  const cutsRatio = random(3)
+  const killsRatio = random(4)
   for (let action = 0; action < ACTIONS; action++) {
     const life = pick([...lab.lives.values()].filter((each) => each.workloads.size > 0))
     const workload = pick([...(life?.workloads.values() ?? [])])
-    const [x = 'a', y = 'b'] = [pick(nodes), pick(nodes)]
+    const x = pick(nodes) ?? 'a'
+    const y = pick(nodes) ?? 'b'
     const dice = random(40)
     if (workload !== undefined) lab.step(workload, random(30))
     if (dice < 20 && life !== undefined && workload !== undefined && life.migrator.phase(workload.id) === undefined && x !== life.id) {

@@ -462,7 +462,8 @@ describe('the end', () => {
     await workload.request({ client: 'c', sequence: 1, payload: hashChain.pace(0) })
     /** What it has run beyond this share. A slow host only makes that less, and only its savings and one slice may be left. */
     const excessMs = async (ratio: number): Promise<number> => {
-      const [startMs, before] = [performance.now(), await workload.stats()]
+      const startMs = performance.now()
+      const before = await workload.stats()
       await new Promise((resolve) => setTimeout(resolve, 400))
       const { busyMs, longestSliceMs } = await workload.stats()
       return busyMs - before.busyMs - ratio * (performance.now() - startMs + 200) - 2 * longestSliceMs

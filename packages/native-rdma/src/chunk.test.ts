@@ -53,7 +53,8 @@ test('an insertion changes the chunks around it and no others', async () => {
     const list = await cutChunks(bytes, { ...SIZES, digest: 'blake3' })
     return new Set(pieces(list.digests, new Uint32Array(list.lengths.length).fill(32)).map((digest) => Buffer.from(digest).toString('hex')))
   }
-  const [before, after] = [await digests(older), await digests(newer)]
+  const before = await digests(older)
+  const after = await digests(newer)
   expect([...after].filter((digest) => !before.has(digest)).length).toBeLessThanOrEqual(4)
 })
 
@@ -79,7 +80,8 @@ test('equal sizes give pages, the last of them short; long runs of one byte are 
 
 test('digests are those of the chunks', async () => {
   const bytes = stateLike(90_000, seeded(8))
-  const [blake3, hash] = [await loadBlake3(), await loadHash()]
+  const blake3 = await loadBlake3()
+  const hash = await loadHash()
   const each = { blake3: (chunk: Uint8Array) => blake3.digest(chunk), 'xxh3-128': (chunk: Uint8Array) => hash.xxh3_128(chunk) }
   for (const digest of ['blake3', 'xxh3-128'] as const) {
     const list = await cutChunks(bytes, { ...SIZES, averageBytes: 5000, digest })

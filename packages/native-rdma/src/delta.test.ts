@@ -151,7 +151,8 @@ test('the twin needs about as few bytes as the addon', async () => {
   }
   const target = Buffer.concat(parts)
   const bytesIn = (streams: DeltaStreams): number => STREAM_NAMES.reduce((sum, name) => sum + streams[name].length, 0)
-  const [native, twin] = [await deltaMatch(target, older), matchStreamsJs(target, older, 0)]
+  const native = await deltaMatch(target, older)
+  const twin = matchStreamsJs(target, older, 0)
   expect(bytesIn(twin)).toBeLessThan(bytesIn(native) * 1.1)
   expect(bytesIn(native)).toBeLessThan(bytesIn(twin) * 1.1)
   expect(Buffer.compare(applyStreamsJs(twin, older, 0, target.length), target)).toBe(0)
@@ -183,7 +184,8 @@ test('at effort small what occurs again and again is left to the literals, which
   const phrase = Buffer.from(noise(60, 40))
   const join = (seed: number): Uint8Array =>
     Buffer.concat([...noise(20_000, seed)].flatMap((byte, at) => [words[byte % 40] ?? phrase, ...(at % 10 === 0 ? [phrase] : [])]))
-  const [older, newer] = [join(1_001), join(900_001)]
+  const older = join(1_001)
+  const newer = join(900_001)
   const operations = async (effort: 'balanced' | 'small'): Promise<number> =>
     (await deltaMatch(newer, older, { effort })).copyLengths.length
   expect(await operations('small')).toBeLessThan((await operations('balanced')) / 3)

@@ -339,7 +339,8 @@ describe.each(KINDS)('sealed, by %s', (kind) => {
 })
 
 test('secrets are mirrored at the two ends and depend on everything that goes in', () => {
-  const [caller, listener] = [secretsOf(true), secretsOf(false)]
+  const caller = secretsOf(true)
+  const listener = secretsOf(false)
   expect([caller.send, caller.receive]).toEqual([listener.receive, listener.send])
   expect(caller.send).not.toEqual(caller.receive)
   expect(secretsOf(true, Buffer.alloc(32, 4)).send).not.toEqual(caller.send)

@@ -49,10 +49,15 @@ const { signal } = new AbortController()
 const bytes = Uint8Array.from({ length: 4096 }, (_, at) => (at * at) >> 3)
 
 test('the functions on bytes refuse wrong types, and negative, huge and infinite numbers', async () => {
-  const [hash, blake3, streams] = [await n.loadHash(), await n.loadBlake3(), await n.deltaMatch(bytes, bytes)]
-  const [jsHash, jsBlake3] = [await n.loadHash({ backend: 'js' }), await n.loadBlake3({ backend: 'js' })]
+  const hash = await n.loadHash()
+  const blake3 = await n.loadBlake3()
+  const streams = await n.deltaMatch(bytes, bytes)
+  const jsHash = await n.loadHash({ backend: 'js' })
+  const jsBlake3 = await n.loadBlake3({ backend: 'js' })
   const { literalLengths, copyLengths, shifts } = streams
-  const [lengthBytes, pageBytes, maxBytes] = [4096, 4096, 4096]
+  const lengthBytes = 4096
+  const pageBytes = 4096
+  const maxBytes = 4096
   const samples = Array.from({ length: 100 }, (_, at) => Buffer.from(`{"name":"sample ${at}","size":${at * 7919},"kind":"ordinary"}`))
   const memory = new WebAssembly.Memory({ initial: 1 })
   const calls: Record<string, Call> = {
@@ -112,7 +117,8 @@ test('the functions on sockets and files refuse them too', async () => {
     await once(socket, 'connect')
     return socket
   }
-  const [socket, writer] = [await dial(), n.openSyncWriter()]
+  const socket = await dial()
+  const writer = n.openSyncWriter()
   const options = { bodyBytesMax: new Map([[1, 4096]]), sendQueueBytes: 1 << 20, receiveQueueBytes: 1 << 20, rekeyBytes: 1 << 20 }
   const stream = await n.openFrameStream(await dial(), options)
   onTestFinished(() => {
@@ -123,7 +129,8 @@ test('the functions on sockets and files refuse them too', async () => {
     closeSync(file)
     rmSync(directory, { recursive: true })
   })
-  const [fd, secret] = [n.descriptorOf(socket) ?? 0, bytes.subarray(0, 32)]
+  const fd = n.descriptorOf(socket) ?? 0
+  const secret = bytes.subarray(0, 32)
   const secrets = n.streamSecrets({ shared: secret, serial: 1, isCaller: true })
   const calls: Record<string, Call> = {
     descriptorOf: [n.descriptorOf, socket],
@@ -148,8 +155,10 @@ test.runIf(n.probeRdma().available)('RDMA refuses them too', async () => {
   const options = { provider: 'tcp;ofi_rxm', host: '127.0.0.1' }
   await using source = await n.openRdma(options)
   await using target = await n.openRdma(options)
-  const [region, { remote }] = [source.allocate(4096), target.allocate(4096, { remote: 'read-write' })]
-  const [peer, wait] = [await source.connect(target.address), { signal, timeoutMs: 5000 }]
+  const region = source.allocate(4096)
+  const { remote } = target.allocate(4096, { remote: 'read-write' })
+  const peer = await source.connect(target.address)
+  const wait = { signal, timeoutMs: 5000 }
   const calls: Record<string, Call> = {
     openRdma: [async (x) => (await n.openRdma(x)).close(), options],
     allocate: [(x, y) => source.allocate(x, y).close(), 1, { remote: 'none', pin: false }],
@@ -173,7 +182,9 @@ test.runIf(sharedMemoryBackend().kind === 'native')('images, lent memories and c
   const loan = lendMemory(() => memory.buffer, 65_536)
   onTestFinished(() => loan?.end())
   const lent = loan?.renew() ?? { lent: 0, lengthBytes: memory.buffer.byteLength }
-  const [none, pages, empty] = [new Uint32Array(), Uint32Array.of(0), new Uint8Array()]
+  const none = new Uint32Array()
+  const pages = Uint32Array.of(0)
+  const empty = new Uint8Array()
   const take = (more: object) =>
     images
       .batch(image)
@@ -206,7 +217,8 @@ test.runIf(sharedMemoryBackend().kind === 'native')('images, lent memories and c
 
 test.runIf(pipes.pipeBackend().kind === 'native')('pipes and their ends refuse what the addon cannot take', async () => {
   const wrong = (value: unknown): never => value as never
-  const [socket, pages] = [new Socket(), Uint32Array.of(0)]
+  const socket = new Socket()
+  const pages = Uint32Array.of(0)
   const lanes = (lane: object) => wrong({ each: [lane], isLocal: true })
   const layout = (block: object) => ({ sectionId: 1, blocks: [{ name: 'ram', pages: 1, ...block }] })
   const source = pipes.nbdSource([socket])

@@ -47,7 +47,8 @@ async function socketPair(): Promise<readonly [Socket, Socket]> {
 }
 
 async function faultyPair([kind, atBytes]: NonNullable<Link['fault']>): Promise<readonly [Socket, Socket]> {
-  const [[near, from], [to, far]] = [await socketPair(), await socketPair()]
+  const [near, from] = await socketPair()
+  const [to, far] = await socketPair()
   let left = atBytes
   from.on('data', (piece: Buffer) => {
     const isDue = left >= 0 && left < piece.length
@@ -67,7 +68,9 @@ async function pipes({ bytesPerSecond, fault, isSealed = false, lanes = 1 }: Lin
   const [sending, receiving] = [[], []] as [Lane[], Lane[]]
   for (let lane = 0; lane < lanes; lane++) {
     const [near, far] = await (fault && lane === 0 ? faultyPair(fault) : socketPair())
-    const [there, back, descriptor] = [randomBytes(32), randomBytes(32), takeDescriptor(near)]
+    const there = randomBytes(32)
+    const back = randomBytes(32)
+    const descriptor = takeDescriptor(near)
     if (bytesPerSecond !== undefined) setMaxPacingRate(descriptor, bytesPerSecond)
     sending.push({ descriptor, ...(isSealed && { secrets: { send: there, receive: back } }) })
     receiving.push({ descriptor: takeDescriptor(far), ...(isSealed && { secrets: { send: back, receive: there } }) })
@@ -138,7 +141,9 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   test.each<Link>([{ lanes: 1 }, { lanes: 4 }, { lanes: 1, isSealed: true }, { lanes: 4, isSealed: true }])(
     'carries a memory over another one, and gives the hash of each page: %o',
     async (link) => {
-      const [from, to, hash] = [randomMemory(), emptyMemory(), await loadHash()]
+      const from = randomMemory()
+      const to = emptyMemory()
+      const hash = await loadHash()
       to.bytes.fill(9)
       const sums = await carry(await pipes(link), memorySource(from), memorySink(to))
       expect(to.bytes.equals(from.bytes)).toBe(true)
@@ -148,9 +153,11 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   )
 
   test('carries chosen pages from an offset of one file to that of another', async () => {
-    const [content, pages] = [randomMemory().bytes, ALL.filter((page) => page % 7 !== 3)]
+    const content = randomMemory().bytes
+    const pages = ALL.filter((page) => page % 7 !== 3)
     const expected = Buffer.alloc(5 + content.length, 9)
-    const [from, to] = [fileWith(Buffer.concat([Buffer.alloc(3), content]), 'r'), fileWith(expected, 'r+')]
+    const from = fileWith(Buffer.concat([Buffer.alloc(3), content]), 'r')
+    const to = fileWith(expected, 'r+')
     const sink = fileSink(to.descriptor, { offsetBytes: 5, lengthBytes: content.length })
     await carry(await pipes({ lanes: 2 }), fileSource(from.descriptor, 3), sink, { pages })
     for (const page of pages) expected.set(pageOf(content, page), 5 + page * PAGE_BYTES)
@@ -158,7 +165,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test.runIf(process.platform === 'linux').each([false, true])('packs while a slow link has a backlog (sealed: %s)', async (isSealed) => {
-    const [from, to] = [emptyMemory(), emptyMemory()]
+    const from = emptyMemory()
+    const to = emptyMemory()
     for (const page of ALL) pageOf(from.bytes, page).fill(randomBytes(256))
     const sums = await carry(await pipes({ bytesPerSecond: 2e6, isSealed }), memorySource(from), memorySink(to))
     expect(to.bytes.equals(from.bytes)).toBe(true)
@@ -167,7 +175,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test.each([false, true])("leaves out the pages that the receiver's baseline has (sealed: %s)", async (isSealed) => {
-    const [from, to] = [randomMemory(), emptyMemory()]
+    const from = randomMemory()
+    const to = emptyMemory()
     const image = loadPageImages(await loadHash()).create([{ pageBytes: PAGE_BYTES, maxPages: PAGES, firstPage: 0 }])
     onTestFinished(() => image.close())
     for await (const _ of copyRuns(memorySource(from), imageSink(image), { pages: ALL }));
@@ -197,7 +206,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
     ['cut', 'ERR_NATIVE_PEER_LOST'],
   ] as const)('with a %s in its lane', (kind, code) => {
     test.each(faults)('at byte %i (sealed: %s) writes only the frames before it, and serves no further run', async (at, isSealed) => {
-      const [from, to] = [randomMemory(), emptyMemory()]
+      const from = randomMemory()
+      const to = emptyMemory()
       const [sender, receiver] = await pipes({ fault: [kind, at], isSealed })
       const sending = sender.send(memorySource(from), { pages: range(200) }).catch(() => undefined)
       await expect(receiver.receive(memorySink(to))).rejects.toMatchObject({ code })
@@ -213,7 +223,9 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
     ['that descend', [2, 1]],
     ['that come twice', [1, 1]],
   ])('refuses pages %s', async (_, wrong) => {
-    const [ends, source, to] = [await pipes(), memorySource(randomMemory()), emptyMemory()]
+    const ends = await pipes()
+    const source = memorySource(randomMemory())
+    const to = emptyMemory()
     const sink = memorySink({ ...to, lengthBytes: 16 * PAGE_BYTES })
     await carry(ends, source, sink, { pages: Uint32Array.of(15) })
     const before = Buffer.from(to.bytes)
@@ -222,7 +234,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test('takes at most 65,536 pages in a run, one run at a time, and 1 to 64 lanes', async () => {
-    const [[sender, receiver], memory] = [await pipes({ lanes: 2 }), emptyMemory(65_552)]
+    const [sender, receiver] = await pipes({ lanes: 2 })
+    const memory = emptyMemory(65_552)
     const receiving = receiver.receive(memorySink(memory))
     await expect(receiver.receive(memorySink(memory))).rejects.toThrow('one run at a time')
     const [sent] = await Promise.all([sender.send(memorySource(memory), { pages: range(65_537) }), receiving])
@@ -235,9 +248,12 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test('ends a run early when it is asked to, and goes on with the next', async () => {
-    const [ends, from, to] = [await pipes({ bytesPerSecond: 1e9 }), emptyMemory(16_384), emptyMemory(16_384)]
+    const ends = await pipes({ bytesPerSecond: 1e9 })
+    const from = emptyMemory(16_384)
+    const to = emptyMemory(16_384)
     from.bytes.fill(randomBytes(1 << 20))
-    const [source, sink] = [memorySource(from), memorySink(to)]
+    const source = memorySource(from)
+    const sink = memorySink(to)
     const sending = ends[0].send(source, { pages: range(16_384), until: AbortSignal.abort() })
     const [{ pages }] = await Promise.all([sending, ends[1].receive(sink)])
     expect(pages.length).toBeGreaterThan(0)
@@ -247,7 +263,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
 
   test('gives the errors of its ends', async () => {
     const refusal = (reason: string): Error => new Error(`refused: ${reason}`)
-    const [memory, { descriptor }] = [randomMemory(), fileWith(Buffer.alloc(PAGE_BYTES + 1), 'r')]
+    const memory = randomMemory()
+    const { descriptor } = fileWith(Buffer.alloc(PAGE_BYTES + 1), 'r')
     const pages = range(2)
     await expect((await pipes())[0].send(fileSource(descriptor, 0, refusal), { pages })).rejects.toThrow(/^refused: .*ends early/)
     const sink = fileSink(descriptor, { offsetBytes: 0, lengthBytes: 1 << 20 }, refusal)
@@ -259,7 +276,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test('fails a waiting run when it is disposed of, and then its peer loses the lanes', async () => {
-    const [[sender, receiver], memory] = [await pipes({ lanes: 4 }), emptyMemory()]
+    const [sender, receiver] = await pipes({ lanes: 4 })
+    const memory = emptyMemory()
     // This waits for an offer that never comes.
     const sending = sender.send(memorySource(memory), { pages: ALL, baselinePages: PAGES })
     const receiving = receiver.receive(memorySink(memory)).catch((error: unknown) => error)
@@ -270,7 +288,8 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
   })
 
   test("ends a copy with the signal's reason", async () => {
-    const [memory, abort] = [randomMemory(), new AbortController()]
+    const memory = randomMemory()
+    const abort = new AbortController()
     const copying = copyRuns(memorySource(memory), undefined, { pages: ALL, signal: abort.signal }).next()
     abort.abort(new Error('cancelled'))
     await expect(copying).rejects.toThrow('cancelled')
@@ -280,9 +299,11 @@ describe.runIf(pipeBackend().kind === 'native')('a pipe', () => {
 
   test.runIf(process.platform === 'linux')('leaves no descriptor open, whether its runs succeed, fail or are under way', async () => {
     const { descriptor } = fileWith(randomMemory().bytes, 'r+')
-    const [source, sink] = [fileSource(descriptor, 0), fileSink(descriptor, { offsetBytes: 0, lengthBytes: PAGES * PAGE_BYTES })]
+    const source = fileSource(descriptor, 0)
+    const sink = fileSink(descriptor, { offsetBytes: 0, lengthBytes: PAGES * PAGE_BYTES })
     const use = async (): Promise<number> => {
-      const [good, bad] = [await pipes({ lanes: 3, isSealed: true }), await pipes()]
+      const good = await pipes({ lanes: 3, isSealed: true })
+      const bad = await pipes()
       await carry(good, source, sink)
       await expect(bad[0].send(source, { pages: Uint32Array.of(PAGES) })).rejects.toThrow('ends early')
       for await (const _ of copyRuns(source, sink, { pages: ALL }));

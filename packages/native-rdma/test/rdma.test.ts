@@ -209,7 +209,8 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
     const victim = remoteOfTest()
     await using other = await openRdma({ provider, host })
     const peer = await other.connect(await openIn(victim, provider))
-    const [remote, source] = [await allocateIn(victim, 4 * MIB), other.allocate(4 * MIB)]
+    const remote = await allocateIn(victim, 4 * MIB)
+    const source = other.allocate(4 * MIB)
     const first = peer.write(source, 0, remote, 0, 4 * MIB)
     const transfer = codeOf(peer.batch(source, remote, endless))
     await first
@@ -246,7 +247,8 @@ describe.runIf(probe.available).each(providers)('over %s', (provider) => {
 
   test('closing rejects what waits', async () => {
     const other = await openRdma({ provider, host })
-    const [remote, peer] = [await allocateIn(target, MIB), await other.connect(address)]
+    const remote = await allocateIn(target, MIB)
+    const peer = await other.connect(address)
     const waiting = [other.receive(), peer.write(other.allocate(MIB), 0, remote, 0, MIB)].map(codeOf)
     await other[Symbol.asyncDispose]()
     expect(await Promise.all([...waiting, codeOf(other.connect(address))])).toEqual(Array(3).fill('ERR_NATIVE_CLOSED'))

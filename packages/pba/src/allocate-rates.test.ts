@@ -41,7 +41,8 @@ describe('what is shared out', () => {
 
   test('gives nobody less where there is more', () => {
     check((capacity, all) => {
-      const [less, more] = [allocateRates(capacity, all), allocateRates(capacity * 1.5, all)]
+      const less = allocateRates(capacity, all)
+      const more = allocateRates(capacity * 1.5, all)
       for (const [name, one] of less) expect(more.get(name)).toBeGreaterThanOrEqual(one - 1e-9 * capacity)
     })
   })

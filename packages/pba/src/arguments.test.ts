@@ -8,7 +8,8 @@ const classes = { sync: { weight: 2, floorBytesPerSecond: 1, capBytesPerSecond: 
 const demand = { class: 'sync', backlogBytes: 1e6, deadlineMs: 1e9 } as const
 
 test('each export refuses wrong types at once, and refuses or bears extreme numbers', async () => {
-  const [link, advisor] = [pba.createForecaster(), pba.createRateAdvisor()]
+  const link = pba.createForecaster()
+  const advisor = pba.createRateAdvisor()
   for (const observer of [link, advisor]) observer.observe(SAMPLE)
   const observation = { bytesPerSecond: 1e6, seconds: 1, rttMs: 5, cwndBytes: 1e4, lossRatio: 0 }
   const trace = { name: 'a', observations: Array.from({ length: 8 }, () => observation) }

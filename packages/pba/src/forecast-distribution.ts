@@ -78,7 +78,8 @@ export function betweenHorizons(steps: number, figure: (place: number) => number
   const last = horizons.length - 1
   const next = horizons.findIndex((horizon) => horizon >= steps)
   if (next <= 0) return figure(next === 0 ? 0 : last)
-  const [from = 1, to = 1] = [horizons[next - 1], horizons[next]]
+  const from = horizons[next - 1] ?? 1
+  const to = horizons[next] ?? 1
   const share = (steps - from) / (to - from)
   return (1 - share) * figure(next - 1) + share * figure(next)
 }

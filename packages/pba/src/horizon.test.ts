@@ -17,7 +17,8 @@ test.each([1, 5, 20, 60])('over %i observations, the rule that is right is soon 
 test('over five observations, rules that are equally wrong are mixed, and none is taken for the best by chance', () => {
   const forecast = new HorizonForecast({ steps: 5, guesses: GUESSES, stretch: 0 })
   const wrong = (count: number, rule: number): number => 100 + 90 * Math.sin(count * count * (rule + 2))
-  let [error, ruleError] = [0, 0]
+  let error = 0
+  let ruleError = 0
   for (let count = 1; count <= 200; count += 1) {
     const guesses = new Float64Array(GUESSES).map((_, rule) => wrong(count, rule))
     const point = wrong(count, GUESSES)
@@ -33,7 +34,8 @@ test('the band holds four of five, however narrow it was at first', () => {
   const forecast = new HorizonForecast({ steps: 1, guesses: GUESSES, stretch: 0 })
   const distribution = { ...emptyDistribution(), point: 100, median: 100, low: 95, high: 105 }
   const guesses = new Float64Array(GUESSES).fill(100)
-  let [total, held] = [0, 0]
+  let total = 0
+  let held = 0
   for (let count = 1; count <= 4000; count += 1) {
     const rate = 100 + 30 * Math.sin(count * count)
     if (count > 1000 && rate >= forecast.low && rate <= forecast.high) held += 1

@@ -87,7 +87,8 @@ export class LinkForecasts {
    */
   #secondsFor(bytes: number, pick: (rates: ForecastQuantiles) => number): number {
     const stepSeconds = this.#stepSeconds
-    let [steps, carried] = [0, 0]
+    let steps = 0
+    let carried = 0
     for (const horizon of HORIZONS) {
       // The forecast for a longer time may be fewer bytes than for a shorter one, but bytes that were sent stay sent.
       const after = Math.max(carried, horizon * stepSeconds * pick(this.capacity(horizon)))

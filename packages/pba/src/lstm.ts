@@ -88,9 +88,13 @@ export class Lstm {
   /** Computes several steps from the first hidden state and cells of the passage. @param inputs - The inputs of all steps. */
   forward(inputs: Float32Array, steps: number, { cells: kept, gates, hidden, outputs }: Passage): void {
     const { cells, inputs: width, outputs: answers } = this.shape
-    const [weights, layout] = [this.#weights, this.#layout]
+    const weights = this.#weights
+    const layout = this.#layout
     for (let step = 0; step < steps; step += 1) {
-      const [gate, here, next, answer] = [step * 4 * cells, step * cells, (step + 1) * cells, step * answers]
+      const gate = step * 4 * cells
+      const here = step * cells
+      const next = (step + 1) * cells
+      const answer = step * answers
       for (let at = 0; at < 4 * cells; at += 1) gates[gate + at] = weights[layout.gateBiases + at] ?? 0
       const known = { values: inputs, first: step * width, stride: 1 }
       addProduct(gates, gate, 4 * cells, known, weights, 0, width)
@@ -138,8 +142,10 @@ export function addProduct(
   let row = 0
   for (; row + 4 <= rows; row += 4) {
     const place = first + row * stride
-    const [one, two] = [values[place] ?? 0, values[place + stride] ?? 0]
-    const [three, four] = [values[place + 2 * stride] ?? 0, values[place + 3 * stride] ?? 0]
+    const one = values[place] ?? 0
+    const two = values[place + stride] ?? 0
+    const three = values[place + 2 * stride] ?? 0
+    const four = values[place + 3 * stride] ?? 0
     // Inputs are 0 if something about a link is unknown, so such rows can often be skipped.
     if (one === 0 && two === 0 && three === 0 && four === 0) continue
     const here = from + row * length

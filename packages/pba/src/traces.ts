@@ -54,7 +54,8 @@ interface Line {
 
 /** Returns the duration of an observation. That of the first one is unknown, so it is assumed to equal the second. */
 function secondsOf(lines: readonly Line[], at: number): number {
-  const [from, to] = [lines[Math.max(0, at - 1)], lines[Math.max(1, at)]]
+  const from = lines[Math.max(0, at - 1)]
+  const to = lines[Math.max(1, at)]
   return from && to ? to.time - from.time : 1
 }
 

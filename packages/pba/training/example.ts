@@ -89,7 +89,9 @@ export function lossGradient(
     const pointBack = Math.abs(point - rate) < scale || point < rate ? (Math.sign(point - rate) * point) / scale : 0
     const pinball = (quantile: number, level: number): number =>
       (((quantile > rate ? 1 - level : -level) * quantile) / (quantile + least)) * QUANTILE_SHARE
-    const [lowBack, medianBack, highBack] = [pinball(low, 0.1), pinball(median, 0.5), pinball(high, 0.9)]
+    const lowBack = pinball(low, 0.1)
+    const medianBack = pinball(median, 0.5)
+    const highBack = pinball(high, 0.9)
     weightsGradient(back, place, known, shares, mixed, share * (pointBack + lowBack + medianBack + highBack))
     back[place + GUESSES] = spread * share * pointBack
     back[place + GUESSES + 1] = spread * share * (lowBack + medianBack + highBack)

@@ -23,7 +23,8 @@ test('the gradient is how the loss changes with each weight', () => {
   const weights = waves(layoutOf(SHAPE).length, 1.7)
   const inputs = waves(STEPS * SHAPE.inputs, 0.9)
   const back = waves(STEPS * SHAPE.outputs, 2.3)
-  const [lstm, wayBack] = [new Lstm(SHAPE, weights), new LstmGradient(SHAPE, weights)]
+  const lstm = new Lstm(SHAPE, weights)
+  const wayBack = new LstmGradient(SHAPE, weights)
   const passage = lstm.passage(STEPS)
   const loss = (): number => {
     lstm.forward(inputs, STEPS, passage)

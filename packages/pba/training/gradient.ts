@@ -15,17 +15,23 @@ export class LstmGradient {
   /** Adds to the gradient. @param outputsBack - The gradient of the loss by each output of each step. */
   backward(inputs: Float32Array, steps: number, { cells: kept, gates, hidden }: Passage, outputsBack: Float32Array): void {
     const { cells, inputs: width, outputs: answers } = this.#shape
-    const [weights, layout] = [this.#weights, layoutOf(this.#shape)]
-    const [hiddenBack, cellsBack] = [new Float32Array(cells), new Float32Array(cells)]
+    const weights = this.#weights
+    const layout = layoutOf(this.#shape)
+    const hiddenBack = new Float32Array(cells)
+    const cellsBack = new Float32Array(cells)
     /** The gradient of the loss by the gates of each step. */
     const gatesBack = new Float32Array(steps * 4 * cells)
     for (let step = steps - 1; step >= 0; step -= 1) {
-      const [gate, here, next] = [step * 4 * cells, step * cells, (step + 1) * cells]
+      const gate = step * 4 * cells
+      const here = step * cells
+      const next = (step + 1) * cells
       for (let row = 0; row < cells; row += 1)
         hiddenBack[row] = (hiddenBack[row] ?? 0) + dot(outputsBack, step * answers, weights, layout.readout + row * answers, answers)
       for (let cell = 0; cell < cells; cell += 1) {
-        const [entering = 0, forget = 0] = [gates[gate + cell], gates[gate + cells + cell]]
-        const [candidate = 0, leaving = 0] = [gates[gate + 2 * cells + cell], gates[gate + 3 * cells + cell]]
+        const entering = gates[gate + cell] ?? 0
+        const forget = gates[gate + cells + cell] ?? 0
+        const candidate = gates[gate + 2 * cells + cell] ?? 0
+        const leaving = gates[gate + 3 * cells + cell] ?? 0
         const squashed = Math.tanh(kept[next + cell] ?? 0)
         const back = (cellsBack[cell] ?? 0) + (hiddenBack[cell] ?? 0) * leaving * (1 - squashed * squashed)
         gatesBack[gate + cell] = back * candidate * entering * (1 - entering)

@@ -93,7 +93,8 @@ async function main(): Promise<void> {
   const stretches = neededStretches(keptOut)
   const scores = scoresBySeed(keptOut, stretches)
   if (values.json) process.stdout.write(`${JSON.stringify(scores)}\n`)
-  const [transfers, paths] = [replayFamilies(keptOut, stretches, replayTransfers), replayFamilies(keptOut, stretches, replayPath)]
+  const transfers = replayFamilies(keptOut, stretches, replayTransfers)
+  const paths = replayFamilies(keptOut, stretches, replayPath)
   for (const line of [...scoreLines(scores), ...transferLines(transfers), ...pathLines(paths)]) process.stderr.write(`${line}\n`)
   const whole = outcomes.find(({ task }) => task.part === undefined)
   if (values.write !== undefined && whole) write(values.write, settings, { weights: whole.weights, stretches })

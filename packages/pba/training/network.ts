@@ -25,7 +25,8 @@ const AVERAGED_FROM = 0.7
 export function trainNetwork(families: readonly Family[], { epochs, seed }: TrainingOptions): Float32Array {
   const random = seededRandom(seed)
   const weights = firstWeights(random)
-  const [lstm, wayBack] = [new Lstm(SHAPE, weights), new LstmGradient(SHAPE, weights)]
+  const lstm = new Lstm(SHAPE, weights)
+  const wayBack = new LstmGradient(SHAPE, weights)
   const { gradient } = wayBack
   const passage = lstm.passage(SPAN)
   const back = new Float32Array(SPAN * SHAPE.outputs)
@@ -102,13 +103,15 @@ function firstWeights(random: () => number): Float32Array {
 
 /** Adam with decoupled weight decay (Loshchilov and Hutter 2019). Gradients are scaled to a length of at most 1. */
 function adamFor(weights: Float32Array): (gradient: Float32Array, rate: number) => void {
-  const [means, squares] = [new Float32Array(weights.length), new Float32Array(weights.length)]
+  const means = new Float32Array(weights.length)
+  const squares = new Float32Array(weights.length)
   let turns = 0
   return (gradient, rate) => {
     turns += 1
     const length = Math.sqrt(gradient.reduce((sum, value) => sum + value * value, 0))
     const factor = 1 / Math.max(STREAMS * SPAN, length)
-    const [first, second] = [1 - 0.9 ** turns, 1 - 0.999 ** turns]
+    const first = 1 - 0.9 ** turns
+    const second = 1 - 0.999 ** turns
     for (let at = 0; at < weights.length; at += 1) {
       const slope = factor * (gradient[at] ?? 0)
       const mean = 0.9 * (means[at] ?? 0) + 0.1 * slope

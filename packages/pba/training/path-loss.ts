@@ -62,10 +62,14 @@ export function pathLossGradient(
     const place = from + horizon * PATH_OUTPUTS
     readPathDistribution(outputs, place, known, distribution)
     const { rtt, window, lossRatio, lossShares } = distribution
-    const [rttMs, cwndBytes, loss] = [actual.rtts[horizon]?.[step], actual.windows[horizon]?.[step], actual.losses[horizon]?.[step]]
+    const rttMs = actual.rtts[horizon]?.[step]
+    const cwndBytes = actual.windows[horizon]?.[step]
+    const loss = actual.losses[horizon]?.[step]
     if (rttMs !== undefined && rtt.median > 0) {
       const pinball = (quantile: number, level: number): number => RTT_SHARE * (quantile > rttMs ? 1 - level : -level)
-      const [low, median, high] = [pinball(rtt.low, 0.1), pinball(rtt.median, 0.5), pinball(rtt.high, 0.9)]
+      const low = pinball(rtt.low, 0.1)
+      const median = pinball(rtt.median, 0.5)
+      const high = pinball(rtt.high, 0.9)
       weightsGradient(back, place, known.rtts, rtt.shares, rtt.mixed, low + median + high)
       back[place + known.rtts.length] = known.spread * (low + median + high)
       back[place + RTT_BELOW] = -known.spread * low * sigmoid(outputs[place + RTT_BELOW] ?? 0)

@@ -12,9 +12,12 @@ export function steadyLinks(random: () => number): readonly Trace[] {
   return Array.from({ length: LINKS }, (_, link) => {
     const noise = NOISE[link % NOISE.length] ?? 0
     const seconds = SECONDS[link % SECONDS.length] ?? 1
-    const [isMeasured, pathMs, losses] = [link % 2 === 0, 10 ** (2.5 * random()), 0.01 * Math.max(0, random() - 0.5)]
+    const isMeasured = link % 2 === 0
+    const pathMs = 10 ** (2.5 * random())
+    const losses = 0.01 * Math.max(0, random() - 0.5)
     const levelOf = (): number => 10 ** (5 + 4 * random())
-    let [level, left] = [levelOf(), 0]
+    let level = levelOf()
+    let left = 0
     const observations = Array.from({ length: OBSERVATIONS }, () => {
       if (left === 0) {
         left = 10 + Math.floor(150 * random())

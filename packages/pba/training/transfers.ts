@@ -27,7 +27,8 @@ export function replayTransfers({ observations }: Trace, link: LinkForecasts): T
 
 /** Returns how long a transfer takes, or undefined if the trace ends before. */
 function secondsOf(observations: Trace['observations'], bytes: number): number | undefined {
-  let [left, seconds] = [bytes, 0]
+  let left = bytes
+  let seconds = 0
   for (const { bytesPerSecond, seconds: span } of observations) {
     if (bytesPerSecond * span >= left) return seconds + left / bytesPerSecond
     left -= bytesPerSecond * span

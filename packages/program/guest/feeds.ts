@@ -50,7 +50,8 @@ export function dismissReader(): boolean {
 
 /** Gives a feed room for more events. */
 export function widenFeed(feed: Feed<never>, keep: number): void {
-  const [first, texts] = [oldestOf(feed), feed.texts.splice(0)]
+  const first = oldestOf(feed)
+  const texts = feed.texts.splice(0)
   for (let number = first; number < feed.next; number++) feed.texts[number % keep] = texts[number % feed.keep] ?? 'J'
   Object.assign(feed, { keep, first })
 }
@@ -60,7 +61,8 @@ export function oldestOf(feed: Feed<never>): number {
 }
 
 function send(held: Held, feed: Feed<never>, from: number): void {
-  const [oldest, next] = [oldestOf(feed), feed.next]
+  const oldest = oldestOf(feed)
+  const next = feed.next
   if (from < oldest || from > next) {
     const why =
       from < oldest ? `the reader has fallen behind, and the oldest is ${oldest} (keep: ${feed.keep})` : `the next will be ${next}`

@@ -104,7 +104,8 @@ export class Response extends Body {
 
   constructor(body?: unknown, init?: unknown) {
     const { status: number = 200, statusText: text = '', headers } = optionsOf(init)
-    const [status, statusText] = [Number(number) & 0xffff, toText(text)]
+    const status = Number(number) & 0xffff
+    const statusText = toText(text)
     if (status < 200 || status > 599) throw new RangeError(`the status is ${String(number)}; it must be from 200 to 599`)
     if (statusText !== '' && /[^\t -~\x80-\xff]/.test(statusText)) throw new TypeError('the status text must be one line in Latin-1')
     super(body, headers)

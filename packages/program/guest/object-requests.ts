@@ -50,7 +50,8 @@ export function serveVisitor(held: Held, list: unknown[], body: Uint8Array | und
 
 /** Answers with the first names in their order, and with how many there are from there on. */
 export function listObjects(held: Held, [prefix, after, limit]: unknown[]): void {
-  const [start, found] = [String(prefix), new Array<string>()]
+  const start = String(prefix)
+  const found = new Array<string>()
   objects.forEach((object, name) => {
     if (name > String(after) && name.startsWith(start) && !isOnTrial(object)) found.push(name)
   })

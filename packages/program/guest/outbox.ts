@@ -58,12 +58,14 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   const text = JSON.stringify(fields)
   const lengthBytes = lengthOf(text, body)
   if (lengthBytes > MAX_EFFECT_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
-  const [lane, step] = ['workload' in fields ? takeLane() : undefined, beginStep()]
+  const lane = 'workload' in fields ? takeLane() : undefined
+  const step = beginStep()
   queueMicrotask(servePoll)
   let abort = (): void => {}
   const outcome = await new Promise<Outcome>((resolve, reject) => {
     const { call, owner } = turn
-    const [id, begunMs] = [++numbering.lastId, Date.now()]
+    const id = ++numbering.lastId
+    const begunMs = Date.now()
     const effect = { id, fields: text, body, lengthBytes, call, owner, lane, step, isSent: false, begunMs, resolve }
     addEffect(effect)
     abort = () => {

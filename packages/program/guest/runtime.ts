@@ -60,7 +60,8 @@ function start(): void {
 }
 
 function stop(reason: number, error: unknown = lastError()): void {
-  const [message, stack] = [REASONS[reason] ?? '', framesOf(error)]
+  const message = REASONS[reason] ?? ''
+  const stack = framesOf(error)
   const note: Note = { ...turn.cause, message, stack }
   host(FAIL, `${message}\n${stack}`.trimEnd() + (turn.cause === undefined ? '' : `\0${JSON.stringify(note)}`))
 }

@@ -54,7 +54,8 @@ export function schedule(target: unknown, method: unknown, options: unknown): st
   const isOfConstructor = constructing.depth > 0
   const { owner } = turn
   const ownName = owner?.object === undefined || owner.object === target ? undefined : nameOfObject(target)
-  const [objectName, hasOwnId] = [ownName ?? owner?.name, id === given['id']]
+  const objectName = ownName ?? owner?.name
+  const hasOwnId = id === given['id']
   const entry = { target, id, method, args: writeValue(args), ...timesOf(given), isOfConstructor, hasOwnId, objectName }
   if (forgotten.has(target) || (ownName === undefined && isGone(owner))) return id
   setSchedule(entry)

@@ -29,7 +29,8 @@ export const constructing = { depth: 0, effects: 0, shortTimers: 0, hasAsked: fa
 
 /** Runs a constructor, and all that follows from it without a timer or an effect. That belongs to the object, and to no call. */
 export function construct<Made extends object>(make: () => Made): Made {
-  const [{ call }, outer] = [turn, present]
+  const { call } = turn
+  const outer = present
   const made: Step['made'] = {}
   turn.call = undefined
   present = { made, before: undefined, site: '', isWork: false }

@@ -38,7 +38,8 @@ export function errorText(error: unknown): string {
 function placeOf(line: number, column: number): string | undefined {
   const table = new Uint32Array(shared.lines ?? new ArrayBuffer(0))
   const word = (entry: number, index: number): number => table[entry * WORDS + index] ?? -1
-  let [low, high] = [0, table.length / WORDS]
+  let low = 0
+  let high = table.length / WORDS
   while (low < high) {
     const middle = (low + high) >> 1
     if (word(middle, 0) < line || (word(middle, 0) === line && word(middle, 1) <= column)) low = middle + 1

@@ -2,7 +2,9 @@
 // shared libraries: https://github.com/WebAssembly/tool-conventions/blob/main/DynamicLinking.md
 import { Reader, readParts, rewrite } from './wasm-parts.mjs'
 
-const [FUNCTION, MEMORY, GLOBAL] = [0, 2, 3]
+const FUNCTION = 0
+const MEMORY = 2
+const GLOBAL = 3
 const STACK_POINTER = Symbol('the stack pointer')
 const UNREACHABLE = [3, 0, 0x00, 0x0b]
 /** What the builder calls in the engine. */
@@ -29,7 +31,8 @@ export function link({ engine: engineBytes, extensions: extensionBytes, glue: gl
   const stubs = []
   const elements = []
   /** The functions that can be called, and those that each function calls. */
-  const [used, callees] = [new Set(), new Map()]
+  const used = new Set()
+  const callees = new Map()
   const use = (index) => (used.add(index), leb(index))
   const exported = (module, name) => {
     const found = module.exports.find((one) => one.name === name && one.kind === FUNCTION)

@@ -11,7 +11,9 @@ export class Reader {
     return this.bytes[this.at++]
   }
   number(isSigned = false) {
-    let [value, shift, byte] = [0, 0, 128]
+    let value = 0
+    let shift = 0
+    let byte = 128
     for (; byte > 127; shift += 7) value |= ((byte = this.byte()) & 127) << shift
     return isSigned && shift < 32 && byte & 64 ? value | (-1 << shift) : value
   }
@@ -22,7 +24,8 @@ export class Reader {
     return Array.from({ length: this.number() }, read)
   }
   limits() {
-    const [hasMaximum, minimum] = [this.byte(), this.number()]
+    const hasMaximum = this.byte()
+    const minimum = this.number()
     if (hasMaximum) this.number()
     return minimum
   }

@@ -49,9 +49,11 @@ export class Feed<Event = unknown> {
 
   /** Moves the events of a feed above the positions that are used up. @internal */
   static renumber(feed: Feed<never>): void {
-    const [{ firstPosition }, { keep, next }] = [Feed, feed]
+    const { firstPosition } = Feed
+    const { keep, next } = feed
     if (next >= firstPosition) return
-    const [oldest, texts] = [Math.max(feed.first ?? 0, next - keep), feed.texts.splice(0)]
+    const oldest = Math.max(feed.first ?? 0, next - keep)
+    const texts = feed.texts.splice(0)
     for (let at = 0; at < next - oldest; at++) feed.texts[(firstPosition + at) % keep] = texts[(oldest + at) % keep] ?? 'J'
     Object.assign(feed, { first: firstPosition, next: firstPosition + next - oldest })
   }

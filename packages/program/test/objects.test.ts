@@ -107,7 +107,8 @@ test('forget ends all that belongs to its object and nothing else, wherever it i
 test('the next object of a name repeats no position and no key, and a former reader does not bring it back', () => {
   let host = new Host(module)
   const read = (from: number | 'oldest'): (() => Uint8Array | undefined) => host.send(encodeFeedRead({ object: 'a', feed: 'said', from }))
-  const [keys, positions] = [new Set<string>(), new Set<number>()]
+  const keys = new Set<string>()
+  const positions = new Set<number>()
   for (const round of [1, 2, 3]) {
     host.callOf('a', 'say', 'hello')
     host.callOf('a', 'tell')
@@ -127,11 +128,9 @@ test('the next object of a name repeats no position and no key, and a former rea
 
 test('objects that await one promise keep their own timers, and none deletes another', () => {
   const host = new Host(module)
-  const [, , unsure] = [
-    begin(host, 'a', 'afterKeys', 'forget this'),
-    begin(host, 'b', 'afterKeys', 'tick'),
-    begin(host, 'c', 'afterKeys', 'forget'),
-  ]
+  begin(host, 'a', 'afterKeys', 'forget this')
+  begin(host, 'b', 'afterKeys', 'tick')
+  const unsure = begin(host, 'c', 'afterKeys', 'forget')
   host.pass(10)
   expect(unsure).toThrow('write forget(this)')
   expect([namesOf(host), ticksOf(host)]).toEqual([

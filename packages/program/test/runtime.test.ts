@@ -163,7 +163,8 @@ describe('an effect', () => {
 
   test('is given to each new runner with the same key, and its result is taken once', () => {
     const host = new Host(module)
-    const [replaced, waiting] = [host.send(wire.encodeEffectsPoll(0)), host.send(wire.encodeEffectsPoll(0))]
+    const replaced = host.send(wire.encodeEffectsPoll(0))
+    const waiting = host.send(wire.encodeEffectsPoll(0))
     const posted = host.begin('post', 'https://bücher.example', 'ä')
     expect(wire.decodeEffects(replaced() ?? NOTHING)).toEqual([])
     const given = wire.decodeEffects(waiting() ?? NOTHING)
@@ -182,7 +183,8 @@ describe('an effect', () => {
 
   test('that fails rejects with the line that began it', () => {
     const host = new Host(module)
-    const [posted, mailed] = [host.begin('post', 'http://a/', ''), host.begin('mail', new Set(['ann']))]
+    const posted = host.begin('post', 'http://a/', '')
+    const mailed = host.begin('mail', new Set(['ann']))
     expect(poll(host, 1)).toMatchObject([{ id: 2, kind: 'function', name: 'sendMail', args: [new Set(['ann'])] }])
     for (const id of [1, 2]) host.ask(wire.encodeEffectResult(id, wire.encodeError(Object.assign(new TypeError('no'), { code: 'E_NO' }))))
     expect(mailed()).toEqual([true, 'no', 'E_NO'])
@@ -198,7 +200,8 @@ describe('an effect', () => {
 
   test('calls another workload on a lane that no unfinished call has', () => {
     const host = new Host(module)
-    const [paid] = [host.begin('pay'), host.begin('pay')]
+    const paid = host.begin('pay')
+    host.begin('pay')
     host.ask(wire.encodeEffectResult(1, wire.encodeResult(new Date(7))))
     host.begin('pay')
     const request = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })

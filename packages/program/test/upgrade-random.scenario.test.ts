@@ -33,7 +33,8 @@ const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(random() *
 const evaluate = (code: string): unknown => new Function(`return ${code}`)() // oxlint-disable-line typescript/no-implied-eval
 
 function drawField(index: number, hasUpgraded: boolean): Field {
-  const [name, type] = [pick([`f${index}`, `f${index}`, `#f${index}`]), pick(Object.keys(TYPES) as (keyof typeof TYPES)[])]
+  const name = pick([`f${index}`, `f${index}`, `#f${index}`])
+  const type = pick(Object.keys(TYPES) as (keyof typeof TYPES)[])
   const isNew = random() < 0.15
   const form = isNew ? 'field' : pick(name.startsWith('#') ? FORMS.slice(0, 7) : FORMS)
   const fits = (action: Field['action']): boolean =>
@@ -56,7 +57,8 @@ function declaration({ name, type, form }: Field): string {
 }
 
 function statement({ name, type, action }: Field): string {
-  const [former, [initial, , given]] = [`former['${name}']`, TYPES[type]]
+  const former = `former['${name}']`
+  const [initial, , given] = TYPES[type]
   const add = type === 'array' ? 'push(item)' : type === 'map' ? 'set(...item)' : 'add(item)'
   return {
     none: '',

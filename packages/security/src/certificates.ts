@@ -116,7 +116,8 @@ async function issue(
   const serial = randomBytes(SERIAL_BYTES)
   // The serial number must be positive (RFC 5280, 4.1.2.2), so the first bit is clear. The second one is set, so that all are equally long.
   serial.writeUInt8((serial.readUInt8(0) & 0x3f) | 0x40, 0)
-  const [publicKey, signingKey] = [await importPublicKey(subjectKey), await importPrivateKey(issuerKey)]
+  const publicKey = await importPublicKey(subjectKey)
+  const signingKey = await importPrivateKey(issuerKey)
   const dates = { notBefore: new Date(notBeforeMs), notAfter: new Date(notAfterMs) }
   const common = { ...dates, serialNumber: serial.toString('hex'), signingAlgorithm: ED25519, publicKey, signingKey }
   return X509CertificateGenerator.create({ ...fields, ...common }, crypto)

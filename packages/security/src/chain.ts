@@ -116,7 +116,8 @@ function readNodeId(leaf: X509Certificate, cluster: ClusterId): NodeId {
 
 function checkDates(certificate: X509Certificate, nowMs: number, whose: string): void {
   if (isValidAt(certificate, nowMs)) return
-  const [notBeforeMs, notAfterMs] = [Date.parse(certificate.validFrom), Date.parse(certificate.validTo)]
+  const notBeforeMs = Date.parse(certificate.validFrom)
+  const notAfterMs = Date.parse(certificate.validTo)
   const when =
     nowMs > notAfterMs ? `expired on ${new Date(notAfterMs).toISOString()}` : `is not valid before ${new Date(notBeforeMs).toISOString()}`
   throw securityError(

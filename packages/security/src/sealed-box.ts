@@ -51,7 +51,7 @@ function montgomeryOf(edwards: Uint8Array): Uint8Array {
   const y = BigInt.asUintN(255, BigInt(`0x${Buffer.from(edwards.toReversed()).toString('hex')}`)) % PRIME
   let u = 1n + y
   // The inverse is the power of PRIME - 2.
-  for (let [square, bits] = [PRIME + 1n - y, PRIME - 2n]; bits > 0n; [square, bits] = [square ** 2n % PRIME, bits >> 1n])
+  for (let square = PRIME + 1n - y, bits = PRIME - 2n; bits > 0n; [square, bits] = [square ** 2n % PRIME, bits >> 1n])
     if (bits & 1n) u = (u * square) % PRIME
   return Buffer.from(u.toString(16).padStart(2 * PUBLIC_KEY_BYTES, '0'), 'hex').toReversed()
 }

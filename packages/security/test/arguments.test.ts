@@ -13,8 +13,12 @@ type Case = readonly [call: (value: never) => unknown, values: readonly unknown[
 
 test('each export refuses wrong arguments with an error that says what is wrong', async () => {
   const { authority, trust, directory: at, join } = await cluster()
-  const [a, reputation, { token }] = [await join('a'), s.createReputation(), await trust.invite()]
-  const [request, joining, chain] = [await a.request(), await a.joinRequest(token), chainOf(a.credentials())]
+  const a = await join('a')
+  const reputation = s.createReputation()
+  const { token } = await trust.invite()
+  const request = await a.request()
+  const joining = await a.joinRequest(token)
+  const chain = chainOf(a.credentials())
   const [root = ''] = authority.certificates()
   const { publicKey, certificate } = await authority.issue(request)
   const bundle = authority.bundle(certificate, [])

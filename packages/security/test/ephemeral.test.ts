@@ -3,7 +3,8 @@ import { expect, test } from 'vitest'
 import { createEphemeralCredentials } from '../src/index.ts'
 
 test('a fresh key each time, in a certificate that it signs itself, for now and a week', async () => {
-  const [one, other] = [await createEphemeralCredentials('a'), await createEphemeralCredentials('a')]
+  const one = await createEphemeralCredentials('a')
+  const other = await createEphemeralCredentials('a')
   expect(one.key).not.toBe(other.key)
   expect(createPrivateKey(one.key).asymmetricKeyType).toBe('ed25519')
   const certificate = new X509Certificate(one.cert)

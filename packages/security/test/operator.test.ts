@@ -22,7 +22,8 @@ test('a cluster is founded, nodes join by request and by token, the authority ro
   await expect(foundCluster(home, { cluster: 'lab', clock })).rejects.toMatchObject({ code: 'ERR_SECURITY_EXISTS' })
   using trust = await openTrustStore(home, { clock })
 
-  const [forA, forB] = [place(), place()]
+  const forA = place()
+  const forB = place()
   using a = await openIdentity(forA, { nodeId: 'a', clock })
   using b = await openIdentity(forB, { nodeId: 'b', clock })
   const first = await enroll(home, await a.request(), { clock, roles: ['worker'] })
@@ -68,7 +69,9 @@ test('a cluster is founded, nodes join by request and by token, the authority ro
 })
 
 test('a second holder of the authority renews, invites and revokes, and follows a rotation', async () => {
-  const [home, second, forA] = [place(), place(), place()]
+  const home = place()
+  const second = place()
+  const forA = place()
   await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
   using a = await openIdentity(forA, { nodeId: 'a' })
   using holder = await openIdentity(second, { nodeId: 'holder' })
@@ -101,7 +104,9 @@ test('a second holder of the authority renews, invites and revokes, and follows 
 })
 
 test('a cluster that was founded and rotated while the clock was ahead by months works once it is right', async () => {
-  const [home, forA, ahead] = [place(), place(), { clock: new ManualClock(Date.now() + 200 * 86_400_000) }]
+  const home = place()
+  const forA = place()
+  const ahead = { clock: new ManualClock(Date.now() + 200 * 86_400_000) }
   await foundCluster(home, { cluster: 'lab', nodeId: 'op', ...ahead })
   await rotateAuthority(home, ahead)
   using trust = await openTrustStore(home)
@@ -115,7 +120,8 @@ test('a cluster that was founded and rotated while the clock was ahead by months
 })
 
 test('an old admission does not undo a demotion, also when a clock has gone back or a renewal has come between', async () => {
-  const [home, other] = [place(), place()]
+  const home = place()
+  const other = place()
   await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
   using a = await openIdentity(place(), { nodeId: 'a' })
   using b = await openIdentity(other, { nodeId: 'b' })

@@ -14,18 +14,24 @@ const contentOf = (directory: string): unknown =>
   existsSync(directory) && readdirSync(directory).map((name) => [name, readFileSync(join(directory, name), 'utf8')])
 
 test('a change of trust or identity that is refused changes no file', async () => {
-  const [home, foreign, a, waiting, missing] = [place(), place(), place(), place(), join(place(), 'missing')]
+  const home = place()
+  const foreign = place()
+  const a = place()
+  const waiting = place()
+  const missing = join(place(), 'missing')
   await foundCluster(home, { cluster: 'lab', nodeId: 'op' })
   await foundCluster(foreign, { cluster: 'lab', nodeId: 'op' })
   using trust = await openTrustStore(home)
   using member = await openIdentity(a, { nodeId: 'a' })
   using newcomer = await openIdentity(waiting, { nodeId: 'b' })
   using namesake = await openIdentity(place(), { nodeId: 'c' })
-  const [request, authority] = [await newcomer.request(), await openAuthority(home)]
+  const request = await newcomer.request()
+  const authority = await openAuthority(home)
   await installBundle(a, (await enroll(home, await member.request())).bundle)
   await authority.issue(await (await openIdentity(place(), { nodeId: 'c' })).request())
   const { token } = await trust.invite()
-  const [joining, taken] = [await newcomer.joinRequest(token), await namesake.joinRequest(token)]
+  const joining = await newcomer.joinRequest(token)
+  const taken = await namesake.joinRequest(token)
   const later = { clock: new ManualClock(Date.now() + 6 * 366 * DAY_MS) }
   // This bundle has news for a, and a certificate for another node.
   const { bundle } = await enroll(home, await (await openIdentity(place(), { nodeId: 'd' })).request())
@@ -71,7 +77,8 @@ test('a change of trust or identity that is refused changes no file', async () =
 })
 
 test('the eighth rotation is refused whole, and an expired key is kept while there is room', async () => {
-  const [home, clock] = [place(), new ManualClock(Date.now())]
+  const home = place()
+  const clock = new ManualClock(Date.now())
   await foundCluster(home, { cluster: 'lab', clock })
   const authority = await openAuthority(home, { clock })
   const operator = new X509Certificate(authority.certificates()[0] ?? '').publicKey

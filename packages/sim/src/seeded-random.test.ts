@@ -21,7 +21,8 @@ test('neighbouring seeds, and seeds that differ only above 32 bits, have nothing
   expect(new Set(firsts).size).toBe(6)
   let equalBits = 0
   for (let seed = 0; seed < 1_000; seed++) {
-    const [one, other] = [new SeededRandom(seed).uint32(), new SeededRandom(seed + 1).uint32()]
+    const one = new SeededRandom(seed).uint32()
+    const other = new SeededRandom(seed + 1).uint32()
     for (let bit = 0; bit < 32; bit++) equalBits += ((one >>> bit) & 1) === ((other >>> bit) & 1) ? 1 : 0
   }
   expect(equalBits / 32_000).toBeCloseTo(0.5, 1)

@@ -19,9 +19,11 @@ export const decimalComma: NumberStyle = (text) => {
  * @returns the style, or the first number that would be another one in the other style, where none tells which it is
  */
 export function numberStyleOf(texts: Iterable<string>): NumberStyle | string {
-  let [ambiguous, isComma]: [string | undefined, boolean] = [undefined, false]
+  let ambiguous: string | undefined
+  let isComma = false
   for (const text of texts) {
-    const [point, comma] = [decimalPoint(text), decimalComma(text)]
+    const point = decimalPoint(text)
+    const comma = decimalComma(text)
     if (point === comma || (Number.isNaN(point) && Number.isNaN(comma))) continue
     if (Number.isNaN(comma)) return decimalPoint
     if (Number.isNaN(point)) isComma = true

@@ -2,7 +2,9 @@ import { METRICS } from './metrics.js'
 
 const datasource = { type: 'prometheus', uid: '${datasource}' }
 /** Grafana's grid has 24 columns. */
-const [WIDTH, HEIGHT, PER_ROW] = [8, 8, 3]
+const WIDTH = 8
+const HEIGHT = 8
+const PER_ROW = 3
 
 /** Returns a dashboard as the JSON that Grafana imports. Its variables choose the data source and the nodes. */
 export function grafanaDashboard(): string {

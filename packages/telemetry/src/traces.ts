@@ -56,7 +56,9 @@ export async function traceMigrations(node: DwcpNode): Promise<Disposable> {
     }),
     listen('tracing:dwcp:migration:asyncEnd', id, (migration) => {
       const { error, phases, result } = migration
-      const [span, endTime, endMs] = [spans.get(migration), Date.now(), performance.now()]
+      const span = spans.get(migration)
+      const endTime = Date.now()
+      const endMs = performance.now()
       if (span === undefined) return
       const timeOf = (at: number): number => endTime - endMs + (phases[at]?.startMs ?? endMs)
       for (const [at, { phase }] of phases.entries())

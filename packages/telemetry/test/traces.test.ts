@@ -15,9 +15,12 @@ test('a migration is one trace across both nodes, under the trace of its order, 
   await a.run(await loadWorkload('kv'), { id: 'store' })
   const spanNamed = (name: string) => vi.waitUntil(() => exporter.getFinishedSpans().find((span) => span.name === name), 30_000)
 
-  const [traceId, parent] = ['4bf92f3577b34da6a3ce929d0e0e4736', '00f067aa0ba902b7']
+  const traceId = '4bf92f3577b34da6a3ce929d0e0e4736'
+  const parent = '00f067aa0ba902b7'
   await b.operations.call('fleet-migrate', { workload: 'store', to: 'b' }, { trace: `00-${traceId}-${parent}-01` })
-  const [migrate, receive, copying] = [await spanNamed('migrate'), await spanNamed('receive'), await spanNamed('copying')]
+  const migrate = await spanNamed('migrate')
+  const receive = await spanNamed('receive')
+  const copying = await spanNamed('copying')
   expect(new Set(exporter.getFinishedSpans().map((span) => span.spanContext().traceId))).toEqual(new Set([traceId]))
   const { spanId } = migrate.spanContext()
   expect([migrate, receive, copying].map((span) => span.parentSpanContext?.spanId)).toEqual([parent, spanId, spanId])

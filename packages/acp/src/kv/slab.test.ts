@@ -18,7 +18,8 @@ test('copies stay as they are, whatever is copied after them and whatever become
 
 test('small copies share memory, until one is taken apart', () => {
   const slab = new Slab()
-  const [one, other] = [slab.copy(bytesOf(300, 1)), slab.copy(bytesOf(300, 2))]
+  const one = slab.copy(bytesOf(300, 1))
+  const other = slab.copy(bytesOf(300, 2))
   expect(one.buffer).toBe(other.buffer)
   expect(apart(one)).toEqual(one)
   expect(apart(one).buffer.byteLength).toBe(300)

@@ -3,7 +3,8 @@ const HEAP_BYTES = 64
 /** For larger arrays, copying takes as long as allocating, so sharing memory saves little. */
 const LARGE_BYTES = 4096
 /** Each piece of memory is twice as large as the one before, so that a slab with few copies stays small. */
-const [FIRST_BYTES, MOST_BYTES] = [LARGE_BYTES, 65_536]
+const FIRST_BYTES = LARGE_BYTES
+const MOST_BYTES = 65_536
 
 /**
  * Puts small copies next to each other into larger pieces of memory, because V8 takes microseconds to allocate and free the memory of one

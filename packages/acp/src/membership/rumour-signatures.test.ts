@@ -22,7 +22,9 @@ test('copies of a rumour share the verification that is under way, and a forged 
     },
   }
   const signatures = new RumourSignatures(signer, 'fleet')
-  const [b, forged, c] = [rumour('b', 1), rumour('b', 2), rumour('c', 1)]
+  const b = rumour('b', 1)
+  const forged = rumour('b', 2)
+  const c = rumour('c', 1)
   expect(await Promise.all([signatures.verified([b]), signatures.verified([forged, { ...b }, c])])).toEqual([[b], [b, c]])
   expect(asked).toHaveLength(3)
   await signatures.verified([b])

@@ -35,7 +35,8 @@ export class RumourSignatures {
   async verified(rumours: readonly Rumour[]): Promise<Rumour[]> {
     const items = new Map<string, SignedItem>()
     const keys = rumours.map((rumour) => {
-      const [message, { signature }] = [signedBytes(this.#fleet, rumour), rumour]
+      const message = signedBytes(this.#fleet, rumour)
+      const { signature } = rumour
       const key = `${message.length} ${Buffer.concat([message, signature]).toString('latin1')}`
       if (!this.#underWay.has(key)) items.set(key, { signer: authorOf(rumour), domain: DOMAIN, message, signature })
       return key

@@ -54,7 +54,11 @@ export function decodeCommand(bytes: Uint8Array): OwnershipCommand {
   const reader = wireReader(bytes)
   const what = WHAT[reader.u8()]
   if (what === undefined) throw malformed('a command of an unknown kind')
-  const [from, session, subject, epoch, object] = [reader.text16(), reader.u64(), reader.text16(), reader.u64(), reader.text16()]
+  const from = reader.text16()
+  const session = reader.u64()
+  const subject = reader.text16()
+  const epoch = reader.u64()
+  const object = reader.text16()
   const keepers = reader.isAtEnd ? undefined : readKeepers(reader)
   reader.end()
   if ([from, subject, object, ...(keepers ?? [])].some(({ length }) => length > TEXT_CHARACTERS)) throw malformed('a name is too long')

@@ -36,7 +36,11 @@ export const keepersWith = (owner: NodeId, keepers: readonly NodeId[]): readonly
 
 /** @throws `ERR_ACP_MALFORMED` */
 export function readRecord(from: ByteReader): OwnershipRecord {
-  const [workload, epoch, owner, active, givenBy] = [from.text16(), from.u64(), from.text16(), from.flag(), from.text16()]
+  const workload = from.text16()
+  const epoch = from.u64()
+  const owner = from.text16()
+  const active = from.flag()
+  const givenBy = from.text16()
   const fields = from.u8()
   if (fields > (HAS_ENDED | HAS_KEEPERS)) throw from.error('a record has unknown fields')
   const ended = fields & HAS_ENDED ? { ended: from.text16() } : {}

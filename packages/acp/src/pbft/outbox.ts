@@ -42,7 +42,10 @@ export class Outbox {
 
   /** @returns the next write, and the held messages that wait for nothing. */
   takeWrite(): { readonly write: PbftWrite | undefined; readonly released: readonly PbftMessage[] } {
-    const [ballot, records, snapshot, held] = [this.#ballot, this.#records, this.#snapshot, this.#held]
+    const ballot = this.#ballot
+    const records = this.#records
+    const snapshot = this.#snapshot
+    const held = this.#held
     const isDue = (this.#isDue || held.length > 0) && (records.length > 0 || ballot !== undefined || snapshot !== undefined)
     this.#held = []
     this.#isDue = false

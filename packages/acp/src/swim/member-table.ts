@@ -117,7 +117,8 @@ export const versionHash = (place: number, { incarnation }: Version): number => 
 function adjacentOn(ring: number, ownPlace: number, entries: readonly Entry[]): Entry[] {
   const origin = mix(ownPlace + ring)
   const adjacent: Entry[] = []
-  let [least, most] = [2 ** 32, -1]
+  let least = 2 ** 32
+  let most = -1
   for (const entry of entries) {
     const distance = (mix(entry.place + ring) - origin) >>> 0
     if (distance < least) [least, adjacent[0]] = [distance, entry]

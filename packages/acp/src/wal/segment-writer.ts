@@ -77,7 +77,9 @@ export class SegmentWriter {
   async advance(heads: readonly LogRecord[], mayLackLogs: boolean): Promise<void> {
     const lengthBytes = await this.#next
     if (lengthBytes === undefined) throw new Error('no segment was prepared')
-    const [formerFile, formerEndBytes, formerCheck] = [this.#file, this.#endBytes, this.#check]
+    const formerFile = this.#file
+    const formerEndBytes = this.#endBytes
+    const formerCheck = this.#check
     const partial = this.#pathOfNext
     this.#number += 1
     this.#seed = randomBytes(4).readUInt32LE()
@@ -119,7 +121,8 @@ export class SegmentWriter {
    */
   async append(records: readonly LogRecord[]): Promise<void> {
     if (this.#file === undefined) throw new Error('there is no segment to write to')
-    const [atBytes, check] = [this.#endBytes, this.#check]
+    const atBytes = this.#endBytes
+    const check = this.#check
     try {
       await this.#disk.run([
         ['write', this.#file, this.#encode(records, 0), atBytes],
@@ -161,8 +164,10 @@ export class SegmentWriter {
     const bytes = records.reduce((sum, { content }) => sum + recordBytes(content), beforeBytes)
     // The memory is transferred to a thread, so it must not come from Buffer's pool.
     const batch = Buffer.from(new ArrayBuffer(bytes))
-    const [seed, startBytes] = [this.#seed, this.#endBytes]
-    let [at, lastAt] = [beforeBytes, 0]
+    const seed = this.#seed
+    const startBytes = this.#endBytes
+    let at = beforeBytes
+    let lastAt = 0
     for (const { content, log, sequence } of records) {
       lastAt = at
       at = putRecord(batch, at, content, { log, sequence, seed, startBytes, batchBytes: startBytes + beforeBytes })

@@ -96,7 +96,9 @@ export async function writeSnapshot(disk: Disk, path: string, file: number, piec
   const isShared = own.isFree
   own.isFree = false
   try {
-    let [lengthBytes, check, count] = [0, 0, 0]
+    let lengthBytes = 0
+    let check = 0
+    let count = 0
     for await (const filled of inPieces(pieces, isShared ? own.bytes : new Uint8Array(PIECE_BYTES))) {
       const piece = isShared ? filled : filled.slice()
       const at = HEADER_BYTES + lengthBytes

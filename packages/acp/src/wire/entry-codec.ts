@@ -57,7 +57,10 @@ function writeConfiguration(to: ByteWriter, state: ConfigurationState): ByteWrit
 }
 
 function readConfiguration(from: ByteReader): ConfigurationState {
-  const [incoming, outgoing, learners, learnersNext] = [readMembers(from), readMembers(from), readMembers(from), readMembers(from)]
+  const incoming = readMembers(from)
+  const outgoing = readMembers(from)
+  const learners = readMembers(from)
+  const learnersNext = readMembers(from)
   const state = { incoming, outgoing, learners, learnersNext, leavesItself: from.flag() }
   // This checks the configuration before it can get into a log.
   configurationFrom(state)

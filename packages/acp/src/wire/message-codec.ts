@@ -100,7 +100,9 @@ function readMessage(reader: ByteReader, kind: Content['kind'] | undefined, head
     case 'vote-reply':
       return { from, to, term, kind, isPreVote: reader.flag(), isGranted: reader.flag(), admissionNumber: reader.u64() || undefined }
     case 'append': {
-      const [previousIndex, previousTerm, commitIndex] = [reader.u64(), reader.u64(), reader.u64()]
+      const previousIndex = reader.u64()
+      const previousTerm = reader.u64()
+      const commitIndex = reader.u64()
       const entries = []
       // A count that is too high does no harm: the loop ends with the message's bytes.
       for (let left = reader.u32(), index = previousIndex + 1; left > 0; left -= 1, index += 1) entries.push(readEntry(reader, index))

@@ -282,7 +282,10 @@ export function writePbftConfiguration(to: ByteWriter, { keys, members, operator
 }
 
 export function readPbftConfiguration(from: ByteReader): PbftConfiguration {
-  const [members, keys, operators, snapshotEntries] = [readSorted(from), readTexts(from), readTexts(from), readCount(from)]
+  const members = readSorted(from)
+  const keys = readTexts(from)
+  const operators = readTexts(from)
+  const snapshotEntries = readCount(from)
   if (members.length < MEMBERS_MIN || members.length > MEMBERS_MAX || keys.length !== members.length)
     throw malformed(`a PBFT group has ${MEMBERS_MIN} to ${MEMBERS_MAX} members, each with a key`)
   return { members, keys, operators, snapshotEntries }

@@ -66,7 +66,8 @@ test.skipIf(!isInstalled)('random transactions have the same outcome over both',
     fc.asyncProperty(transactions, async (all) => {
       await using ours = await ENGINES.log()()
       await using theirs = await ENGINES.etcd()()
-      const [one, other] = [await ours.put('a', ''), await theirs.put('a', '')]
+      const one = await ours.put('a', '')
+      const other = await theirs.put('a', '')
       for (const { steps: then, ...options } of all) {
         const outcomes = [outcome(ours.txn(then, options), one.revision), outcome(theirs.txn(then, options), other.revision)]
         const [expected, got] = await Promise.all(outcomes)
@@ -218,7 +219,8 @@ describe.each(engines)('over %s', (engine) => {
     const holder = await open()
     const kept = await kv.lease({ ttlMs: 1500 })
     const { revision } = await kv.put('kept', '', { lease: kept })
-    const [revoked, lost] = [await holder.lease({ ttlMs: 10_000 }), await holder.lease({ ttlMs: 2000 })]
+    const revoked = await holder.lease({ ttlMs: 10_000 })
+    const lost = await holder.lease({ ttlMs: 2000 })
     await holder.put('revoked', '', { lease: revoked })
     await holder.put('lost', '', { lease: lost })
     expect(await kv.get('lost')).toMatchObject({ lease: lost.id })

@@ -110,7 +110,8 @@ test('leadership is handed over without a time in which nobody leads', async () 
 test('a machine that is mounted late gets all that was for it, and what is behind waits', async () => {
   const testGroup = await threesome()
   const { group } = testGroup.member('a')
-  const [late, later] = [new Journal(), new Journal()]
+  const late = new Journal()
+  const later = new Journal()
   const log = group.mount('late', late)
   const proposed = log.propose(text('hello'), { id: 'hello', version })
   await proposed

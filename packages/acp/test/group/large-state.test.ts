@@ -53,7 +53,8 @@ test(`a state of ${STATE_MIB} MiB gets to a member that lacks the log, over a li
   const comeIn = async (
     id: string,
   ): Promise<{ readonly group: Group; readonly mountain: Mountain; readonly log: ReturnType<Group['mount']> }> => {
-    const [transport, storage] = [testGroup.network.transport(id), await openWal(join(directory, id))]
+    const transport = testGroup.network.transport(id)
+    const storage = await openWal(join(directory, id))
     const group = await joinGroup({ members: id === 'a' ? ['a'] : [], transport, storage, ...OPTIONS })
     onTestFinished(async () => {
       await group.close()

@@ -24,7 +24,8 @@ test('a machine that is still taking up an old state when the group gives a newe
       await super.restore(snapshot)
     }
   })()
-  const [transport, storage] = [testGroup.network.transport('c'), createMemoryWal(testGroup.member('c').disk)]
+  const transport = testGroup.network.transport('c')
+  const storage = createMemoryWal(testGroup.member('c').disk)
   await using group = await joinGroup({ members: MEMBERS, transport, storage, ...options })
   const log = group.mount('journal', slow)
   for await (const { commitIndex } of group.changes()) if (commitIndex > 100) break

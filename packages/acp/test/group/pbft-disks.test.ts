@@ -51,7 +51,8 @@ test.each(['a record', 'the snapshot'])('a member that finds %s damaged votes ag
 
 test('a member whose disk is full refuses commands, and votes again with the same key once there is space', async () => {
   const { group, state } = await withFiles()
-  const [a, d] = [group.member('a'), group.member('d')]
+  const a = group.member('a')
+  const d = group.member('d')
   await put(d, 'first')
   state.isFull = true
   for (let id = 0; id < 6; id += 1) await a.log.propose(text('x'.repeat(4000)), { id: `${id}`, version: 1 })

@@ -129,7 +129,9 @@ describe('one member cannot lead the others to Raft', () => {
     const opened: number[] = []
     const group = new TestGroup(FOUR, OPTIONS)
     for (const name of FOUR) await group.join(name, undefined, name === 'b' ? { storage: watched(createMemoryWal(), opened) } : {})
-    const [a, b, d] = [group.member('a'), group.member('b'), group.member('d')]
+    const a = group.member('a')
+    const b = group.member('b')
+    const d = group.member('d')
     await put(b, 'first')
     const { appliedIndex } = b.group.status()
     // "b" waits one timeout for a leader of this epoch, and for so long its own seal waits too.

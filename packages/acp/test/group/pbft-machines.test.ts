@@ -20,7 +20,9 @@ test('the same id is applied once across a switch, in both directions and on any
 test('a version is agreed once every member has offered it', async () => {
   const group = await groupOf()
   const mount = (name: string, max: number) => group.member(name).group.mount('newer', Object.assign(new Journal(), { versions: [1, max] }))
-  const [a, b, c] = [mount('a', 3), mount('b', 2), mount('c', 3)]
+  const a = mount('a', 3)
+  const b = mount('b', 2)
+  const c = mount('c', 3)
   await a.propose(text('first'), { id: 'first', version: 1 })
   await expect(a.propose(text('x'), { id: 'x', version: 2 })).rejects.toMatchObject({ code: 'ERR_LOG_REFUSED' })
   const d = mount('d', 3)

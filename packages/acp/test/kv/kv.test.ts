@@ -198,7 +198,8 @@ test('only the roles that a rule names may read and write under its prefix', asy
   expect(await codeOf(kv.configure({ access }))).toBe('ERR_KV_MALFORMED')
   expect(await codeOf(kv.configure({ access, administrators: ['admin'] }))).toBe('ERR_KV_DENIED')
   await admin.configure({ access, administrators: ['admin'] })
-  const [worker, guest] = [kv.as(['worker']), kv.as(['guest'])]
+  const worker = kv.as(['worker'])
+  const guest = kv.as(['guest'])
   expect(await codeOf(worker.put('jobs/1', ''))).toBe('done')
   expect(await codeOf(guest.put('jobs/1', ''))).toBe('ERR_KV_DENIED')
   expect(await codeOf(guest.get('jobs/1'))).toBe('done')

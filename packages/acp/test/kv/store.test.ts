@@ -28,7 +28,8 @@ test('of two restores at once, the one that began first is refused, and nothing 
   const frames: Uint8Array[] = []
   for await (const frame of source.snapshot()) frames.push(frame)
   const all = Buffer.concat(frames)
-  const [first, second] = [all.subarray(0, 20), all.subarray(20)]
+  const first = all.subarray(0, 20)
+  const second = all.subarray(20)
   const store = new KvStore()
   const part = (id: string, at: number, bytes: Uint8Array): Command => ({ kind: 'restore', id, part: at, isLast: at === 1, bytes })
   ask(store, part('one', 0, first))

@@ -21,8 +21,10 @@ test.each(Array.from({ length: SEEDS }, (_, at) => FIRST + at))('two never run i
   const any = (): string => MEMBERS[random(MEMBERS.length)] ?? ''
 
   const act = async (): Promise<void> => {
-    const [one, other] = [any(), any()]
-    const [keeper, target] = [keepers.get(one), keepers.get(other)]
+    const one = any()
+    const other = any()
+    const keeper = keepers.get(one)
+    const target = keepers.get(other)
     const dice = random(20)
     if (dice < 3 && one !== other) lab.network.cut(one, other)
     else if (dice < 7 && one !== other) lab.network.heal(one, other)

@@ -102,7 +102,8 @@ test('one that is to stop when it is cut off stops in time', async () => {
 
 test('what a dead node ran has ended when somebody says that it is dead, and can begin anew', async () => {
   const weather = await Weather.open()
-  const [a, b] = [weather.of('a'), weather.of('b')]
+  const a = weather.of('a')
+  const b = weather.of('b')
   await weather.run('c')
   await weather.run('a', 'given')
   await weather.until(a.transfer('given', 1, 'c'))
@@ -153,7 +154,8 @@ test('a grant that came before anybody waited for it is told at once, and only o
   await weather.until(weather.of('a').transfer('w', 1, 'b'))
   const { signal } = new AbortController()
   const options = { from: 'a', consent: async () => true, signal }
-  const [b, c] = [weather.of('b'), weather.of('c')]
+  const b = weather.of('b')
+  const c = weather.of('c')
   expect(await weather.until(b.awaitGrant('w', { ...options, afterEpoch: 1 }))).toMatchObject({ epoch: 2, owner: 'b' })
   void c.awaitGrant('w', { ...options, afterEpoch: 1 })
   await expect(c.awaitGrant('w', { ...options, afterEpoch: 1 })).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_EPOCH' })

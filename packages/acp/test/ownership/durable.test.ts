@@ -85,7 +85,8 @@ test('a store refuses durable workloads while a node with older software has a s
 })
 
 test('keepers are unreadable in a command of the first version, and are kept in snapshots', async () => {
-  const [machine, restored] = [new OwnershipMachine(), new OwnershipMachine()]
+  const machine = new OwnershipMachine()
+  const restored = new OwnershipMachine()
   const fields = { from: 'a', session: 1, subject: 'w', epoch: 0, object: '' }
   machine.apply({ index: 1, command: encodeCommand({ ...fields, what: 'begin' }) })
   const command = encodeCommand({ ...fields, what: 'create', keepers: ['a'] })

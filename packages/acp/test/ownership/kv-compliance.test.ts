@@ -72,7 +72,8 @@ async function wired(
 }
 
 test.runIf(isInstalled)('over etcd, a transfer whose answer was lost is settled by asking', async () => {
-  const [a, b] = [await wired('a', 'lost/'), await wired('b', 'lost/')]
+  const a = await wired('a', 'lost/')
+  const b = await wired('b', 'lost/')
   await a.ownership.activate(await a.ownership.create('w'))
   // Only the transfer writes a record, so this request's answer is lost.
   a.cable.lostAnswerTo = '"request_put"'
@@ -82,7 +83,8 @@ test.runIf(isInstalled)('over etcd, a transfer whose answer was lost is settled 
 })
 
 test.runIf(isInstalled)('over etcd, a dead node is buried by another, and a node that comes back ends what it ran', async () => {
-  const [a, b] = [await wired('a', 'dead/'), await wired('b', 'dead/')]
+  const a = await wired('a', 'dead/')
+  const b = await wired('b', 'dead/')
   const many = Array.from({ length: 100 }, (_, at) => `w${at}`)
   await Promise.all(many.map(async (workload) => b.ownership.activate(await b.ownership.create(workload))))
   await a.ownership.activate(await a.ownership.create('given'))
@@ -98,7 +100,8 @@ test.runIf(isInstalled)('over etcd, a dead node is buried by another, and a node
 })
 
 test.runIf(isInstalled)('over etcd, what a node said before it was declared dead is void', async () => {
-  const [a, b] = [await wired('a', 'void/'), await wired('b', 'void/')]
+  const a = await wired('a', 'void/')
+  const b = await wired('b', 'void/')
   const grant = await b.ownership.activate(await b.ownership.create('w'))
   await a.ownership.endEverythingOfDeadNode('b')
   await expect(b.ownership.transfer('w', grant.epoch, 'a')).rejects.toMatchObject({ code: 'ERR_OWNERSHIP_EPOCH' })

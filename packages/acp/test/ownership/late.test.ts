@@ -28,7 +28,8 @@ function openLog(): {
 
 test('a transfer that was given up on does not happen once the owner was told that it still owns', async () => {
   const { late, log, join } = openLog()
-  const [a, b] = [join('a'), join('b')]
+  const a = join('a')
+  const b = join('b')
   const grant = await a.activate(await a.create('w'))
   const abort = new AbortController()
   late.next = 1
@@ -118,7 +119,8 @@ test('two never run it, however late anything comes', async () => {
     const keepers = ['a', 'b', 'c'].map(employ)
     for (let step = 0; step < 100; step += 1) {
       const at = random(3)
-      const [keeper, target] = [keepers[at], keepers[random(3)]]
+      const keeper = keepers[at]
+      const target = keepers[random(3)]
       if (!keeper || !target) continue
       if (random(2) === 0) members.get(target.id)?.catchUp()
       const dice = random(12)

@@ -159,7 +159,8 @@ class Simulation {
   /** Lets some views fail, waits, and then measures how long a primary gets whose proposals do not arrive. */
   probeTimeouts(): void {
     const measure = (): number => {
-      const [{ nowMs }, { view }] = [this.#world, this.#checker]
+      const { nowMs } = this.#world
+      const { view } = this.#checker
       this.#group.loadRatio = 0.1
       this.#faults.mute(['pre-prepare'], this.#names)
       this.#await('the view does not change', () => this.#checker.view > view)

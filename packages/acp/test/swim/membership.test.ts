@@ -56,7 +56,9 @@ function setUp() {
 
 it.each([{}, { signer: undefined }])('finds everybody from one name, and spreads changes and notices (%o)', async (options) => {
   const { start } = setUp()
-  const [b, , c] = [start('b', options), start('a', options), start('c', { ...options, address: 'c:1', region: 'eu' })]
+  const b = start('b', options)
+  start('a', options)
+  const c = start('c', { ...options, address: 'c:1', region: 'eu' })
   using warn = vi.spyOn(process, 'emitWarning').mockReturnValue()
   b.onChange(() => {
     throw new Error('a faulty listener')
@@ -77,7 +79,8 @@ it.each([{}, { signer: undefined }])('finds everybody from one name, and spreads
 
 it('takes a member back that was cut off', async () => {
   const { start, network } = setUp()
-  const [a, b] = [start('a'), start('b')]
+  const a = start('a')
+  const b = start('b')
   const bothAre = (state: string) => eventually(() => expect({ ...statesAt(a), ...statesAt(b) }).toEqual({ a: state, b: state }))
   await bothAre('alive')
   network.cut('a', 'b')
@@ -88,7 +91,8 @@ it('takes a member back that was cut off', async () => {
 
 it('keeps fleets of different names apart, and tells both', async () => {
   const { start, problems } = setUp()
-  const [a, b] = [start('a'), start('b', { fleet: 'g' })]
+  const a = start('a')
+  const b = start('b', { fleet: 'g' })
   await eventually(() => expect(problems).toHaveLength(2))
   expect(problems[1]).toBe('b other-fleet: "a" belongs to the fleet "f" and this node to "g": fleets of different names never merge')
   expect([...a.members(), ...b.members()]).toEqual([])
@@ -96,7 +100,9 @@ it('keeps fleets of different names apart, and tells both', async () => {
 
 it('drops forged notices, invented members, claims for another fleet and those of excluded members', async () => {
   const { start, tell } = setUp()
-  const [a] = [start('a'), start('b'), start('c')]
+  const a = start('a')
+  start('b')
+  start('c')
   await eventually(() => expect(statesAt(a)).toEqual({ b: 'alive', c: 'alive' }))
   a.exclude('c')
   const notices: string[] = []
@@ -125,7 +131,8 @@ it('reports another process that keeps claiming its name', async () => {
 
 it('signs its claim again when its key was replaced, so that new members can verify it', async () => {
   const { start, keys } = setUp()
-  const [, b] = [start('a'), start('b')]
+  start('a')
+  const b = start('b')
   await eventually(() => expect(statesAt(b)).toEqual({ a: 'alive' }))
   keys.delete('a')
   const c = start('c')
@@ -158,7 +165,8 @@ it.each([-1e10, 1e10])('takes a member back whose clock has moved by %i ms acros
     membership.join('a')
     return { membership, transport }
   }
-  const [{ membership: a }, first] = [start('a', ''), start('b', 'old')]
+  const { membership: a } = start('a', '')
+  const first = start('b', 'old')
   await eventually(() => expect(statesAt(a)).toEqual({ b: 'alive' }))
   await first.membership.close()
   await eventually(() => expect(statesAt(a)).toEqual({ b: 'gone' }))

@@ -98,7 +98,8 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     [8, 1000],
   ])('mends a partition of %i members, listed for %i ms, and neither side doubts its own', (count, goneListedMs) => {
     const fleet = formed(16, { seed }, { goneListedMs })
-    const [few, rest] = [fleet.ids.slice(0, count), fleet.ids.slice(count)]
+    const few = fleet.ids.slice(0, count)
+    const rest = fleet.ids.slice(count)
     const suspects = fleet.sightings('suspect', (at, id) => few.includes(at) === few.includes(id))
     fleet.world.network.partition([few, rest])
     const state = goneListedMs === 1000 ? undefined : 'gone'
@@ -180,7 +181,9 @@ const LARGE = IS_WHOLE ? 1000 : 60
 
 it(`brings ${LARGE} members through loss, restarts, liars and a partition`, { timeout: 1_200_000 }, () => {
   const fleet = formed(LARGE, { network: { delayMs: exponential(30, 10), lossRatio: 0.05 } })
-  const [crashed, cutOff, liars] = [fleet.ids.slice(1, 6), fleet.ids.slice(-LARGE / 10), fleet.ids.slice(6, 9)]
+  const crashed = fleet.ids.slice(1, 6)
+  const cutOff = fleet.ids.slice(-LARGE / 10)
+  const liars = fleet.ids.slice(6, 9)
   const rest = fleet.without(...crashed, ...cutOff)
   const deaths = fleet.sightings('gone', (at, id) => rest.includes(id) && rest.includes(at))
   for (const id of crashed) fleet.at(id).node.crash()

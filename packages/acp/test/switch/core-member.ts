@@ -78,7 +78,8 @@ export class CoreMember {
 
   async start(): Promise<void> {
     const process = this.#process
-    const [machines, latest] = [new StateMachines(), this.epochs.get(this.latest)]
+    const machines = new StateMachines()
+    const latest = this.epochs.get(this.latest)
     await machines.mount(
       'machine',
       this.#life.checker.machine(this.id, () => process === this.#process),

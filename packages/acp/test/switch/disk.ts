@@ -66,7 +66,8 @@ export class Disk {
     return {
       ...wal,
       log: (id) => {
-        const [log, name] = [wal.log(id), nameOf(id)]
+        const log = wal.log(id)
+        const name = nameOf(id)
         return {
           recover: () => inOrder(async () => ({ ...(await log.recover()), ...this.#damage.get(name) })),
           write: (write) =>

@@ -162,7 +162,8 @@ export class DriverLife implements World {
   /** Proposes a command until it is answered, under the same id on whichever member. */
   async #command(choose: () => Seat): Promise<void> {
     const number = ++this.#commands
-    const [command, after] = [this.checker.commandOf(number), this.checker.answeredUpTo]
+    const command = this.checker.commandOf(number)
+    const after = this.checker.answeredUpTo
     await this.#until(`command ${number} is not answered`, async () => {
       const withinMs = this.#random.chance(0.2) ? 10 : TIMEOUT_MS
       const answer = await choose().call(withinMs, ({ log }, signal) => log.propose(command, { id: `${number}`, version: 1, signal }))

@@ -217,10 +217,8 @@ test('a batch of which any part did not get to the disk is absent from there on,
   const before = (await readFile(join(directory, segmentName(1)))).findLastIndex((byte) => byte !== 0) + 1
   await Promise.all(LOGS.map((id) => wal.log(id).write({ ballot: bytes('2'), entries: [entry(2), entry(3)] })))
   const segment = await readFile(join(directory, segmentName(1)))
-  const [old, written] = [
-    { ballot: '1', entries: texts([entry(1)]) },
-    { ballot: '2', entries: texts([entry(1), entry(2), entry(3)]) },
-  ]
+  const old = { ballot: '1', entries: texts([entry(1)]) }
+  const written = { ballot: '2', entries: texts([entry(1), entry(2), entry(3)]) }
   const found = new Set<string>()
   for (let at = Math.ceil(before / 8) * 8; at <= segment.findLastIndex((byte) => byte !== 0); at += 8) {
     const torn = Buffer.from(segment).fill(0, at, at + 8)

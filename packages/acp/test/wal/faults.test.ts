@@ -106,7 +106,8 @@ test('whichever step finds the disk full, nothing of a refused write stays, and 
       if (name !== 'close' && name !== 'remove' && ++steps >= failing && steps < failing + 3) throw fault('ENOSPC')
     })
     const wal = await openWal(directory, { segmentBytes: 4096, disk })
-    const [log, gone] = [wal.log(ORDERS), wal.log({ ...ORDERS, epoch: 2 })]
+    const log = wal.log(ORDERS)
+    const gone = wal.log({ ...ORDERS, epoch: 2 })
     await gone.write({ entries: [entry(1)] })
     steps = 0
     const kept: ReturnType<typeof entry>[] = []
@@ -150,7 +151,8 @@ test('a log opens on a full disk, and takes the little space that comes free', a
 test('a segment goes once every log has a snapshot beyond it', async () => {
   const directory = await emptyDirectory()
   await using wal = await openWal(directory, { segmentBytes: 4096 })
-  const [a, b] = [wal.log(ORDERS), wal.log({ ...ORDERS, epoch: 2 })]
+  const a = wal.log(ORDERS)
+  const b = wal.log({ ...ORDERS, epoch: 2 })
   await b.write({ entries: [entry(1)] })
   const segments = async (): Promise<number> => (await readdir(directory)).filter((name) => name.endsWith('.wal')).length
   for (let index = 1; index <= 20; index += 1) await a.write({ entries: [entry(index, 1, 'x'.repeat(1000))] })

@@ -61,7 +61,8 @@ export async function exchangeHellos(
     return received
   } catch (error) {
     socket.destroy()
-    const [code, where] = [codeOf(error), writeAddress(address)]
+    const code = codeOf(error)
+    const where = writeAddress(address)
     if (security.tls && code.startsWith('ERR_SSL')) throw tlsFailure(where, asError(error))
     if (code.startsWith('ERR_AMST') || code === 'ERR_UNKNOWN') throw error
     throw amstError('ERR_AMST_UNREACHABLE', `${where} broke off: ${messageOf(error)}`, { retryable: true, cause: error })

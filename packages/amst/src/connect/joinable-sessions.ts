@@ -34,7 +34,8 @@ export class JoinableSessions {
 
   /** Adds a session until it is over. */
   add(secret: Buffer, tag: Buffer, joinable: Joinable): void {
-    const [secretHex, tagHex] = [secret.toString('hex'), tag.toString('hex')]
+    const secretHex = secret.toString('hex')
+    const tagHex = tag.toString('hex')
     this.#bySecret.set(secretHex, joinable)
     this.#byTag.set(tagHex, joinable)
     void joinable.session.closed.then(() => {

@@ -67,7 +67,9 @@ export class Listener implements Server {
     this.nodeId = options.nodeId
     this.#options = options
     this.#hooks = hooks
-    const [limits, clock, logger] = [resolveLimits(options.limits), options.clock ?? systemClock, options.logger ?? silentLogger]
+    const limits = resolveLimits(options.limits)
+    const clock = options.clock ?? systemClock
+    const logger = options.logger ?? silentLogger
     const classes = resolveClasses(options.classes)
     this.#rate = hooks.sharedRate ?? new RateLimit(clock, options.rateBytesPerSecond)
     this.#instance = hooks.instance ?? randomBytes(16)

@@ -16,7 +16,8 @@ interface Plan {
 /** Races a direct address and two homes for 10 s. */
 async function run(...plans: [Plan, Plan, Plan]): Promise<{ outcome: unknown; log: string[]; sockets: Socket[] }> {
   const clock = new ManualClock(0)
-  const [log, sockets]: [string[], Socket[]] = [[], []]
+  const log: string[] = []
+  const sockets: Socket[] = []
   const routes = plans.map(
     ({ afterMs, refused }, index): Route => ({
       name: index === 0 ? 'direct' : `home ${index}`,

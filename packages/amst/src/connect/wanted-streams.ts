@@ -91,7 +91,8 @@ function deliveryMeter(session: TcpSession, clock: Clock): () => number | undefi
   }
   let last = look()
   return () => {
-    const [before, now] = [last, look()]
+    const before = last
+    const now = look()
     last = now
     const isWhole =
       before.objectsOpen > 0 &&

@@ -184,7 +184,8 @@ test('an address is used once it is validated; until then its messages are deliv
   const stray = wire.caller
   wire.callerAt = MOVED
   stray.send(encodeLabelled('x', new Uint8Array(100)))
-  const [, came] = [wire.carryOne(), wire.sent.shift()]
+  wire.carryOne()
+  const came = wire.sent.shift()
   expect(wire.heard.atListener).toHaveLength(1)
   expect(came?.to).toEqual(MOVED)
   // The token is returned from another address than the one it was sent to.

@@ -14,7 +14,8 @@ const AUTH_TAG_BYTES = 16
 /** How much longer a datagram is than its body. */
 export const SEAL_BYTES: number = HEAD_BYTES + AUTH_TAG_BYTES
 const CIPHER = 'aes-256-gcm'
-const [KEY_BYTES, IV_BYTES] = [32, 12]
+const KEY_BYTES = 32
+const IV_BYTES = 12
 /**
  * How many datagrams one key encrypts: 2^31 blocks of 16 bytes. The chance to tell their ciphertext from random data is then 2^-67 (RFC
  * 9001, B.1).

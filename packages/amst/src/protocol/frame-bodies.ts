@@ -27,7 +27,8 @@ const BLOCKS_MAX = 16_777_216
 export const BLOCKS_AHEAD = 262_144
 
 export function encodeOpenFrame(openFrame: OpenFrame): Buffer {
-  const [key, name] = [Buffer.from(openFrame.key), Buffer.from(openFrame.name)]
+  const key = Buffer.from(openFrame.key)
+  const name = Buffer.from(openFrame.name)
   const head = Buffer.alloc(OPENING_BYTES)
   head.writeUInt8(openFrame.className, 0)
   head.writeBigUInt64BE(openFrame.lengthBytes === undefined ? UNKNOWN_LENGTH : BigInt(openFrame.lengthBytes), 1)
@@ -123,7 +124,8 @@ export function decodeHave(body: Buffer): readonly HaveRange[] {
   const ranges: HaveRange[] = []
   let end = 0
   for (let offset = 0; offset + HAVE_BYTES <= body.byteLength; offset += HAVE_BYTES) {
-    const [first, count] = [body.readUInt32BE(offset), body.readUInt32BE(offset + 4)]
+    const first = body.readUInt32BE(offset)
+    const count = body.readUInt32BE(offset + 4)
     if (first < end) throw amstError('ERR_AMST_PROTOCOL', `the peer reported block ${first} twice`)
     ranges.push({ first, count, digest: Uint8Array.from(body.subarray(offset + 8, offset + HAVE_BYTES)) })
     end = first + count

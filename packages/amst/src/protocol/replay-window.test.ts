@@ -7,7 +7,8 @@ test('each number is accepted once, in any order within the window, and none fro
   const numbers = Array.from({ length: 5000 }, (_, at) => at + 1)
   for (let at = 0; at < numbers.length; at += 1) {
     const other = Math.min(numbers.length - 1, at + ((at * 7919) % 500))
-    const [a = 0, b = 0] = [numbers[at], numbers[other]]
+    const a = numbers[at] ?? 0
+    const b = numbers[other] ?? 0
     numbers[at] = b
     numbers[other] = a
   }

@@ -41,7 +41,8 @@ test('classes that always have data share by weight, to within a chunk of each, 
   fc.assert(
     fc.property(weights, several, fc.array(chunkBytes, { minLength: 1, maxLength: 50 }), (given, names, sizes) => {
       const shares = resolveClasses(given)
-      let [turn, excess] = [0, 0]
+      let turn = 0
+      let excess = 0
       const compare = (sent: ReadonlyMap<TrafficClass, number>): void => {
         for (const a of names) {
           for (const b of names) {
@@ -81,7 +82,8 @@ test('floors are kept whatever the weights are, and caps are never exceeded beyo
         ]),
       )
       const shares = resolveClasses(classes)
-      let [turn, excess] = [0, 0]
+      let turn = 0
+      let excess = 0
       const compare = (sent: ReadonlyMap<TrafficClass, number>, nowMs: number): void => {
         for (const name of TRAFFIC_CLASSES) {
           const most = (shares[name].capBytesPerSecond * (nowMs + BURST_MS)) / 1000 + CHUNK_BYTES
@@ -134,7 +136,8 @@ test('over any time a bucket gives at most its rate, one burst and one piece', (
   fc.assert(
     fc.property(fc.integer({ min: 1, max: 1e9 }), fc.array(step, { minLength: 1, maxLength: 200 }), (rate, steps) => {
       const bucket = new TokenBucket(rate, 0)
-      let [nowMs, taken] = [0, 0]
+      let nowMs = 0
+      let taken = 0
       for (const { afterMs, bytes } of steps) {
         nowMs += afterMs
         if (bucket.waitMs(nowMs) > 0) continue

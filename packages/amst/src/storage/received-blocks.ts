@@ -120,7 +120,8 @@ export class ReceivedBlocks {
 
   #grow(block: number): void {
     const blocks = Math.min(this.count, Math.max(block + 1, this.#states.length * 2))
-    const [states, digests] = [new Uint8Array(blocks), new Uint8Array(blocks * DIGEST_BYTES)]
+    const states = new Uint8Array(blocks)
+    const digests = new Uint8Array(blocks * DIGEST_BYTES)
     states.set(this.#states.subarray(0, blocks))
     digests.set(this.#digests.subarray(0, blocks * DIGEST_BYTES))
     this.#states = states

@@ -108,7 +108,8 @@ async function resume(arrival: Arrival, blocks: ReceivedBlocks, { target, mode, 
       return { lengthBytes, keptBytes: lengthBytes, isRepeat: true }
     }
     await verifying
-    const [ready, digest] = [partial, blocks.digest(hash)]
+    const ready = partial
+    const digest = blocks.digest(hash)
     await wrapSinkError(arrival, () => ready.commit(() => entry.becomesWhole(digest)))
     await wrapSinkError(arrival, () => entry.shorten(isPath ? [{ block: WHOLE, digest }] : recordsOf(blocks, digest)))
     // The object is stored. If the sender does not get this confirmation, it sends the object again and gets it then.

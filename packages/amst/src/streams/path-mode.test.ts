@@ -8,8 +8,10 @@ test.each([
   ['internet', 'datacenter', 'internet'],
   ['internet', 'hybrid', 'internet'],
 ] as const)('where one end says %s and the other %s, it is %s at both', (one, other, agreed) => {
-  const [a, b] = [new AgreedMode(), new AgreedMode()]
-  const [ofA, ofB] = [a.setLocal(one), b.setLocal(other)]
+  const a = new AgreedMode()
+  const b = new AgreedMode()
+  const ofA = a.setLocal(one)
+  const ofB = b.setLocal(other)
   if (ofA) b.setRemote(ofA)
   if (ofB) a.setRemote(ofB)
   expect([a.mode, b.mode]).toEqual([agreed, agreed])

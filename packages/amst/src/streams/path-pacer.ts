@@ -62,7 +62,8 @@ class PathPacer {
     const all = streams()
     const wide = all.filter((stream) => stream.congestion.isWideArea)
     const samples = all.flatMap((stream) => stream.pathSample() ?? [])
-    const [rttMs, minRttMs] = [Math.min(...samples.map((one) => one.rttMs)), Math.min(...samples.map((one) => one.minRttMs))]
+    const rttMs = Math.min(...samples.map((one) => one.rttMs))
+    const minRttMs = Math.min(...samples.map((one) => one.minRttMs))
     if (wide.length > 0 && this.#timer && samples.every(({ notSentBytes }) => notSentBytes === 0)) starved(timeMs - this.#steppedMs)
     this.#steppedMs = timeMs
     const [first] = all

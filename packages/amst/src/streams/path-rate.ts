@@ -200,7 +200,8 @@ export class PathRate {
         return first ? sumOf(ratesBetween(first, last)) : 0
       }),
     )
-    const [first, last] = [this.#ticks[0], this.#ticks.at(-1)]
+    const first = this.#ticks[0]
+    const last = this.#ticks.at(-1)
     const rates = first && last ? ratesBetween(first, last) : []
     const sum = sumOf(rates)
     if (sum > 0) this.#keep(rates.map(([serial, rate]) => [serial, (rate * best) / sum] as const))

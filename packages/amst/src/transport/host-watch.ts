@@ -16,7 +16,8 @@ export function watchHost(clock: Clock, changed: (lostHosts: readonly string[]) 
   const look = () => ({ hosts: ownHosts(), wallMs: clock.nowMs(), monotonicMs: clock.monotonicMs() })
   let last = look()
   return every(clock, LOOK_MS, () => {
-    const [before, now] = [last, look()]
+    const before = last
+    const now = look()
     last = now
     const lost = before.hosts.filter((host) => !now.hosts.includes(host))
     const hasSlept = Math.max(now.wallMs - before.wallMs, now.monotonicMs - before.monotonicMs) > LOOK_MS + SLEEP_MS

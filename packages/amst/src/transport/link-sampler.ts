@@ -55,7 +55,11 @@ export class LinkSampler {
       [...now.values()].some(({ notSentBytes }) => notSentBytes > 0)
     this.#lastObjectsSent = objectsSent
     if (now.size === 0) return
-    let [acked, sent, resent, cwndBytes, minRttMs] = [direct, 0, 0, 0, Number.POSITIVE_INFINITY]
+    let acked = direct
+    let sent = 0
+    let resent = 0
+    let cwndBytes = 0
+    let minRttMs = Number.POSITIVE_INFINITY
     const limits = { busyMs: 0, receiverMs: 0, senderMs: 0 }
     for (const [stream, info] of now) {
       const past = before.get(stream)

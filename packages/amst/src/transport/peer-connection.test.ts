@@ -9,7 +9,8 @@ import { PeerDialer } from './peer-dialer.ts'
 
 /** Sends one message to a peer whose handshakes all fail. @returns when each was made, and on which route. */
 async function handshakesFor(expiresAtMs: number, code: AmstErrorCode, names = ['direct']): Promise<{ atMs: number; host: string }[]> {
-  const [clock, logger] = [new ManualClock(0), silentLogger]
+  const clock = new ManualClock(0)
+  const logger = silentLogger
   const handshakes: { atMs: number; host: string }[] = []
   const routes = names.map(
     (host): Route => ({ name: host, isRelayed: false, connect: async () => ({ socket: new Socket(), address: { host, port: 1 } }) }),

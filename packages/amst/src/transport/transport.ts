@@ -164,7 +164,8 @@ class SessionTransport implements AmstTransport {
               : this.#links.get(peer.nodeId)?.admit(instance, previous),
           opened: (opened) => this.#link(opened.session.peer.nodeId).adopt(opened),
           unhandled: (peer, instance) => {
-            const [link, receive] = [this.#link(peer.nodeId), this.#deliver(peer)]
+            const link = this.#link(peer.nodeId)
+            const receive = this.#deliver(peer)
             return (channel, payload) => {
               if (!link.isRival(instance)) receive(channel, payload)
             }

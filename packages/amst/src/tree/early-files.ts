@@ -52,7 +52,9 @@ export class EarlyFiles {
     const { mode, streams } = session.stats()
     if (mode !== 'internet' && !streams.some(({ minRttMs = 0 }) => minRttMs >= LONG_RTT_MS)) return
     let entries: number[] = []
-    let [next, packBytes, leftBytes] = [0, 0, AHEAD_BYTES]
+    let next = 0
+    let packBytes = 0
+    let leftBytes = AHEAD_BYTES
     while (leftBytes > 0 && !isAnswered() && !signal.aborted) {
       const isLast = isListed()
       for (const [entry, { stats }] of listed) {

@@ -148,7 +148,9 @@ export class OutgoingFiles {
     const neededBytes = wanted.reduce((sum, { sizeBytes }) => sum + PACKED_HEAD_BYTES + STATE_BYTES + sizeBytes, 0)
     const found = this.#free.findIndex(({ byteLength }) => byteLength >= neededBytes)
     const memory = this.#free.splice(found, found < 0 ? 0 : 1)[0] ?? Buffer.allocUnsafeSlow(neededBytes)
-    const [read, answered, words]: [MissingFile[], MissingFile[], Buffer[]] = [[], [], []]
+    const read: MissingFile[] = []
+    const answered: MissingFile[] = []
+    const words: Buffer[] = []
     let filled = 0
     for (const one of wanted) {
       if (turn.isOver) await turn.pass()

@@ -31,7 +31,8 @@ describe.each([
     const server = await listening({ limits: IMPATIENT })
     for (let cut = 0; cut < stream.byteLength; cut += 1) {
       const result = taken(server)
-      const [other, socket] = [await dialled(server.address), await dialled(server.address)]
+      const other = await dialled(server.address)
+      const socket = await dialled(server.address)
       other.end(CHUNKS[0] ?? '')
       await new Promise<void>((resolve) => socket.write(stream.subarray(0, cut), () => resolve()))
       leave(socket)
@@ -129,7 +130,8 @@ test('a connection that breaks after all bytes came ends nothing else: the trans
     final: (done) => void (store = done),
   })
   const saved = firstOf(server).then((transfer) => transfer.saveTo(sink))
-  const [socket, other] = [await dialled(server.address), await dialled(server.address)]
+  const socket = await dialled(server.address)
+  const other = await dialled(server.address)
   socket.write(Buffer.concat(CHUNKS.slice(0, 2)))
   other.end(CHUNKS[2] ?? '')
   await until(() => sink.writableEnded)
@@ -192,12 +194,14 @@ test('a slow sender is given up, however often it brings a byte, and one that br
 
 test('silent connections are cut after a timeout, unless their sender has a transfer under way', async () => {
   const server = await listening({ limits: SHORT })
-  const [silent, half] = [await dialled(server.address), await dialled(server.address)]
+  const silent = await dialled(server.address)
+  const half = await dialled(server.address)
   half.write(CHUNKS[0]?.subarray(0, 15) ?? '')
   expect(await Promise.all([endOf(silent), endOf(half)])).toEqual(['reset', 'reset'])
   expect(server.stats().connectionsRefused).toBe(2)
   const result = taken(server)
-  const [one, two] = [await dialled(server.address), await dialled(server.address)]
+  const one = await dialled(server.address)
+  const two = await dialled(server.address)
   one.write(CHUNKS[0] ?? '')
   await new Promise((resolve) => setTimeout(resolve, 3 * SHORT.handshakeTimeoutMs))
   two.write(Buffer.concat(CHUNKS.slice(1)))
@@ -229,7 +233,8 @@ test('an announced length takes no memory, and unread transfers stop their sende
 test('connections, those of one address, and transfers are bounded', async () => {
   const server = await listening({ limits: { connections: 3, connectionsPerAddress: 2, transfers: 1 } })
   const from = (localAddress: string): TcpNetConnectOpts => ({ ...server.address, localAddress })
-  const [one, two] = [await dialled(from('127.0.0.1')), await dialled(from('127.0.0.1'))]
+  const one = await dialled(from('127.0.0.1'))
+  const two = await dialled(from('127.0.0.1'))
   expect(await refused(from('127.0.0.1'))).toBe('reset')
   const three = await dialled(from('127.0.0.2'))
   expect(await refused(from('127.0.0.3'))).toBe('reset')

@@ -84,7 +84,8 @@ test('a connection may be silent for long between two objects', async () => {
   const server = await listening({ limits: { handshakeTimeoutMs: 30, closeTimeoutMs: 30 } })
   const taken = takeAll(server)
   const sender = await V1Sender.connect(server.address, 4)
-  const [one, two] = [randomBytes(50_000), randomBytes(50_000)]
+  const one = randomBytes(50_000)
+  const two = randomBytes(50_000)
   await sender.send(one, CHUNK_BYTES)
   await until(() => server.stats().transfersStored === 1)
   await new Promise((resolve) => setTimeout(resolve, 200))
@@ -104,7 +105,8 @@ test.each([
   async (connections, chunks) => {
     const server = await listening()
     const taken = takeAll(server)
-    const [old, changed] = [randomBytes(100_000), randomBytes(100_000)]
+    const old = randomBytes(100_000)
+    const changed = randomBytes(100_000)
     const dying = await V1Sender.connect(server.address, connections, IN_TURN)
     await until(() => server.stats().connections === connections)
     await dying.send(old, CHUNK_BYTES, chunks)
@@ -122,7 +124,8 @@ test.each([
 
 test('the object of a dead sender fails, and the next one, which has waited unread, is stored', async () => {
   const server = await listening()
-  const [old, changed] = [randomBytes(100_000), randomBytes(100_000)]
+  const old = randomBytes(100_000)
+  const changed = randomBytes(100_000)
   const dying = await V1Sender.connect(server.address, 4, IN_TURN)
   await dying.send(old, CHUNK_BYTES, 9)
   const broken = await firstOf(server)

@@ -98,7 +98,8 @@ test.each([
 
 test('progress is told at both ends, up to the last byte', async () => {
   const server = await listening()
-  const [sent, saved]: [V1Progress[], V1Progress[]] = [[], []]
+  const sent: V1Progress[] = []
+  const saved: V1Progress[] = []
   await Promise.all([
     sendV1(server.address, BYTES, { plaintext: true, onProgress: (progress) => sent.push(progress) }),
     firstOf(server).then((transfer) => transfer.bytes({ onProgress: (progress) => saved.push(progress) })),
@@ -110,7 +111,8 @@ test('progress is told at both ends, up to the last byte', async () => {
 })
 
 test('v1 and v3 peers are served by one process at the same time', async () => {
-  const [v1, v3] = [await listening(), await listen({ nodeId: 'b', plaintext: true })]
+  const v1 = await listening()
+  const v3 = await listen({ nodeId: 'b', plaintext: true })
   onTestFinished(() => v3.close())
   const others = [randomBytes(5_000_000), randomBytes(5_000_000)] as const
   const session = await connect(v3.address, { nodeId: 'a', plaintext: true })
@@ -136,7 +138,8 @@ test('v1 and v3 peers are served by one process at the same time', async () => {
 })
 
 test('neither port accepts the other protocol', async () => {
-  const [v1, v3] = [await listening(), await listen({ nodeId: 'b', plaintext: true })]
+  const v1 = await listening()
+  const v3 = await listen({ nodeId: 'b', plaintext: true })
   onTestFinished(() => v3.destroy())
   await expect(connect(v1.address, { nodeId: 'a', plaintext: true })).rejects.toMatchObject({
     code: expect.stringMatching(/^ERR_AMST_(HANDSHAKE|UNREACHABLE)$/),

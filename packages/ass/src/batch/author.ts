@@ -45,7 +45,9 @@ export function decodeIntroduction(bytes: Uint8Array): Introduction {
   const reader = readerOf(bytes)
   if (reader.u8() !== RECORD.introduction) throw reader.error('it is not an introduction')
   reader.take(KEY_BYTES)
-  const [since, fleet, node] = [reader.varint(), readName(reader), readName(reader)]
+  const since = reader.varint()
+  const fleet = readName(reader)
+  const node = readName(reader)
   if (reader.leftBytes > MAX_ENDORSEMENT_BYTES) throw reader.error(`its endorsement is past ${MAX_ENDORSEMENT_BYTES} bytes`)
   const author = hash('sha256', bytes.subarray(0, reader.offset)).slice(0, 2 * AUTHOR_BYTES)
   return { author, fleet, node, since, bytes, claimBytes: reader.offset }

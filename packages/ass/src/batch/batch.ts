@@ -46,7 +46,9 @@ export function decodeBatch(bytes: Uint8Array): Batch {
   const sequence = reader.varint()
   if (sequence === 0) throw reader.error('its sequence number is 0')
   const previous = sequence === 1 ? '' : reader.hex(DIGEST_BYTES)
-  const [stamp, writes, flags] = [reader.varint(), reader.varint(), reader.u8()]
+  const stamp = reader.varint()
+  const writes = reader.varint()
+  const flags = reader.u8()
   if (flags > (OPENS | CLOSES)) throw reader.error(`its flags ${flags} are unknown`)
   reader.take(SIGNATURE_BYTES)
   return {

@@ -24,7 +24,8 @@ export function verifyProof(bytes: Uint8Array): Introduction {
     if (batch.author !== introduction.author) throw reader.error('a header of the proof has another author')
     return { ...batch, id: idOf(batch, reader.take(DIGEST_BYTES)) }
   }
-  const [first, second] = [readHeader(), readHeader()]
+  const first = readHeader()
+  const second = readHeader()
   reader.end()
   const contradicts =
     first.sequence === second.sequence ? first.id !== second.id : first.sequence + 1 === second.sequence && first.id !== second.previous

@@ -129,7 +129,8 @@ export class ConvertedTexts {
       let oldCount = 0
       const oldLength = Array.from(conversion?.old ?? '').length
       for (const [at, { obj, elemId = '', insert, value = '' }] of unpackChange(bytes).ops.entries()) {
-        const [id, before] = [`${startOp + at}@${actor}`, byId.get(elemId)]
+        const id = `${startOp + at}@${actor}`
+        const before = byId.get(elemId)
         if (!texts.includes(obj) || before === undefined) continue
         if (!insert) {
           before.isDeleted = true
@@ -148,7 +149,8 @@ export class ConvertedTexts {
     const visible: VisibleCharacter[] = []
     const lengths = new Map<string, number>()
     for (let stack = [head], next = stack.pop(); next !== undefined; next = stack.pop()) {
-      const [{ value }, text = ''] = [next, next.texts.at(-1)]
+      const { value } = next
+      const text = next.texts.at(-1) ?? ''
       if (!next.isDeleted) visible.push({ value, text, index: lengths.get(text) ?? 0 })
       for (const each of next.texts) lengths.set(each, (lengths.get(each) ?? 0) + value.length)
       for (const follower of next.followers.toSorted(byAge)) stack.push(follower)
@@ -172,7 +174,8 @@ function differences(
     doc.updateText(text, value)
     const binary = doc.commit() ? doc.getLastLocalChange() : null
     const { ops = [], startOp = 0 } = binary ? Automerge.decodeChange(binary) : {}
-    const [deleted, inserted] = [new Set<number>(), new Map<number, string>()]
+    const deleted = new Set<number>()
+    const inserted = new Map<number, string>()
     // The text is operation 1, and its characters follow. A new character stands where the one before it does.
     const places = new Map<number, number>()
     for (const [at, operation] of ops.entries()) {

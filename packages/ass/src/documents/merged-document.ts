@@ -148,7 +148,8 @@ function tryOnCopy(changes: readonly Candidate[], base?: Doc): Doc | undefined {
 }
 
 function firstThatFails(changes: readonly Candidate[]): Candidate {
-  let [good, bad] = [0, changes.length]
+  let good = 0
+  let bad = changes.length
   while (bad - good > 1) {
     const middle = (good + bad) >> 1
     const doc = tryOnCopy(changes.slice(0, middle))

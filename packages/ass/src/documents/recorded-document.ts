@@ -60,7 +60,8 @@ export class RecordedDocument {
     if (Array.isArray(content)) return this.#catchUpList(object, [...content], Array.isArray(draft) ? draft.map(this.#unwrap) : [])
     for (const key of content.keys()) if (!Object.hasOwn(draft, key)) this.delete(object, key)
     for (const [key, item] of Object.entries(draft)) {
-      const [old, value] = [content.get(key), this.#unwrap(item)]
+      const old = content.get(key)
+      const value = this.#unwrap(item)
       if (old === value || this.isRearranged(old, value)) this.catchUp(old, value)
       else {
         this.put(object, key, value)
@@ -76,7 +77,8 @@ export class RecordedDocument {
   }
 
   #catchUpList(list: unknown, old: readonly unknown[], items: readonly unknown[]): void {
-    let [from, to] = [0, 0]
+    let from = 0
+    let to = 0
     for (const [keptFrom, keptTo] of [...keptItems(old, items), [old.length, items.length] as const]) {
       if (keptFrom > from || keptTo > to) this.splice(list, to, keptFrom - from, items.slice(to, keptTo))
       from = keptFrom + 1
@@ -122,7 +124,10 @@ function indexesOf(item: unknown, list: readonly unknown[]): number[] {
 /** Pairs the old and new indexes of items that stay: the common end, and before it always the nearest equal pair. */
 function keptItems(old: readonly unknown[], list: readonly unknown[]): readonly (readonly [number, number])[] {
   const kept: [number, number][] = []
-  let [from, to, oldEnd, end] = [0, 0, old.length, list.length]
+  let from = 0
+  let to = 0
+  let oldEnd = old.length
+  let end = list.length
   while (from < oldEnd && to < end && old[from] === list[to]) kept.push([from++, to++])
   while (from < oldEnd && to < end && old[oldEnd - 1] === list[end - 1]) [oldEnd, end] = [oldEnd - 1, end - 1]
   while (from < oldEnd && to < end) {

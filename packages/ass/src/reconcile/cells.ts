@@ -21,7 +21,8 @@ export function decodeDifference(own: KeyedSet, theirs: readonly number[]): Set<
   const found = new Set<number>()
   const candidates = Array.from({ length: count }, (_, cell) => cell)
   for (let cell = candidates.pop(); cell !== undefined; cell = candidates.pop()) {
-    const [high, low] = [words[2 * cell] ?? 0, words[2 * cell + 1] ?? 0]
+    const high = words[2 * cell] ?? 0
+    const low = words[2 * cell + 1] ?? 0
     if (low !== secondWord(high, low >>> 24)) continue
     const fingerprint = high * 256 + (low >>> 24)
     // Crafted cells could be peeled for ever. Honest ones give each fingerprint once, and at most one per cell.

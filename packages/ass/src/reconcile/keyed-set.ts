@@ -44,7 +44,8 @@ export class KeyedSet {
 
   /** The XOR of the last 8 bytes of the tags. They are no part of the fingerprints, so the sum reveals a collision of those. */
   sum(): bigint {
-    let [high, low] = [0, 0]
+    let high = 0
+    let low = 0
     for (let index = 0; index < this.items.length; index++) {
       high ^= this.#tags.getInt32(index * BLOCK_BYTES + 8)
       low ^= this.#tags.getInt32(index * BLOCK_BYTES + 12)

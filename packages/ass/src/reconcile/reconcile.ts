@@ -42,7 +42,8 @@ export function* reconcile(items: readonly Item[], seed: Uint8Array): Exchange<D
     if (method === 'cells') branches = yield* searchCells(own, estimate)
     if (method === 'trie') branches = yield* searchTrie(own, summary.count)
     if (branches === undefined) continue
-    const [differing, prefixOf] = [new Set(branches.prefixes), prefixAt(branches.depth)]
+    const differing = new Set(branches.prefixes)
+    const prefixOf = prefixAt(branches.depth)
     const wanted = new Set(differing)
     const ours = items.filter((_, index) => {
       if (method === 'cells') wanted.delete(own.fingerprint(index))
@@ -70,7 +71,8 @@ function* searchCells(own: KeyedSet, estimate: number): Exchange<Branches> {
 
 /** Descends until a node has at most four of the peer's items on average. */
 function* searchTrie(own: KeyedSet, count: number): Exchange<Branches> {
-  let [depth, prefixes] = [0, [0]]
+  let depth = 0
+  let prefixes = [0]
   for (; 4 * 16 ** depth < count; depth++) {
     const children: number[] = []
     for (const parents of piecesOf(prefixes, MAX_PARENTS)) {

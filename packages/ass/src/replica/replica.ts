@@ -287,7 +287,8 @@ export class Replica {
   }
 
   #checkRoom(writes: readonly Write[], mayExceed: boolean): void {
-    let [addedBytes, freedBytes] = [0, 0]
+    let addedBytes = 0
+    let freedBytes = 0
     for (const write of writes) {
       const old = this.#table.cell(write, this.node)
       addedBytes += costBytesOf(write, write)

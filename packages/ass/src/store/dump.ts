@@ -59,7 +59,9 @@ export async function loadState(parts: DumpParts, dump: Uint8Array, signal: Abor
 
 function* entriesIn(dump: Uint8Array) {
   for (const reader = readerOf(dump); !reader.isAtEnd; ) {
-    const [type, name, key] = [TYPES[reader.u8()], reader.utf8(reader.varint()), reader.utf8(reader.varint())]
+    const type = TYPES[reader.u8()]
+    const name = reader.utf8(reader.varint())
+    const key = reader.utf8(reader.varint())
     const bytes = reader.take(reader.varint())
     if (type === undefined) throw reader.error('this version does not know the type of a value')
     yield { type, name, key, bytes, id: JSON.stringify([type, name, key, hash('sha256', bytes)]) }

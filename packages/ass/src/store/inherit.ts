@@ -8,10 +8,12 @@ import { rulesOf } from './maps.js'
  * out: this node cannot write in their names.
  */
 export function inherit(from: Replica, to: Replica): void {
-  const [formerCopies, copies] = [new StrongCopies(from), new StrongCopies(to)]
+  const formerCopies = new StrongCopies(from)
+  const copies = new StrongCopies(to)
   for (const space of from.spaces()) {
     if (space.owner !== undefined && space.owner !== to.node) continue
-    const [map, strongMap] = [nameOf('map', space), nameOf('strong', space)]
+    const map = nameOf('map', space)
+    const strongMap = nameOf('strong', space)
     for (const key of from.keys(space)) {
       if (strongMap !== undefined) {
         const { entry, rank } = formerCopies.get(strongMap, key)

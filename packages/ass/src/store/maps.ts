@@ -69,7 +69,8 @@ export class Maps {
 
   /** The keys that have a value, and some that are deleted, sorted. */
   #writtenKeys(map: string): string[] {
-    const [space, { replica }] = [spaceOf('map', map), this.#store]
+    const space = spaceOf('map', map)
+    const { replica } = this.#store
     const others = [...this.#strongKeys(map)].filter((key) => !replica.has(space, key))
     return others.length === 0 ? replica.keys(space) : replica.keys(space).concat(others).sort()
   }
@@ -81,7 +82,8 @@ export class Maps {
 
   /** Takes time only for the keys that were written through the log. */
   size(map: string): number {
-    const [space, { replica }] = [spaceOf('map', map), this.#store]
+    const space = spaceOf('map', map)
+    const { replica } = this.#store
     let size = replica.size(space)
     for (const key of this.#strongKeys(map)) size += Number(this.has(map, key)) - Number(replica.has(space, key))
     return size
@@ -89,8 +91,10 @@ export class Maps {
 
   /** Reads many keys at once, since the rules and the strong keys then have to be looked up only once. */
   entries(map: string, read: 'get' | 'getConfirmed'): [string, unknown][] {
-    const [space, { replica }] = [spaceOf('map', map), this.#store]
-    const [strong, rules] = [this.#strongKeys(map), rulesOf(replica, map)]
+    const space = spaceOf('map', map)
+    const { replica } = this.#store
+    const strong = this.#strongKeys(map)
+    const rules = rulesOf(replica, map)
     return this.#writtenKeys(map)
       .map((key): [string, unknown] => [key, strong.has(key) ? this[read](map, key) : replica.get(space, key, rules)])
       .filter(([, value]) => value !== undefined)

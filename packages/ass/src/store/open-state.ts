@@ -40,7 +40,8 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
         reportThrown(logger, { fleet, error }, `${name} has thrown`)
       }
     }
-  const [onExcluded, onSuspicion] = [guarded('onExcluded', options.onExcluded), guarded('onSuspicion', options.onSuspicion)]
+  const onExcluded = guarded('onExcluded', options.onExcluded)
+  const onSuspicion = guarded('onSuspicion', options.onSuspicion)
   const ahead = new Set<NodeId>()
   const onAhead = (node: NodeId, leadMs: number): void => {
     if (ahead.has(node)) return

@@ -93,7 +93,9 @@ export class MapMachine implements StateMachine {
 
   async restore(snapshot: AsyncIterable<Uint8Array>): Promise<void> {
     const from = readerOf(await buffer(snapshot))
-    const [knownRank, rank, entries] = [this.#rank, from.varint(), readWrites(from)]
+    const knownRank = this.#rank
+    const rank = from.varint()
+    const entries = readWrites(from)
     const known = this.#entries()
     this.#maps.clear()
     this.#bytes = 0

@@ -44,7 +44,8 @@ export class StrongCopies {
 
   /** Removes the copies of a key that the log has forgotten, and the eventual value that its last strong write has replaced. */
   forget(map: string, key: string, { rank, timeMs }: StrongEntry): void {
-    const [copy, values] = [this.get(map, key), spaceOf('map', map)]
+    const copy = this.get(map, key)
+    const values = spaceOf('map', map)
     // A log that is applied again after a restart finds the key written anew.
     if (copy.rank > rank || (copy.rank === rank && copy.entry === undefined)) return
     if (this.#replica.versions(values, key).every((version) => version.timeMs <= timeMs)) this.#replica.delete(values, key)

@@ -157,7 +157,8 @@ test.each<(draft: Json) => unknown>([
   (draft) => [(draft.n = Number.NaN), (draft.n = 1), (draft.jobs[4] = 4), (draft.jobs[3] = undefined), draft.jobs.splice(-2, 1)],
   (draft) => [(draft.fixed = Object.freeze({ inner: {} })), (draft.fixed.inner.n = 1)],
   (draft) => {
-    const [job, list] = [{ id: 4 }, [1]]
+    const job = { id: 4 }
+    const list = [1]
     draft.jobs.push(job, list)
     job.id = draft.jobs.indexOf(job)
     list.push(2, 3)
@@ -176,7 +177,8 @@ test.each<(draft: Json) => unknown>([
 })
 
 test('strings that are too long for a text are stored whole, and the short ones beside them still merge', () => {
-  const [ann, bob] = [new Node('ann'), new Node('bob')]
+  const ann = new Node('ann')
+  const bob = new Node('bob')
   const long = 'x'.repeat(100_000)
   ann.change((draft) => Object.assign(draft, { long, short: 'b' }))
   bob.merge(ann)
@@ -220,7 +222,8 @@ test.each(Array.from({ length: LIVES }, (_, life) => SEED + life))(
     // Insertions at one place may come in either order, so each character is used once and the sets are compared.
     const sorted = (text: string): string => Array.from(text).sort().join('')
     for (let step = 0; step < 30; step++) {
-      const [pair, other] = [pairs[step % 3], pairs[below(3)]]
+      const pair = pairs[step % 3]
+      const other = pairs[below(3)]
       if (pair === undefined || other === undefined) throw new RangeError('there are three nodes')
       if (step > 2 && pair !== other && below(2) === 0) {
         pair.ours.merge(other.ours)

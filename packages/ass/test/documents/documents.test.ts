@@ -40,10 +40,12 @@ function start(author: string, limits?: DocumentLimits) {
   return { documents, log, listeners, disk, receive, open: (name: string) => documents.open<Rules>(name) }
 }
 
-const [a, b] = [start('a'), start('b')]
+const a = start('a')
+const b = start('b')
 
 test('concurrent edits of lists, their items and texts are all kept, and an assigned string stays whole', async () => {
-  const [ours, theirs] = [a.open('rules'), b.open('rules')]
+  const ours = a.open('rules')
+  const theirs = b.open('rules')
   await ours.change((draft) => Object.assign(draft, { title: 'old', other: 1, rules: ['x', 'y', 'z'].map((name) => ({ name, limit: 1 })) }))
   await ours.editText('notes', () => 'be kind')
   b.receive(a.log)

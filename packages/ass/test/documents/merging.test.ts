@@ -86,7 +86,8 @@ test.each<[string, () => AuthoredChange, string]>([
 })
 
 test('of two changes with one actor and sequence number, all replicas keep the same, and name what built on the other', () => {
-  const [left, right] = [write('eve', [set('side', 'left')], BASE), write('eve', [set('side', 'right')], BASE)]
+  const left = write('eve', [set('side', 'left')], BASE)
+  const right = write('eve', [set('side', 'right')], BASE)
   const { value, reasons } = merge(BASE, left, write('bob', [set('saw', 'left')], left), right, write('cy', [set('saw', 'right')], right))
   expect(['left', 'right'].map((side) => ({ list: ['x'], text: 't', side, saw: side }))).toContainEqual(value)
   expect(reasons).toEqual([expect.stringContaining('same sequence number'), expect.stringContaining('missing or refused')])

@@ -35,7 +35,8 @@ describe('forgery', () => {
   })
 
   it("lets nobody write a node's own entries, or replace its batches", () => {
-    const [owner, space] = [honest('a'), { name: 'load', owner: 'a' }]
+    const owner = honest('a')
+    const space = { name: 'load', owner: 'a' }
     owner.set(space, 'cpu', 1)
     const stamp = STAMP + 99
     const late = liarOf('liar', stamp)
@@ -54,7 +55,8 @@ describe('equivocation', () => {
     ['a link to another batch', first, liar.sign([], after(twin))],
     ['a batch that a held one does not link to', liar.sign([], { ...after(twin), opensCheckpoint: true }), first],
   ])('is proved by %s, also to a stranger and after a restart', (_, held, other) => {
-    const [witness, stranger] = [honest('a', [held]), replicaOf('b')]
+    const witness = honest('a', [held])
+    const stranger = replicaOf('b')
     expect(witness.receive(other.bytes).status).toBe('convicted')
     send(witness, stranger)
     const restarted = restored('b', stranger.snapshot())
@@ -63,7 +65,8 @@ describe('equivocation', () => {
   })
 
   it('leaves honest replicas equal, and brings back nothing that one of them has deleted', () => {
-    const [a, b] = [honest('a'), honest('b')]
+    const a = honest('a')
+    const b = honest('b')
     for (const key of ['kept', 'deleted']) a.set(MAP, key, 'honest')
     send(a, b)
     const changes = { stamp: STAMP + 99, context: new Map([['a', STAMP + 98]]) }
@@ -99,7 +102,8 @@ describe('equivocation', () => {
 
   it('survives one dot with two values', () => {
     const other = liarOf()
-    const [a, b] = [honest('a', [first]), restored('b', [other.claim.bytes, other.sign([writeOf('k', 'two')]).bytes])]
+    const a = honest('a', [first])
+    const b = restored('b', [other.claim.bytes, other.sign([writeOf('k', 'two')]).bytes])
     exchange(a, b)
     expect(contentOf(a)).toEqual(contentOf(b))
   })
@@ -108,7 +112,8 @@ describe('equivocation', () => {
     const later = liarOf('liar', 2)
     const hidden = later.sign([], { opensCheckpoint: true }, new Map([[liar.claim.author, 1]]))
     const shown = later.sign([], { ...after(hidden), opensCheckpoint: true }, new Map())
-    const [a, b] = [honest('a', [first, liar.sign([writeOf('tail', 1)], after(first))]), honest('b', [first])]
+    const a = honest('a', [first, liar.sign([writeOf('tail', 1)], after(first))])
+    const b = honest('b', [first])
     for (const { bytes } of [later.claim, hidden, shown]) a.receive(bytes)
     exchange(a, b)
     expect([contentOf(a), idsOf(a)]).toEqual([contentOf(b), idsOf(b)])

@@ -32,7 +32,8 @@ function outcomesOf(original: Uint8Array, check: (bytes: Uint8Array) => string):
   for (let done = 0; done < MUTANTS; ) {
     const bytes = [...original]
     for (let edits = 1 + below(3); edits > 0; edits -= 1) {
-      const [at, kind] = [below(bytes.length), below(8)]
+      const at = below(bytes.length)
+      const kind = below(8)
       if (kind === 0) bytes.length = at
       else if (kind < 4) bytes.splice(at, below(4), ...Array.from({ length: below(9) }, () => (kind === 1 ? 255 : below(256))))
       else bytes[at] = (bytes[at] ?? 0) ^ (1 << below(8))

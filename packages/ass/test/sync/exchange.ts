@@ -14,7 +14,8 @@ export function exchange(
   alter: (answer: Answer, query: Query) => Answer = (answer) => answer,
 ): { difference: Difference | undefined; bytes: number; roundTrips: number } {
   const codec = new MessageCodec('fleet')
-  let [bytes, roundTrips] = [0, 0]
+  let bytes = 0
+  let roundTrips = 0
   const carry = <Sent extends Message>(message: Sent): Sent => {
     const encoded = codec.encode(message)
     bytes += encoded.length

@@ -63,7 +63,9 @@ test('a node that is alone flushes to its own disk, and later members get its wr
 
 test('many flushes share a batch, which may be longer than a message', async () => {
   const { start } = openFleet()
-  const [a, b, c] = [start('a'), start('b'), start('c')]
+  const a = start('a')
+  const b = start('b')
+  const c = start('c')
   const flushes = Array.from({ length: 100 }, (_, key) => {
     a.replica.set(SPACE, `k${key}`, key === 0 ? new Uint8Array(randomBytes(200_000)) : key)
     return a.sync.flush()
@@ -75,7 +77,8 @@ test('many flushes share a batch, which may be longer than a message', async () 
 
 test('nothing is sent or confirmed before it is on disk', async () => {
   const { start } = openFleet()
-  const [a, b] = [start('a'), start('b')]
+  const a = start('a')
+  const b = start('b')
   a.disk.isFull = b.disk.isFull = true
   a.replica.set(SPACE, 'k', 1)
   await expect(a.sync.flush()).rejects.toThrow('The disk is full')
@@ -103,7 +106,8 @@ test('a wait for an unreachable member ends by its signal, when the member is go
 
 test('a flush stops waiting for a live member once that is known to be out of reach, and still waits for the others', async () => {
   const { start, declare, unreachable } = openFleet()
-  const [a, b] = [start('a'), start('b')]
+  const a = start('a')
+  const b = start('b')
   declare('c', 'alive')
   a.replica.set(SPACE, 'k', 1)
   const flushed = a.sync.flush()
@@ -114,7 +118,8 @@ test('a flush stops waiting for a live member once that is known to be out of re
 
 test('a node signs its data anew after its key was replaced, and catching up does not wait for what cannot be verified', async () => {
   const { start, keys, declare } = openFleet({ antiEntropyMs: 20 })
-  const [a, revoked] = [start('a'), start('revoked')]
+  const a = start('a')
+  const revoked = start('revoked')
   a.replica.set(SPACE, 'a', 1)
   revoked.replica.set(SPACE, 'revoked', 1)
   await Promise.all([a.sync.flush(), revoked.sync.flush()])
@@ -128,7 +133,8 @@ test('a node signs its data anew after its key was replaced, and catching up doe
 
 test('a revoked node cannot hand in a new author itself, while members hand on what it wrote before', async () => {
   const { start, keys, declare } = openFleet({ antiEntropyMs: 3_600_000 })
-  const [a, retired] = [start('a'), start('retired')]
+  const a = start('a')
+  const retired = start('retired')
   retired.replica.set(SPACE, 'old', 1)
   await retired.sync.flush()
   retired.replica.renew()
@@ -145,7 +151,8 @@ test('a revoked node cannot hand in a new author itself, while members hand on w
 
 test('deletion marks disappear by themselves', async () => {
   const { start } = openFleet({ antiEntropyMs: 10, compactMs: 10 })
-  const [a, b] = [start('a'), start('b')]
+  const a = start('a')
+  const b = start('b')
   a.replica.set(SPACE, 'k', 'x'.repeat(100_000))
   await a.sync.flush()
   b.replica.delete(SPACE, 'k')
@@ -156,7 +163,8 @@ test('deletion marks disappear by themselves', async () => {
 
 test('an object is refused if it is too long or comes from a stranger', async () => {
   const { start, network } = openFleet()
-  const [a] = [start('a'), start('b')]
+  const a = start('a')
+  start('b')
   await a.sync.catchUp(['b'])
   for (const [from, length] of [
     [a.transport, 4 * 2 ** 20 + 1],

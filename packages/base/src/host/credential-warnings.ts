@@ -47,7 +47,8 @@ export function credentialWarnings({ tls, membership }: Credentials, nowMs: numb
 }
 
 function faultOf({ validFrom, validTo }: X509Certificate, nowMs: number, warningMs: number): string | undefined {
-  const [from, to] = [new Date(validFrom), new Date(validTo)]
+  const from = new Date(validFrom)
+  const to = new Date(validTo)
   const orClock = "by this host's clock, so no new connection is possible: correct the clock, or"
   if (nowMs < from.getTime()) return `is not valid before ${from.toISOString()} ${orClock}`
   if (nowMs > to.getTime()) return `expired on ${to.toISOString()} ${orClock}`

@@ -2,7 +2,9 @@ import { expect, test } from 'vitest'
 import { faultOfName, foldName, withSlashes } from './file-names.ts'
 import { systemOf } from './system.ts'
 
-const [linux, macos, windows] = [systemOf('linux'), systemOf('darwin'), systemOf('win32')]
+const linux = systemOf('linux')
+const macos = systemOf('darwin')
+const windows = systemOf('win32')
 
 test.each([
   ['character', ['..\\x', 'C:x', 'a:stream', 'a<', 'a>', '"a"', 'a|b', 'a?', '*', 'a\tb', 'a\x1f']],

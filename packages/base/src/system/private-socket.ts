@@ -24,7 +24,8 @@ export function controlPath(directory: string): string {
  * @throws RangeError if the directory's path is too long for a socket.
  */
 export async function listenPrivately(server: Server, directory: string, onCaller: (socket: Socket) => void): Promise<void> {
-  const [path, bytesMax] = [controlPath(directory), system().socketPathBytesMax]
+  const path = controlPath(directory)
+  const bytesMax = system().socketPathBytesMax
   if (bytesMax !== undefined && Buffer.byteLength(path) > bytesMax)
     throw new RangeError(`${path} is longer than the ${bytesMax} bytes of a socket's path: choose a shorter directory`)
   try {

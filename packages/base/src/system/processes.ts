@@ -41,7 +41,8 @@ export async function markProcess(): Promise<ProcessMark> {
 /** Whether the process of a mark's text lives. Where the system does not say, one that has the pid counts as that process. */
 export async function isMarkAlive(text: string): Promise<boolean> {
   const [first, ...rest] = text.split(' ')
-  const [pid, start] = [Number(first), rest.join(' ')]
+  const pid = Number(first)
+  const start = rest.join(' ')
   if (!Number.isInteger(pid) || pid <= 0) return false
   const { isLinux, socketPathBytesMax } = system()
   if (isLinux) return (await startInProc(pid)) === start

@@ -14,7 +14,8 @@ import { endProcessTree } from './process-tree.ts'
 import { isMarkAlive, markProcess } from './processes.ts'
 import { pipePath, shellCommands, whyNotHere } from './system.ts'
 
-const [{ platform }, home] = [process, process.cwd()]
+const { platform } = process
+const home = process.cwd()
 const imitate = (value: string): void => void Object.defineProperty(process, 'platform', { value })
 /** macOS is asked about its processes by `ps`, which a small Linux may lack. */
 const UNIXES = existsSync('/bin/ps') ? ['linux', 'darwin'] : ['linux']
@@ -34,7 +35,8 @@ afterEach(() => {
 describe('a control pipe', () => {
   async function listen(): Promise<{ readonly callers: Socket[]; readonly pipe: string; close(): Promise<unknown> }> {
     imitate('win32')
-    const [server, callers] = [createServer(), new Array<Socket>()]
+    const server = createServer()
+    const callers = new Array<Socket>()
     await listenPrivately(server, directory, (socket) => callers.push(socket.pipe(socket)))
     const pipe = pipePath(readFileSync(controlPath(directory), 'utf8').slice(0, 32))
     return { callers, pipe, close: () => once(server.close(), 'close') }

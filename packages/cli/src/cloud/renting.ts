@@ -47,7 +47,8 @@ async function cloudProvider(site: PoolSite & { readonly cluster: string }): Pro
     return awsProvider(new EC2({ region: site.region }), site)
   }
   if (site.provider === 'azure') {
-    const [{ ComputeManagementClient }, { DefaultAzureCredential }] = [await load('@azure/arm-compute'), await load('@azure/identity')]
+    const { ComputeManagementClient } = await load('@azure/arm-compute')
+    const { DefaultAzureCredential } = await load('@azure/identity')
     return azureProvider(new ComputeManagementClient(new DefaultAzureCredential(), site.project?.split('/')[0]), site)
   }
   const { auth, compute } = await load('@googleapis/compute')

@@ -45,7 +45,9 @@ export function showBurst(signal: AbortSignal, output: Output): Promise<BurstRep
 
 async function runSteps(signal: AbortSignal, output: Output, cleanUp: CleanUp): Promise<BurstReport> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-burst-'))
-  const [directory, identity, rented] = [join(root, 'home'), join(root, 'identity'), join(root, 'home', 'rented')]
+  const directory = join(root, 'home')
+  const identity = join(root, 'identity')
+  const rented = join(root, 'home', 'rented')
   const provider = localProvider({ cluster: 'demo', directory: rented, command: ownCommand() })
   cleanUp.defer(async () => {
     const late = AbortSignal.timeout(STEP_MS)
@@ -62,7 +64,8 @@ async function runSteps(signal: AbortSignal, output: Output, cleanUp: CleanUp): 
   const client = await connectClient({ nodes: [(await statusOf(home)).address], ...(await readSecurity({ identity })) })
   cleanUp.use(client)
   const ask = async (payload: Uint8Array): Promise<Uint8Array> => (await client.request('shop/report', payload, { signal })).payload
-  let [shown, orderedMs] = [0, Number.NaN]
+  let shown = 0
+  let orderedMs = Number.NaN
   /** Prints the decisions of the loop until a condition holds. */
   const until = async (what: string, holds: () => Promise<boolean>): Promise<void> => {
     for (const endMs = performance.now() + STEP_MS; performance.now() < endMs; await delay(POLL_MS, undefined, { signal })) {

@@ -70,7 +70,8 @@ export async function openStage(directory: string, options: StageOptions, cleanU
   const network = cleanUp.use(await openDemoNetwork(link, keep))
   const plaintext = network.plaintext === true ? 'loopback' : network.plaintext
   const start = async (name: 'a' | 'b' | 'c', first?: StagedNode): Promise<StagedNode> => {
-    const [id, home] = [`demo-${name}`, join(directory, name)]
+    const id = `demo-${name}`
+    const home = join(directory, name)
     const side = name === 'b' ? 'b' : 'a'
     await mkdir(home)
     const words = ['--node-id', id, '--dir', home, '--listen', `${network.address(side)}:0`, '--plaintext', plaintext, '--json']

@@ -65,7 +65,8 @@ export async function killHost({ display, output, signal }: Show, { checkRecords
   const { guest, redisPort } = await accessThrough(lab, door, signal)
   display.begin('writing')
   await guest.syncWrites()
-  const [bootId, processes] = [await guest.bootId(signal), [host.pid, ...lab.processes()]]
+  const bootId = await guest.bootId(signal)
+  const processes = [host.pid, ...lab.processes()]
   using before = await connectRedis(redisPort)
   for (let count = 0; count < WRITES; count++) await before.call('INCR', 'synced')
   for (const pid of processes) process.kill(pid, 'SIGKILL')

@@ -89,7 +89,8 @@ describe('the memory', () => {
   const shape = { pages: 300, changingPages: 100, pagesPerSecond: 10, seed: 1, randomWords: 8 }
   const check = (written: number, spoil: boolean) => async (request: Uint8Array) => {
     const view = new DataView(request.buffer, request.byteOffset)
-    const [first, count] = [view.getUint32(1, true), view.getUint32(5, true)]
+    const first = view.getUint32(1, true)
+    const count = view.getUint32(5, true)
     return memoryReply(300, written, simulation.expectedChecksum(shape, first, count, written) ^ (spoil && first === 0 ? 1 : 0))
   }
 

@@ -79,7 +79,8 @@ class DevLoop {
 
   async #attempt(isSaved: boolean): Promise<void> {
     const { file, signal } = this.#options
-    const [files, startMs] = [new WatchedFiles(), performance.now()]
+    const files = new WatchedFiles()
+    const startMs = performance.now()
     const warnings: string[] = []
     let module: Uint8Array | undefined
     this.#files = files

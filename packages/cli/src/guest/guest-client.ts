@@ -49,7 +49,11 @@ export async function startGuestClient(port: number, { records, writesPerSecond 
   const first = Number(await counter.call('INCR', 'count'))
   const seeds = new Map<number, number>()
   const changed = new Notifier()
-  let [answered, wrong, writes, longestMs, lastMs] = [0, 0, 0, 0, performance.now()]
+  let answered = 0
+  let wrong = 0
+  let writes = 0
+  let longestMs = 0
+  let lastMs = performance.now()
   let failure: unknown
 
   const count = async (): Promise<void> => {
@@ -59,7 +63,8 @@ export async function startGuestClient(port: number, { records, writesPerSecond 
     changed.notify()
   }
   const overwrite = (): Promise<string> => {
-    const [index, seed] = [(++writes * STRIDE) % records, records + writes]
+    const index = (++writes * STRIDE) % records
+    const seed = records + writes
     seeds.set(index, seed)
     return writer.call('SET', `key:${index}`, recordOf(seed))
   }

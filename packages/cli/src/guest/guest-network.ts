@@ -83,12 +83,14 @@ function startUserNetwork(uplink: string): Promise<Pick<GuestNetwork, 'redisPort
   const child = spawn(QEMU, words, { detached: true })
   child.stdin.on('error', () => undefined).write('info usernet\n')
   return new Promise((resolve, reject) => {
-    let [answer, complaint] = ['', '']
+    let answer = ''
+    let complaint = ''
     const portOf = (guestPort: number): number =>
       Number(new RegExp(`127\\.0\\.0\\.1 +(\\d+) +10\\.0\\.2\\.15 +${guestPort} `).exec(answer)?.[1])
     child.stdout.on('data', (bytes: Buffer) => {
       answer += bytes.toString()
-      const [redisPort, httpPort] = [portOf(REDIS_PORT), portOf(HTTP_PORT)]
+      const redisPort = portOf(REDIS_PORT)
+      const httpPort = portOf(HTTP_PORT)
       if (redisPort > 0 && httpPort > 0) resolve({ redisPort, httpPort })
     })
     child.stderr.on('data', (bytes: Buffer) => (complaint += bytes.toString()))

@@ -38,7 +38,8 @@ function amountOf(quantity = '0'): number {
 /** What a pod reserves, as kube-scheduler counts it: init containers run one at a time, beside the sidecars that started before them. */
 function requestOf({ spec }: KubePod, resource: string): number {
   const of = ({ resources }: Container): number => amountOf(resources?.requests?.[resource])
-  let [sidecars, peak] = [0, 0]
+  let sidecars = 0
+  let peak = 0
   for (const container of spec.initContainers ?? []) {
     peak = Math.max(peak, sidecars + of(container))
     if (container.restartPolicy === 'Always') sidecars += of(container)

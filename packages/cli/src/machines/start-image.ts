@@ -38,7 +38,9 @@ async function uploadImage(caller: ControlCaller, image: WorkloadImage): Promise
   const file = { digest: hash.digest('hex'), lengthBytes: image.lengthBytes }
   const send = async (piece: object): Promise<number> =>
     answerWith<{ receivedBytes: number }>(await caller.call('image.upload', { ...file, ...piece }), 'receivedBytes').receivedBytes
-  let [receivedBytes, offset, toldMs] = [await send({}), 0, performance.now()]
+  let receivedBytes = await send({})
+  let offset = 0
+  let toldMs = performance.now()
   if (receivedBytes === file.lengthBytes) return file.digest
   for await (const piece of image.stream()) {
     // The node may have the beginning already, from an upload that was cut or from another caller.

@@ -74,11 +74,13 @@ export function addNodeCommands(program: Command): void {
     .option('--upgrade', 'if the durable workload exists with another program, upgrade it to this one')
     .action(async (words: readonly string[], flags: RunFlags) => {
       const { id, seed, shards, upgrade } = flags
-      const [image, [source]] = [await readImageFlags(flags, words), words]
+      const image = await readImageFlags(flags, words)
+      const [source] = words
       if (image !== undefined) return runImage(image, flags)
       if (source === undefined) throw usageError("missing required argument 'file': name a program, or an image with --image")
       if (upgrade && !flags.durable) throw usageError('--upgrade needs --durable')
-      const [durable, env] = [readDurable(flags), await readEnv(flags)]
+      const durable = readDurable(flags)
+      const env = await readEnv(flags)
       await startForeground(flags, 0, { source, ...withoutUndefined({ id, seed, shards, upgrade, durable, env }) })
     })
   nodeFlags(program.command('node'))
@@ -91,7 +93,9 @@ export function addNodeCommands(program: Command): void {
 
 async function runImage(image: ImageSpec, flags: RunFlags): Promise<void> {
   if (flags.seed !== undefined || flags.shards || flags.upgrade) throw usageError('--seed, --shards and --upgrade are for programs')
-  const [id, durable, env] = [flags.id ?? nameOfImage(flags.image ?? ''), readDurable(flags), await readEnv(flags)]
+  const id = flags.id ?? nameOfImage(flags.image ?? '')
+  const durable = readDurable(flags)
+  const env = await readEnv(flags)
   await prepareKernel()
   // The node has to find the machine's disk again, so its name does not depend on the process.
   const certified = flags.identity === undefined ? undefined : certifiedName(await readSecurity(flags))

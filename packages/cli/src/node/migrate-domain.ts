@@ -23,7 +23,8 @@ export interface DomainMove {
 }
 
 /** How long the node gets for its report, or for its reason, after virsh has ended. */
-const [REPORT_MS, REASON_MS] = [10_000, 200]
+const REPORT_MS = 10_000
+const REASON_MS = 200
 
 /** Has virsh migrate a domain through the sockets of this user's node. Only virsh knows how that has ended, so it has the last word. */
 export async function migrateDomain(move: DomainMove, output: Output, signal: AbortSignal): Promise<void> {

@@ -101,7 +101,8 @@ async function install(source: string, flags: Pick<RequestFlags, 'token' | 'iden
   const { token } = flags
   const { installBundle } = await import('@dwcp/core')
   if (source === '-' && token === '-') throw usageError('<bundle> and --token cannot both be read from standard input')
-  const [text, joinToken] = [await readText(source, '<bundle>'), await readToken(token)]
+  const text = await readText(source, '<bundle>')
+  const joinToken = await readToken(token)
   showInstallation(await installBundle(identityDirectory(flags), text, withoutUndefined({ token: joinToken })), output)
 }
 

@@ -14,7 +14,8 @@ import { type CopyFlags, flowOptions, readIdentity } from './transfer-flags.js'
 type Location = ServedLocation | SshLocation
 
 export async function sendPaths(words: readonly string[], flags: CopyFlags): Promise<void> {
-  const [paths, last] = [words.slice(0, -1), words.at(-1)]
+  const paths = words.slice(0, -1)
+  const last = words.at(-1)
   if (last === undefined || paths.length === 0) throw usageError('say what to send, and where to: dwcp send <path...> <destination>')
   const location = parseLocation(requireUtf8(last))
   // The question mark in the prefix for long paths is no wildcard.
@@ -33,7 +34,8 @@ export async function sendPaths(words: readonly string[], flags: CopyFlags): Pro
 }
 
 export async function getPaths(words: readonly string[], flags: CopyFlags): Promise<void> {
-  const [sources, last] = [words.slice(0, -1), words.at(-1)]
+  const sources = words.slice(0, -1)
+  const last = words.at(-1)
   const locations = sources.map(parseLocation)
   const [first] = locations
   if (last === undefined || !first) throw usageError('say what to get, and where to put it: dwcp get <source...> <directory>')

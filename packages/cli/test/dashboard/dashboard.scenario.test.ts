@@ -97,7 +97,8 @@ test('a link logs in once, and the server answers only its own page', async () =
         .end(JSON.stringify(body))
     })
   const status = async (...words: Parameters<typeof ask>) => (await ask(...words)).statusCode
-  const [login, move] = [{ token: hash.slice(1) }, { workload: 'unknown', to: 'auto' }]
+  const login = { token: hash.slice(1) }
+  const move = { workload: 'unknown', to: 'auto' }
 
   expect((await ask('', {})).headers['content-security-policy']).toMatch(/^default-src 'none'; script-src 'self';/)
   expect(await status('/', {})).toBe(404)

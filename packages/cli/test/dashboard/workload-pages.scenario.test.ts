@@ -25,7 +25,8 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
   }, WAIT.timeout)
 
   async function open(directory: string, isReadOnly = false): Promise<void> {
-    const [url, stop] = [new Deferred<string>(), new AbortController()]
+    const url = new Deferred<string>()
+    const stop = new AbortController()
     const output = createOutput({ json: true, screen: { write: (line: string) => url.resolve(JSON.parse(line).url) }, env: {} })
     const listen = { host: '127.0.0.1', port: 0 }
     const ended = runDashboard({ directories: [directory], listen, trustsNetwork: false, isReadOnly, output, signal: stop.signal })

@@ -16,7 +16,8 @@ test.skipIf(RELEASED === '' || problem !== undefined)(
   'a backup of the release is restored today, and a machine on a node of the release is named as left out',
   { timeout: 300_000 },
   async () => {
-    const [machines, to] = [directoryOf('definitions'), directoryOf('backups')]
+    const machines = directoryOf('definitions')
+    const to = directoryOf('backups')
     mkdirSync(machines)
     const definition = { memory: '16392KiB', accelerator: 'tcg', disks: [{ size: '1MiB' }], args: ['-nodefaults', '-name', machines] }
     writeFileSync(join(machines, 'db.json'), JSON.stringify(definition))

@@ -38,7 +38,8 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     const { folder } = await lab.define({ disks: [{ size: '64MiB', base }], ports: ['0:6379', '0:80'] })
     await using hosts = new ThreeHosts(lab.directory, folder)
     await hosts.open()
-    const [judge, random] = [new CounterJudge(), seededRandom(SEED)]
+    const judge = new CounterJudge()
+    const random = seededRandom(SEED)
     const pick = <T>(all: readonly T[]): T => all[Math.floor(random() * all.length)] as T
     const othersOf = (owner: HostName): readonly HostName[] => HOSTS.filter((name) => name !== owner)
     const portOn = async (name: HostName, wanted: number): Promise<number> => {

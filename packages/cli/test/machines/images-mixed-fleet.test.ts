@@ -18,7 +18,8 @@ test.skipIf(RELEASED === '' || problem !== undefined || !findKernel().isPresent)
   'a node of the release is refused an image, and its machine stays where it is',
   { timeout: 300_000 },
   async () => {
-    const [machines, image] = [directoryOf('definitions'), directoryOf('app')]
+    const machines = directoryOf('definitions')
+    const image = directoryOf('app')
     for (const folder of [machines, image]) mkdirSync(folder)
     const layer = Buffer.alloc(10_240)
     const rootfs = { diff_ids: [`sha256:${createHash('sha256').update(layer).digest('hex')}`] }

@@ -62,7 +62,8 @@ describe.skipIf(!canBoot)('an image', () => {
     // In an archive of cpio, the length of a file is 56 bytes before its name.
     const initrd = readFileSync(join(kernel.folder, 'initrd'))
     const at = initrd.indexOf('bin/busybox\0')
-    const [start, length] = [initrd.indexOf('\x7fELF', at), Number.parseInt(initrd.toString('latin1', at - 56, at - 48), 16)]
+    const start = initrd.indexOf('\x7fELF', at)
+    const length = Number.parseInt(initrd.toString('latin1', at - 56, at - 48), 16)
     writeFileSync(join(folder, 'one/bin/busybox'), initrd.subarray(start, start + length), { mode: 0o755 })
     writeFileSync(join(folder, 'two/server'), SERVER)
     const script = `umask 022; chmod 755 one one/* two two/* one/bin/busybox; ln -s busybox one/bin/sh

@@ -23,7 +23,8 @@ test.skipIf(problem !== undefined && process.env['CI'] !== 'true').each(MODES)(
     mkdirSync(definitions)
     const args = ['-nodefaults', ...watch.args(MEMORY)]
     writeFileSync(join(definitions, 'guest.json'), JSON.stringify({ memory: MEMORY, accelerator: 'tcg', disks: [{ size: '1MiB' }], args }))
-    const [a, b] = [new MachineNode('a', home, definitions), new MachineNode('b', home, definitions)]
+    const a = new MachineNode('a', home, definitions)
+    const b = new MachineNode('b', home, definitions)
     onTestFinished(async () => {
       await Promise.all([a.close(), b.close()])
       for (const pid of processesIn(home)) process.kill(pid, 'SIGKILL')

@@ -33,7 +33,8 @@ test.runIf(canRunGuest && IS_WHOLE)(
     // Nobody listens on the port that a hidden node announces.
     const startHidden = async (id: string): Promise<DwcpNode> =>
       start(id, { join: [relay.address], advertise: `127.0.0.1:${await reservePort()}` })
-    const [a, b] = [await startHidden('a'), await startHidden('b')]
+    const a = await startHidden('a')
+    const b = await startHidden('b')
     const portOf = (node: DwcpNode, wanted: number): Promise<number> =>
       vi.waitUntil(() => node.doors()[0]?.ports.find(({ guestPort }) => guestPort === wanted)?.port ?? 0, SOON)
 

@@ -56,7 +56,8 @@ export async function differingPages(pids: readonly number[]): Promise<readonly 
   if (first === undefined || second === undefined) throw new Error(`there are not two QEMUs, but ${pids.length}`)
   await using one = await open(first)
   await using other = await open(second)
-  const [left, right] = [Buffer.alloc(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
+  const left = Buffer.alloc(PIECE_BYTES)
+  const right = Buffer.alloc(PIECE_BYTES)
   const pages: number[] = []
   const { size } = await one.stat()
   for (let at = 0; at < size; at += PIECE_BYTES) {

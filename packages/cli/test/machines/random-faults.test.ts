@@ -39,12 +39,16 @@ test.skipIf(ROUNDS === 0 || !canRunGuest)(
     const random = new SeededRandom(SEED).stream('machine faults')
     const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
     await using nodes = await startTwoNodes()
-    let [caused, moved] = [0, 0]
+    let caused = 0
+    let moved = 0
     for (let round = 1; round <= ROUNDS; round++) {
       const [name, fault] = pick(Object.entries(FAULTS))
       const [at, spreadMs] = pick(Object.entries(SPREAD_MS)) as [Moment, number]
-      const [afterMs, share, mode] = [Math.round(random.unit() * spreadMs), random.unit(), pick(MODES)]
-      const [{ owner }, beganMs] = [nodes, performance.now()]
+      const afterMs = Math.round(random.unit() * spreadMs)
+      const share = random.unit()
+      const mode = pick(MODES)
+      const { owner } = nodes
+      const beganMs = performance.now()
       process.stdout.write(`seed ${SEED}, round ${round}: ${name} ${afterMs} ms after "${at}"`)
       const cause = async (): Promise<void> => {
         if (afterMs > 0) await delay(afterMs)

@@ -91,7 +91,8 @@ export class ThreeHosts implements AsyncDisposable {
     const row = readFileSync('/proc/net/tcp', 'utf8')
       .split('\n')
       .find((line) => line.includes(`:${hex(remotePort)} 0100007F:${hex(localPort)} `))
-    const [socket, descriptors] = [`socket:[${row?.trim().split(/\s+/)[9]}]`, `/proc/${this.#host(this.#cutOff).child?.pid}/fd`]
+    const socket = `socket:[${row?.trim().split(/\s+/)[9]}]`
+    const descriptors = `/proc/${this.#host(this.#cutOff).child?.pid}/fd`
     return (attempt(() => readdirSync(descriptors)) ?? []).some((name) => attempt(() => readlinkSync(join(descriptors, name))) === socket)
   }
 

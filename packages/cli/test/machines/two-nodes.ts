@@ -46,7 +46,8 @@ export async function startTwoNodes(options: Pick<NodeOptions, 'mode'> = {}): Pr
   const watch = await watchQemus(join(lab.directory, 'watch'))
   const { definition } = await lab.define()
   const nodeOf = (id: string): MachineNode => new MachineNode(id, lab.directory, join(lab.directory, `machines-${id}`))
-  let [owner, other] = [nodeOf('a'), nodeOf('b')]
+  let owner = nodeOf('a')
+  let other = nodeOf('b')
   let comparisons = 0
   const differences: string[] = []
 
@@ -92,7 +93,8 @@ export async function startTwoNodes(options: Pick<NodeOptions, 'mode'> = {}): Pr
       return comparisons
     },
     async move(fault) {
-      const [source, target] = [owner, other]
+      const source = owner
+      const target = other
       let caused: Promise<unknown> | undefined
       let compared: Promise<unknown> | undefined
       const reach = (moment: string): Promise<unknown> | undefined => (moment === fault?.at ? (caused ??= fault.cause()) : undefined)

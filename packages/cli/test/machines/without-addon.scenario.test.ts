@@ -18,7 +18,8 @@ test.runIf(problem === undefined)('a machine goes to a node without the addon an
   mkdirSync(definitions)
   const args = ['-nodefaults', ...watch.args(MEMORY)]
   writeFileSync(join(definitions, 'guest.json'), JSON.stringify({ memory: MEMORY, accelerator: 'tcg', disks: [{ size: '1MiB' }], args }))
-  const [a, b] = [new MachineNode('a', home, definitions), new MachineNode('b', home, definitions)]
+  const a = new MachineNode('a', home, definitions)
+  const b = new MachineNode('b', home, definitions)
   onTestFinished(async () => {
     vi.unstubAllEnvs()
     await Promise.all([a.close(), b.close()])

@@ -120,7 +120,8 @@ class PoolPlanner {
 
   /** A machine is idle while the others could take all that it has. */
   #spare(name: string, order: Order, hasTurn: boolean): void {
-    const [condition, pool] = [`idle ${name}`, this.#pools.get(order.pool)]
+    const condition = `idle ${name}`
+    const pool = this.#pools.get(order.pool)
     const idle = pool === undefined ? '0s' : (pool.idle ?? '10min')
     const isIdle = hasTurn ? this.#canGo(name) : this.#view.since.has(condition)
     if (!isIdle || this.#nowMs - this.#begin(condition) < millisecondsIn(idle) || !hasTurn) return
@@ -231,7 +232,8 @@ class PoolPlanner {
     const nodeSpecs = new Map(this.#nodeSpecs)
     if (changed !== undefined) nodeSpecs.set(name, { ...spec, kind: 'node', name, drain: changed.state === 'draining' })
     for (const [id, { labels, machine, state }] of changed === undefined ? this.#orders : new Map(this.#orders).set(name, changed)) {
-      const [node, capacity] = [nodes.get(id), { cpuMilli: Math.round(1000 * machine.cpu), memoryBytes: bytesIn(machine.memory) }]
+      const node = nodes.get(id)
+      const capacity = { cpuMilli: Math.round(1000 * machine.cpu), memoryBytes: bytesIn(machine.memory) }
       if (state === 'ordered') nodes.set(id, { id, state: 'alive', isVoter: false, capacity, labels, kinds: ['wasm'] })
       // A node learns late that its drain is called off, so only its spec counts.
       else if (node !== undefined) nodes.set(id, { ...node, isDraining: false })

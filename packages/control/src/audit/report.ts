@@ -51,7 +51,8 @@ export const reportOperation = (parts: Parts): AddedOperation =>
     async handle(policy, { signal }): Promise<AuditEvidence> {
       const evidence = await gatherEvidence(parts, policy, signal)
       const checks = CHECKS.map(({ check, claim, controls: [soc, iso, gdpr, hipaa], name }) => {
-        const [facts, problems]: [string[], string[]] = [[], []]
+        const facts: string[] = []
+        const problems: string[] = []
         check(evidence, (sentence, isInOrder = true) => (isInOrder ? facts : problems).push(sentence))
         return { name, claim, controls: { 'SOC 2': soc, 'ISO 27001': iso, GDPR: gdpr, HIPAA: hipaa }, facts, problems }
       })

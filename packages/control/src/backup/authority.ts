@@ -13,7 +13,9 @@ import { Place } from './place.js'
 const FILES = ['authority', 'trust', 'identity', 'certificate'] as const
 const Files = v.record(v.picklist(FILES), v.string())
 export const LIMIT: { readonly maxBytes: number } = { maxBytes: 1 << 30 }
-const [SALT_BYTES, NONCE_BYTES, TAG_BYTES] = [16, 12, 16]
+const SALT_BYTES = 16
+const NONCE_BYTES = 12
+const TAG_BYTES = 16
 const PASSPHRASE_LENGTH_MIN = 12
 
 /** Encrypts the directory of an identity that holds the authority. */
@@ -33,7 +35,8 @@ export const openSecretKeys = (file: string, passphraseFile: string): Promise<re
   unseal(file, passphraseFile, v.array(v.string()))
 
 async function seal(content: object, passphraseFile: string): Promise<Uint8Array> {
-  const [salt, nonce] = [randomBytes(SALT_BYTES), randomBytes(NONCE_BYTES)]
+  const salt = randomBytes(SALT_BYTES)
+  const nonce = randomBytes(NONCE_BYTES)
   const cipher = createCipheriv('aes-256-gcm', await keyFrom(passphraseFile, salt), nonce)
   return Buffer.concat([salt, nonce, cipher.update(JSON.stringify(content)), cipher.final(), cipher.getAuthTag()])
 }

@@ -229,7 +229,9 @@ export class Backups {
       const keyOf = (spec: BackupSpec): string => JSON.stringify([spec, createdAt(store, spec)])
       attemptsMs = new Map(specs.map((spec) => [keyOf(spec), attemptsMs.get(keyOf(spec)) ?? 0]))
       for (const spec of specs) {
-        const [last, everyMs, key] = [outcomeOf(store, spec), millisecondsIn(spec.every), keyOf(spec)]
+        const last = outcomeOf(store, spec)
+        const everyMs = millisecondsIn(spec.every)
+        const key = keyOf(spec)
         const pauseMs = last?.error === undefined && last !== undefined ? everyMs : Math.min(everyMs, RETRY_MS)
         // An outcome that could not be stored must not make this node write one backup after the other.
         const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)

@@ -79,7 +79,8 @@ export async function unpack(root: string, id: string, part: Part, scratch: stri
   const { signal } = hashing
   const file = fileOf(part.name)
   const path = join(part.base === undefined ? join(root, id) : scratch, file)
-  const [whole, changes] = [join(part.base ?? id, file), join(id, `${file}.delta`)]
+  const whole = join(part.base ?? id, file)
+  const changes = join(id, `${file}.delta`)
   let reading = whole
   try {
     if (part.base === undefined) await verify(digestOfFile(path, hashing), part.digest)
@@ -217,8 +218,11 @@ export class Draft implements AsyncDisposable {
 
   /** Replaces a part by its delta, unless it is small and that saves little, and puts it on stable storage. */
   async pack(part: Part): Promise<Part> {
-    const [file, base, signal] = [fileOf(part.name), this.#bases.get(part.name), this.#signal]
-    const [whole, delta] = [join(this.#path, file), join(this.#path, `${file}.delta`)]
+    const file = fileOf(part.name)
+    const base = this.#bases.get(part.name)
+    const signal = this.#signal
+    const whole = join(this.#path, file)
+    const delta = join(this.#path, `${file}.delta`)
     if (part.baseDigest !== undefined) {
       await renameOver(whole, delta)
       await sync(delta)
@@ -260,7 +264,8 @@ export class Draft implements AsyncDisposable {
     await using file = await open(path, 'w+', 0o600)
     const sha256 = await this.#sha256OfFile?.(file.fd, this.#signal)
     if (sha256 === undefined) return undefined
-    let [bytes, syncedBytes] = [0, 0]
+    let bytes = 0
+    let syncedBytes = 0
     try {
       for await (bytes of writeTo(path)) {
         const isDue = !this.#bases.has(name) && bytes - syncedBytes >= STEP_BYTES

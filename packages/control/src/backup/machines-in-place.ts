@@ -26,7 +26,8 @@ export async function machineStep(
 ): Promise<{ readonly what: string; run(): Promise<void>; finish(): Promise<void> }> {
   const { contents, node, store } = parts
   const { machines } = node.backups
-  const [workload, key] = [part.workload, STOPPED_RUNS + part.workload]
+  const workload = part.workload
+  const key = STOPPED_RUNS + part.workload
   const isDeclared = contents.declared.has(workload)
   const call = (operation: string, args: Record<string, unknown>): Promise<unknown> => node.operations.call(operation, args, { signal })
   const holders = async () => (await machines.holders?.(workload)) ?? []

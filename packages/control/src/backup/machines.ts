@@ -69,7 +69,8 @@ export async function bootMachine(
 
 /** Restores a machine into a temporary folder and reads it back. @returns false if this node has no QEMU, and could only verify it */
 export async function drillMachine({ node }: Parts, backup: OpenBackup, part: Part, signal: AbortSignal): Promise<boolean> {
-  const [archives, directory] = [await archivesOf(backup, part), join(backup.scratch, 'machine')]
+  const archives = await archivesOf(backup, part)
+  const directory = join(backup.scratch, 'machine')
   try {
     if (await node.backups.machines.rehearse(archives, directory, signal)) return true
     for (const archive of archives) await node.backups.machines.inspect(archive)

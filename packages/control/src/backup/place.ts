@@ -13,7 +13,8 @@ import { type Asker, chooseBackup, type Listed } from './origin.js'
 const RESTIC = 'restic:'
 const TAG = 'dwcp'
 /** How often, and at which interval, a command is repeated while another job has locked the repository. */
-const [LOCK_TRIES, LOCK_RETRY_MS] = [60, 2000]
+const LOCK_TRIES = 60
+const LOCK_RETRY_MS = 2000
 /** How many snapshots one command forgets, so that its arguments stay short. */
 const FORGET_BATCH = 1000
 const STAGING = /^restic-(schedule-)?[0-9a-f]{16}$/

@@ -237,7 +237,8 @@ async function keySteps({ store }: Parts, tenant: string, saved: Saved['keys'], 
   const puts = [...saved].filter(([key, value]) => !present.has(key) || Buffer.compare(value, present.get(key) ?? value) !== 0)
   const deletions = [...present.keys()].filter((key) => !saved.has(key))
   const run = async (): Promise<void> => {
-    let [batch, bytes]: [TransactionStep[], number] = [[], 0]
+    let batch: TransactionStep[] = []
+    let bytes = 0
     // Without its counter, the tenant's bytes are counted anew.
     const flush = async (): Promise<void> => {
       await store.use(signal, (kv, options) => kv.txn([...batch, { delete: counterKey(tenant) }], options))

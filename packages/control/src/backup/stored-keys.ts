@@ -11,9 +11,11 @@ export interface LoneNode extends AsyncDisposable {
 
 /** Starts a node that joins nobody, has no control plane, and admits nobody, since its authority is its own. */
 export async function startLoneNode(directory: string): Promise<LoneNode> {
-  const [id, identity] = ['lone', join(directory, 'identity')]
+  const id = 'lone'
+  const identity = join(directory, 'identity')
   await foundCluster(identity, { cluster: id, nodeId: id })
-  const [tls, trust] = [await openIdentity(identity), await openTrustStore(identity)]
+  const tls = await openIdentity(identity)
+  const trust = await openTrustStore(identity)
   const options = { id, dataDirectory: join(directory, id), tls, trust, baselineStoreBytes: 0, group: { members: [id] } }
   const node = await startNode({ ...options, stateBytes: 2 ** 32, wasm: { maxMemoryBytes: 2 ** 32 } })
   return {

@@ -320,7 +320,8 @@ class Taking {
   async #copyMachine(workload: string): Promise<void> {
     const { contents, node, store } = this.#control
     const { onPart, signal } = this.#options
-    const [name, { machines }] = [workloadPart(workload), node.backups]
+    const name = workloadPart(workload)
+    const { machines } = node.backups
     onPart(workload)
     const grant = await store.use(signal, () => node.ownership.current(workload))
     const home = grant !== undefined && grant.ended === undefined ? grant.owner : machines.list().find(({ id }) => id === workload)?.node

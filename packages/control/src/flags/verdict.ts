@@ -3,7 +3,8 @@ import type { FlagsOfNode, NodeCounts } from '@dwcp/core'
 /** Fewer failures than this may be chance. */
 const FAILURES_MIN = 3
 /** The new nodes may fail this many times as often as the others, and one percentage point more. */
-const [TOLERATED_RATIO, TOLERATED_SHARE] = [1.5, 0.01]
+const TOLERATED_RATIO = 1.5
+const TOLERATED_SHARE = 0.01
 const KINDS = [
   ['requests', 'failedRequests'],
   ['migrations', 'failedMigrations'],
@@ -21,14 +22,16 @@ interface Step {
 /** Says why the nodes that use v3 have done worse than the others, if they have. */
 export function whyWorse({ before, first, isNew, now }: Step): string | undefined {
   const watched = first.flatMap(({ counts, id }) => (counts ? [{ id, counts, last: now.find((one) => one.id === id) }] : []))
-  const [fresh, others] = [watched.filter(({ id }) => isNew(id)), watched.filter(({ id }) => !isNew(id))]
+  const fresh = watched.filter(({ id }) => isNew(id))
+  const others = watched.filter(({ id }) => !isNew(id))
   // A node that was drained meanwhile is no longer listed.
   const silentOf = (nodes: typeof watched): readonly string[] => nodes.flatMap(({ id, last }) => (last?.state === 'silent' ? [id] : []))
   if (silentOf(fresh).length / fresh.length > silentOf(others).length / Math.max(1, others.length))
     return `${silentOf(fresh).join(', ')} stopped answering`
 
   const since = (nodes: typeof watched): NodeCounts => sumOf(nodes.map(({ counts, last }) => last?.counts && grown(counts, last.counts)))
-  const [own, meanwhile] = [since(fresh), since(others)]
+  const own = since(fresh)
+  const meanwhile = since(others)
   for (const [all, failed] of KINDS) {
     const usual = meanwhile[all] > 0 ? meanwhile : before
     const tolerated = (TOLERATED_RATIO * usual[failed]) / Math.max(1, usual[all]) + TOLERATED_SHARE

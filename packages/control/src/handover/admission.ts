@@ -62,7 +62,8 @@ export async function manifestOf(
   signal: AbortSignal,
 ): Promise<Manifest & { readonly program: Uint8Array }> {
   const { declared, handOvers, rules } = contents
-  const [workload, own] = [node.workload(name), declared.get(name)]
+  const workload = node.workload(name)
+  const own = declared.get(name)
   const { durable, shards = 1, state } = node.workloads().find(({ id }) => id === name) ?? {}
   if (workload?.module === undefined || durable === undefined)
     throw handOverRefusal(`${name} is no durable program that runs on ${node.id}`)

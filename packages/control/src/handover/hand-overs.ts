@@ -179,7 +179,8 @@ export class HandOvers {
     // Repeats until no other change has come first. The first turn trusts the mirror, which shortens the pause.
     for (let isSynced = false; ; isSynced = true) {
       if (isSynced) await store.sync(undefined)
-      const [former, conditions] = [contents.handOvers.get(workload) ?? NO_RECORD, [store.unchanged()]]
+      const former = contents.handOvers.get(workload) ?? NO_RECORD
+      const conditions = [store.unchanged()]
       const record = after(former, event, { cluster, id, identity, life })
       if (record === former && isSynced) return former
       if (record === former) continue

@@ -13,11 +13,14 @@ import { programOf } from './observe.js'
 import type { Parts } from './parts.js'
 
 /** How often it looks, and how often while it watches a release. */
-const [TICK_MS, QUICK_TICK_MS] = [500, 200]
+const TICK_MS = 500
+const QUICK_TICK_MS = 200
 /** The counts are written again when they have grown by this factor, or after this time. So a steady load writes little. */
-const [GROWTH_RATIO, STALE_MS] = [1.25, 5000]
+const GROWTH_RATIO = 1.25
+const STALE_MS = 5000
 /** The counts of the last minute are kept in steps, to notice that a workload began to fail shortly before its upgrade. */
-const [MARK_MS, MARKS] = [5000, 12]
+const MARK_MS = 5000
+const MARKS = 12
 /** A transaction has at most 128 steps and conditions. */
 const NOTES_MAX = 50
 
@@ -89,7 +92,8 @@ export class HealthWatch {
     const check = known?.subject === subject ? known : new HealthCheck(this.#parts, subject)
     checks.set(name, check)
     check.tick(workload)
-    const [{ result }, stored] = [check, checkNoteOf(this.#parts.store, name, subject)]
+    const { result } = check
+    const stored = checkNoteOf(this.#parts.store, name, subject)
     return result?.status === stored?.status && result?.isMissing === stored?.isMissing ? undefined : result
   }
 
@@ -115,12 +119,14 @@ export class HealthWatch {
     const meter = `${figures.node} ${figures.release.sinceMs}`
     const stored = callsNoteOf(store, name)
     if (stored?.releaseMs !== releaseMs) {
-      const [before, after] = [this.#baseline(figures), addCounts(NO_CALLS, figures.release)]
+      const before = this.#baseline(figures)
+      const after = addCounts(NO_CALLS, figures.release)
       return { releaseMs, before, after, sinceMs: nowMs, watchedMs: 0, meter, earlier: NO_CALLS }
     }
     // The counts of a node begin anew after a move or a restart.
     const earlier = stored.meter === meter ? stored.earlier : stored.after
-    const [after, watchedMs] = [addCounts(earlier, figures.release), nowMs - stored.sinceMs]
+    const after = addCounts(earlier, figures.release)
+    const watchedMs = nowMs - stored.sinceMs
     const { pauseMs } = healthRulesOf(spec)
     const hasGrown = (count: keyof CallCounts): boolean => after[count] > GROWTH_RATIO * stored.after[count]
     const isStale = after.calls !== stored.after.calls && watchedMs - stored.watchedMs >= STALE_MS

@@ -169,7 +169,8 @@ export function nodeRules(parts: Parts): NodeRules {
       using ending = new LinkedAbort(signal, store.closing)
       let last: number | undefined
       for await (const _ of store.changes(ending.signal)) {
-        const [former, now] = [last, store.get('version')?.revision]
+        const former = last
+        const now = store.get('version')?.revision
         last = now
         if (now !== former) yield
       }
@@ -194,7 +195,8 @@ export function nodeRules(parts: Parts): NodeRules {
         const own = spec?.count === undefined ? [] : [workload]
         const declared =
           isGuest || spec ? { secretsOf: isGuest || !spec ? [] : [spec.name, ...own], settings: spec && (spec.env ?? {}) } : undefined
-        const [former, now] = [last, JSON.stringify(declared ?? null)]
+        const former = last
+        const now = JSON.stringify(declared ?? null)
         last = now
         if (now !== former) yield declared
       }

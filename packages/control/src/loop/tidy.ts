@@ -41,7 +41,8 @@ export class Tidier {
    */
   async settleDeletions(): Promise<number | undefined> {
     const { contents, node, store } = this.#parts
-    const [version, unchanged] = [store.get('version')?.revision, store.unchanged()]
+    const version = store.get('version')?.revision
+    const unchanged = store.unchanged()
     const deleted = contents.specs().filter(({ isDeleted }) => isDeleted)
     const over = deleted.filter(({ spec }) => namesOf(spec).every((name) => this.#isOver(name)))
     const forget = (name: string): readonly TransactionStep[] =>
@@ -50,7 +51,8 @@ export class Tidier {
     if (steps.length > 0) return this.#commit([], steps.slice(0, STEPS_MAX / 2).flat(), unchanged).then(() => NO_VERSION)
     const trusted = new Set<string>()
     for (const { isInDoubt, revision, spec } of deleted) {
-      const [key, id] = [specKey(spec), `${revision} ${spec.name}`]
+      const key = specKey(spec)
+      const id = `${revision} ${spec.name}`
       if (isInDoubt) continue
       if (!this.#trusted.has(id) && !(await this.#hasHistory(key, revision))) {
         const why = 'the store was restored or compacted since the deletion, which may have been meant for an earlier workload'

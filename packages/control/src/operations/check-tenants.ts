@@ -43,7 +43,8 @@ export async function checkTenants(
   mistakes.delete(undefined)
   if (mistakes.size > 0) throw refusal([...mistakes].map(String))
   for (const { name, quota = {} } of tenants) {
-    const [before, after] = [useOf(declared, name), useOf(planned, name)]
+    const before = useOf(declared, name)
+    const after = useOf(planned, name)
     // A tenant that is beyond a lowered quota may still change its workloads, as long as it takes no more.
     const grown = (['workloads', 'cpuMilli', 'memoryBytes'] as const).flatMap((what) =>
       after[what] > before[what] ? [[what, after[what]]] : [],

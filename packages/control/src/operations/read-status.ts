@@ -190,7 +190,8 @@ export class Status {
   /** The member that rents the machines writes how each pool does. */
   #ofPool(name: string): Pick<SpecStatus, 'state' | 'why' | 'node'> {
     const { node, store } = this.#parts
-    const [renter, said] = [store.get('renter')?.value, store.get(`pools/${name}`)?.value]
+    const renter = store.get('renter')?.value
+    const said = store.get(`pools/${name}`)?.value
     if (!node.fleet.nodes().some(({ id, state }) => id === renter && state !== 'gone'))
       return { state: 'waiting', why: 'no member rents machines: start the one that holds the authority with --invite' }
     return v.is(PoolState, said) ? { state: said.state, why: said.why, node: String(renter) } : { state: 'waiting', why: 'it is new' }

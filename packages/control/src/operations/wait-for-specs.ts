@@ -65,7 +65,8 @@ export async function waitForSpecs(
     const all = named.flatMap((spec) => storedOf(spec) ?? []).map(({ spec }) => now.of(spec))
     const costMs = store.clock.monotonicMs() - startMs
     for (const { spec: _, ...one } of all) {
-      const [key, text] = [`${one.kind} ${one.name}`, `${one.state} ${one.why} ${one.losses}`]
+      const key = `${one.kind} ${one.name}`
+      const text = `${one.state} ${one.why} ${one.losses}`
       if (told.get(key) !== text) await send(one)
       told.set(key, text)
     }

@@ -324,7 +324,8 @@ function changesOf(
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
     const { incoming, learners } = node.group.status().members
-    const [needed, members] = [1 + (spec.replicas ?? 0), incoming.length + learners.length]
+    const needed = 1 + (spec.replicas ?? 0)
+    const members = incoming.length + learners.length
     if (spec.whenFewer === 'wait' && needed > members)
       return { spec, change, note: `it answers nothing until the group has ${needed} members for its copies, and there are ${members}` }
     if (followed.includes('replicas') && spec.replicas === undefined)

@@ -12,7 +12,8 @@ export interface Comparison {
 /** The chance of a false alarm. The estimate of each former share is too low with the same chance. */
 const RISK = 0.001
 /** A release may fail this many times as often as the former one, and one percentage point more, since failures come in bursts. */
-const [TOLERATED_RATIO, TOLERATED_SHARE] = [1.5, 0.01]
+const TOLERATED_RATIO = 1.5
+const TOLERATED_SHARE = 0.01
 /** The shares that the test looks for, as parts of the way from the tolerated share to 1. */
 const ALTERNATIVES = [0.01, 0.05, 0.2, 0.6, 0.99]
 const BISECTIONS = 20
@@ -23,7 +24,8 @@ const BISECTIONS = 20
  */
 export function toleratedShare({ calls, failures }: CallCounts): number {
   const share = calls === 0 ? 0 : failures / calls
-  let [low, high] = [share, 1]
+  let low = share
+  let high = 1
   // The upper confidence limit by the Chernoff bound.
   for (let step = 0; step < BISECTIONS; step++) {
     const middle = (low + high) / 2

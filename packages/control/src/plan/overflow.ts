@@ -21,7 +21,8 @@ export function rankPeers(
   const { load, refused, workload } = claim
   return (workload.spec.peers ?? [])
     .map((name) => {
-      const [node, peer] = [`cluster:${name}`, peers.find(({ spec }) => spec.name === name)]
+      const node = `cluster:${name}`
+      const peer = peers.find(({ spec }) => spec.name === name)
       const { usdPerCoreHour = 0, usdPerGibHour = 0 } = peer?.offer?.prices ?? {}
       const usd = (usdPerCoreHour * load.cpuMilli) / 1000 + (usdPerGibHour * load.memoryBytes) / 2 ** 30
       const whyNot = refused[node] ?? whyNotAt(peer, workload.name, load, rules)

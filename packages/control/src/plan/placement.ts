@@ -48,7 +48,9 @@ export class Placement {
     this.nodes = new Map(observed.nodes.map((node) => [node.id, new NodeLoad(node, nodeSpecs.get(node.id))]))
     this.#defaultReplicas = observed.nodes.filter(({ isVoter }) => isVoter).length >= 3 ? 1 : 0
     for (const name of new Set([...observed.workloads.keys(), ...history.busy.keys()])) {
-      const [seen, doing, workload] = [round.live(name), history.busy.get(name), declared.get(name)]
+      const seen = round.live(name)
+      const doing = history.busy.get(name)
+      const workload = declared.get(name)
       const target = doing?.action === 'start' || doing?.action === 'move' ? doing.node : seen?.report?.movingTo
       if (workload !== undefined && target !== undefined && doing?.action !== 'start') this.moveCount++
       const node = this.nodes.get(target ?? '') ?? this.nodes.get(seen?.node ?? '')
@@ -65,7 +67,8 @@ export class Placement {
   /** The greatest of what the spec asks for, what the node has reserved, and what the workload uses. */
   loadOf(name: string): NodeResources {
     const { declared, history, live, nowMs } = this.#round
-    const [seen, memo] = [live(name), history.memos.get(name)]
+    const seen = live(name)
+    const memo = history.memos.get(name)
     const movedMs = Math.max(memo?.movedMs ?? -MEASURED_MS, memo?.spreadMs ?? -MEASURED_MS)
     const use = seen?.use ?? (nowMs - movedMs < MEASURED_MS ? memo?.use : undefined)
     const demand = declared.get(name)?.demand
@@ -146,7 +149,8 @@ export class Placement {
 
   /** Says for each node and peer why the workload is there, could be there, or cannot be. @param target - Where the plan sends it. */
   explain(workload: Declared, target: string | undefined): Readonly<Record<string, string>> {
-    const [seen, claim] = [this.#round.live(workload.name), this.claim(workload)]
+    const seen = this.#round.live(workload.name)
+    const claim = this.claim(workload)
     const siblings = new Map<string, number>()
     for (const [name, id] of this.placesOf(workload.spec.name)) if (name !== workload.name) siblings.set(id, (siblings.get(id) ?? 0) + 1)
     const about = (load: NodeLoad): string => {

@@ -151,7 +151,8 @@ class Rollout {
 
   #releaseOf(workload: Declared): Release | undefined {
     const { health, report } = this.#round.live(workload.name) ?? {}
-    const [from, to] = [report?.program, workload.spec.program]
+    const from = report?.program
+    const to = workload.spec.program
     if (from === undefined || to === undefined) return undefined
     const { history, nowMs } = this.#round
     const { errors, release: tried } = this.#round.memo(workload)

@@ -67,7 +67,8 @@ export class Spreading {
     const claim = this.#placement.claim(workload, TARGET_FULL_RATIO)
     const to = this.#placement.choose(claim, (node) => this.#nodes.has(node.id) && gainOf(crowding, from, node) > 0)
     if (to === undefined) return false
-    const [here, there] = [nodes.get(from.id) ?? 0, nodes.get(to.id) ?? 0]
+    const here = nodes.get(from.id) ?? 0
+    const there = nodes.get(to.id) ?? 0
     const why =
       here > there + 1
         ? `${from.id} has ${here} workloads of its spec, and ${to.id} has ${there || 'none'}`
@@ -125,7 +126,8 @@ export class Spreading {
   }
 
   #crowdingOf(spec: string): Crowding {
-    const [nodes, sites] = [new Map<string, number>(), new Map<string, number>()]
+    const nodes = new Map<string, number>()
+    const sites = new Map<string, number>()
     for (const id of this.#placement.placesOf(spec).values()) {
       const site = this.#nodes.get(id)?.site
       if (site === undefined) continue
@@ -138,7 +140,8 @@ export class Spreading {
 
 /** Whether no place has two workloads more than another. `counts` lacks the places that have none. */
 function isEven(counts: ReadonlyMap<string, number>, placeCount: number): boolean {
-  let [least, most] = [counts.size < placeCount ? 0 : Number.POSITIVE_INFINITY, 0]
+  let least = counts.size < placeCount ? 0 : Number.POSITIVE_INFINITY
+  let most = 0
   for (const count of counts.values()) [least, most] = [Math.min(least, count), Math.max(most, count)]
   return most - least <= 1
 }

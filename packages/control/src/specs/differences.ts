@@ -11,7 +11,8 @@ export interface SpecDifference {
 
 /** Lists what has changed from one checked spec to another, sorted by key. */
 export function differencesOf(former: object, next: object): readonly SpecDifference[] {
-  const [before, after] = [new Map(leavesOf(former)), new Map(leavesOf(next))]
+  const before = new Map(leavesOf(former))
+  const after = new Map(leavesOf(next))
   const keys = [...new Set([...before.keys(), ...after.keys()])].sort()
   // That a mapping has become empty, or no longer is, follows from its keys.
   const isImplied = (key: string): boolean =>

@@ -31,7 +31,8 @@ export interface ProgramPart {
 
 /** Gives the parts of a module to `put`, until that says that the module is stored. */
 export async function sendParts(module: Uint8Array, put: (part: ProgramPart) => Promise<boolean>): Promise<void> {
-  const [digest, parts] = [digestOf(module), Math.ceil(module.length / PART_BYTES)]
+  const digest = digestOf(module)
+  const parts = Math.ceil(module.length / PART_BYTES)
   for (let part = 0; part < parts; part++)
     if (await put({ digest, part, parts, bytes: module.subarray(part * PART_BYTES, (part + 1) * PART_BYTES) })) return
 }

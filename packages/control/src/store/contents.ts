@@ -140,7 +140,8 @@ export class Contents {
   }
 
   #findFormerPrograms(): ReadonlyMap<string, number> {
-    const [ages, current] = [new Map<string, number>(), this.programs()]
+    const ages = new Map<string, number>()
+    const current = this.programs()
     for (const [name, entry] of this.#store.under('specs/workload/'))
       for (const [age, { spec }] of revisionsIn(entry).toReversed().entries())
         for (const digest of [String(spec['program']), `${name.split('/', 1)[0]}/${String(spec['program'])}`])

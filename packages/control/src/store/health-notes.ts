@@ -38,7 +38,9 @@ const CallsSchema = v.object({
   meter: v.string(),
   earlier: Counts,
 })
-const [Flag, Text, Texts] = [v.optional(v.boolean()), v.optional(v.string()), v.optional(v.array(v.string()))]
+const Flag = v.optional(v.boolean())
+const Text = v.optional(v.string())
+const Texts = v.optional(v.array(v.string()))
 
 export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   from: v.string(),

@@ -118,7 +118,8 @@ const STEPS = {
   ],
   ask: [
     function decide(task, world, mistake) {
-      const [target, attempt] = [world[other(task.at)], { ...task.attempt, cluster: task.at }]
+      const target = world[other(task.at)]
+      const attempt = { ...task.attempt, cluster: task.at }
       if (mistake === 'the source goes on when the target is silent') return true
       if (mistake !== 'the target says no without recording it') write(target, 'refuse', attempt)
       task.isTaken = hasAccepted(target.record, attempt)

@@ -6,7 +6,9 @@ const AT = { host: '192.0.2.1', port: 7400 }
 
 /** A dial to the node "a" that lasts until `answer` is settled. */
 function dialling() {
-  const [known, answer, closing] = [new KnownHomes(() => undefined), new Deferred<string>(), new AbortController()]
+  const known = new KnownHomes(() => undefined)
+  const answer = new Deferred<string>()
+  const closing = new AbortController()
   const tried: string[] = []
   const result = known.dial('a', closing.signal, (homes, signal) => {
     tried.push(homes.map(({ name }) => name).join())

@@ -21,7 +21,8 @@ const CHECK_MS = 100
 export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arrived>, source: Grant): DurableArrivalTarget {
   const { clock, group, isOwnerOverdue, onOver, run, self, target } = parts
   const { workload: id, owner: from } = source
-  const [over, abandoned] = [new AbortController(), new AbortController()]
+  const over = new AbortController()
+  const abandoned = new AbortController()
   over.signal.addEventListener('abort', onOver)
   const requireSource = (): void => {
     const { ended, epoch, owner } = group?.ownership.known(id) ?? source

@@ -223,7 +223,8 @@ export class DurableWorkloads implements AsyncDisposable {
   async target(source: Grant, kind: string): Promise<DurableArrivalTarget> {
     const { workload: id } = source
     await this.#started
-    const [turn, over] = [new Deferred(), new Deferred()]
+    const turn = new Deferred()
+    const over = new Deferred()
     this.#inTurn(id, async () => {
       await this.#rollBack?.beforeArrival(id)
       turn.resolve()
@@ -267,7 +268,8 @@ export class DurableWorkloads implements AsyncDisposable {
   ): Promise<{ report?: UpgradeReport | undefined; note?: string | undefined }> {
     const { logger, rules, table } = this.#parts
     return this.#inTurn(id, async () => {
-      const [workload, program] = [this.loaded.require(id), programDigest(module)]
+      const workload = this.loaded.require(id)
+      const program = programDigest(module)
       if (isDeclared && workload.program === program) return {}
       requireNotStopped(workload)
       const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)

@@ -33,7 +33,8 @@ export function keeperOptions(
     },
     replicasOf: (workload) => rules.declaredOf(workload)?.replicas,
     isMisplaced(workload, node) {
-      const [wanted = {}, labels] = [rules.declaredOf(workload)?.nodeLabels, peers.labelsOf(node)]
+      const wanted = rules.declaredOf(workload)?.nodeLabels ?? {}
+      const labels = peers.labelsOf(node)
       return labels !== undefined && Object.entries(wanted).some(([name, value]) => labels[name] !== value)
     },
     keepsNoCopies: SPOT_LABEL in room.labels,

@@ -200,7 +200,9 @@ export class KeptWorkloads implements AsyncDisposable {
   /** One that has outlived an earlier process has no grant yet. It stays while the workload is active on this node. */
   #releaseIfLost(id: WorkloadId): void {
     const { logger, ownership, self, table } = this.#parts
-    const [workload, now, held] = [table.find(id), ownership.known(id), this.#led.get(id)?.grant]
+    const workload = table.find(id)
+    const now = ownership.known(id)
+    const held = this.#led.get(id)?.grant
     if (now?.ended === undefined && now?.owner !== self) this.#shared.failures.delete(id)
     if (workload === undefined || !isKept(workload)) return
     const isOwn = now?.owner === self && now.active && now.ended === undefined && now.keepers !== undefined

@@ -95,7 +95,8 @@ export class LoadedWorkloads {
   /** Stops a workload that has another owner now, or has ended. No request reaches it after this call. */
   releaseIfLost(id: WorkloadId): void {
     const { logger, ownership } = this.#parts
-    const [held, now] = [this.#workloads.get(id)?.grant, ownership.known(id)]
+    const held = this.#workloads.get(id)?.grant
+    const now = ownership.known(id)
     if (held && now && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined)))
       this.release(id).catch((error: unknown) => logger.error({ workload: id, error }, 'a workload that has left could not be freed'))
   }
@@ -142,7 +143,8 @@ export class LoadedWorkloads {
   problems(): readonly ReportedProblem[] {
     const { table } = this.#parts
     const unsaved = this.all().flatMap((workload) => {
-      const [{ id }, { checkpointError, state }] = [workload, workload.durableStats()]
+      const { id } = workload
+      const { checkpointError, state } = workload.durableStats()
       if (checkpointError === undefined || state === 'disk full') return []
       return [
         { kind: 'workload', workload: id, message: `${id} cannot write a checkpoint, so its log grows: ${messageOf(checkpointError)}` },

@@ -76,7 +76,8 @@ export class WorkloadMarks {
 
   /** The mark that goes out with answers. It is signed with the workload's life, which no client knows, so none can make one up. */
   markOf(workload: DurableWorkload): string | undefined {
-    const [run, position] = [this.#runs.get(workload), workload.position]
+    const run = this.#runs.get(workload)
+    const position = workload.position
     if (run === undefined || position === undefined || position.index < 0) return undefined
     const text = `${run.name} ${run.epoch} ${position.index}`
     return `${text} ${signatureOf(position.life, text)}`
@@ -91,7 +92,8 @@ export class WorkloadMarks {
 
   /** Keeps the mark of a client until the workload is loaded. */
   remember(id: WorkloadId, life: string | undefined, text: string): void {
-    const [mark, known] = [readMark(life, text), this.#shown.get(id)]
+    const mark = readMark(life, text)
+    const known = this.#shown.get(id)
     if (life !== undefined && mark !== undefined && (known?.life !== life || mark.index > known.index))
       this.#shown.set(id, { ...mark, life })
   }
@@ -150,7 +152,8 @@ export class WorkloadMarks {
   async #storeMarks(workloads: readonly DurableWorkload[], pauseMs: number, signal: AbortSignal): Promise<void> {
     const atMs = this.#parts.clock.monotonicMs()
     const due = workloads.flatMap((workload) => {
-      const [run, { index = -1, life = '' } = {}] = [this.#runs.get(workload), workload.position]
+      const run = this.#runs.get(workload)
+      const { index = -1, life = '' } = workload.position ?? {}
       const isDue = index > (run?.stored?.index ?? -1) && atMs >= (run?.stored?.atMs ?? Number.NEGATIVE_INFINITY) + pauseMs
       return run !== undefined && isDue ? [{ id: workload.id, run, life, index }] : []
     })

@@ -5,7 +5,8 @@ const kill: FlagOrder = { serial: 5, node: 'a', flags: { forceV1Mode: true } }
 
 test('the kill switch wins a tie, in whichever sequence the orders come', () => {
   const restore: FlagOrder = { serial: 5, node: 'b', flags: { forceV1Mode: null } }
-  const [one, other] = [mergeOrders([kill], [restore]), mergeOrders([restore], [kill])]
+  const one = mergeOrders([kill], [restore])
+  const other = mergeOrders([restore], [kill])
   expect([flagsSetBy(one), digestOf(one)]).toEqual([{ forceV1Mode: true }, digestOf(other)])
   expect(flagsSetBy(mergeOrders(one, [{ ...restore, serial: 6 }]))).toEqual({})
 })

@@ -77,7 +77,8 @@ export class Checkpoints implements Disposable {
   async fetch(owner: NodeId, workload: WorkloadId, sink: CheckpointSink, { archive, isForFile, signal }: FetchOptions): Promise<boolean> {
     const { calls, transport } = this.#parts
     if (owner === transport.self) return this.#copy(workload, sink, signal, archive)
-    const [ticket, name] = [randomUUID(), randomUUID()]
+    const ticket = randomUUID()
+    const name = randomUUID()
     const piped = isForFile ? await import('@dwcp/migration/durable') : undefined
     const write = piped && archive ? (await import('@dwcp/migration/qemu')).writeReceivedArchive : piped?.writeReceivedCheckpoint
     const lanes = piped?.hasFileHashes() ? new piped.CopyLanes(transport, owner, name) : undefined

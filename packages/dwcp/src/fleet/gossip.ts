@@ -64,7 +64,8 @@ export function startGossip(parts: GossipParts): Membership {
   }
   const profiles = new Map<NodeId, NodeMetadata | undefined>()
   const learnHomes = ({ id, metadata: bytes }: Member): void => {
-    const [former, profile] = [profiles.get(id), parseMetadata(bytes)]
+    const former = profiles.get(id)
+    const profile = parseMetadata(bytes)
     setBounded(profiles, id, profile)
     // A greeting or the address book may know of homes that a node which has just started has yet to announce.
     const isDecided = profile?.isHidden === true || (profile?.homes ?? []).length > 0

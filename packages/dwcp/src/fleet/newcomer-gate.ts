@@ -25,7 +25,8 @@ export function gateNewcomers(
       }
       const receiver = transport.receive(channel, (from, payload, ...rest) => {
         if (!mustWait(from.nodeId)) return handler(from, payload, ...rest)
-        const [isFirst, copy] = [!held.has(from.nodeId), Uint8Array.from(payload)]
+        const isFirst = !held.has(from.nodeId)
+        const copy = Uint8Array.from(payload)
         held.set(from.nodeId, () => handler(from, copy, ...rest))
         if (isFirst) void deliverLater(from.nodeId)
       })

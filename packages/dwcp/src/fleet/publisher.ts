@@ -143,7 +143,8 @@ export function recordsOf(workloads: readonly Omit<FleetWorkload, 'node'>[], war
 function keepIfAlike(former: FleetRecord | undefined, next: FleetRecord): FleetRecord {
   if (former === undefined) return next
   if (!('link' in former && 'link' in next)) return isDeepStrictEqual(former, next) ? former : next
-  const [one, other] = [former.link, next.link]
+  const one = former.link
+  const other = next.link
   const isAlike =
     one.mode === other.mode &&
     (one.rttMs === undefined) === (other.rttMs === undefined) &&

@@ -130,7 +130,8 @@ export function whyNoRoom(
   node: FilteredNode & Pick<NodeMetadata, 'free'>,
   needs: NodeRequirements & Pick<Needs, 'demand'>,
 ): string | undefined {
-  const [{ free }, { demand }] = [node, needs]
+  const { free } = node
+  const { demand } = needs
   const ineligible = whyIneligible(node, needs)
   if (ineligible !== undefined) return ineligible
   if (free.cpuMilli === 0 || free.memoryBytes === 0) return 'it is full'

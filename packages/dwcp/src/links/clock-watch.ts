@@ -51,10 +51,12 @@ export function watchClocks({ transport, greetings, clock, logger }: ClockWatchP
 
   let timer: Disposable
   const look = (): void => {
-    const [wallMs, monotonicMs] = [clock.nowMs(), clock.monotonicMs()]
+    const wallMs = clock.nowMs()
+    const monotonicMs = clock.monotonicMs()
     timer = clock.after(LOOK_MS, () => {
       const passedMs = clock.monotonicMs() - monotonicMs
-      const [pauseMs, jumpMs] = [passedMs - LOOK_MS, clock.nowMs() - wallMs - passedMs]
+      const pauseMs = passedMs - LOOK_MS
+      const jumpMs = clock.nowMs() - wallMs - passedMs
       look()
       if (pauseMs > TOLERATED_MS) logger.warn({ pauseMs }, `this process has stood still for ${spanOf(pauseMs)}`)
       if (Math.abs(jumpMs) <= TOLERATED_MS) return

@@ -28,7 +28,8 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
   const { advisor, clock, forced, keepableBytes, links } = parts
   const forecasts = new Map<LinkId, { readonly atMs: number; readonly bytesPerSecond: number }>()
   const forecastOf = (link: LinkId): number => {
-    const [atMs, former] = [clock.monotonicMs(), forecasts.get(link)]
+    const atMs = clock.monotonicMs()
+    const former = forecasts.get(link)
     if (former !== undefined && atMs - former.atMs < FORECAST_REUSE_MS) return former.bytesPerSecond
     const bytesPerSecond = advisor.forecast(link, { horizonMs: 1_000, class: 'migration' }).shareBytesPerSecond.p50
     setBounded(forecasts, link, { atMs, bytesPerSecond })
@@ -44,7 +45,8 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
   }
   return {
     profile(link, imageBytes): EncodingProfile {
-      const [mode, rate] = [links.mode(link ?? ''), rateOf(link)]
+      const mode = links.mode(link ?? '')
+      const rate = rateOf(link)
       if (forced !== undefined || rate === 0) return mode
       if (rate >= FASTER_THAN_PACKING_BYTES_PER_SECOND) return 'datacenter'
       // On a LAN an image pays only as a baseline. On slower links it also shortens the rounds of its own transfer.

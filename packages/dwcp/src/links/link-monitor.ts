@@ -135,7 +135,8 @@ export function createLinks(parts: {
 
   const observe = (sample: LinkSample, estimate: Estimate | undefined): void => {
     const { link } = sample
-    const [before, steered] = [applied.get(link) ?? mode(link), transportMode(link)]
+    const before = applied.get(link) ?? mode(link)
+    const steered = transportMode(link)
     if (estimate !== undefined) setBounded(estimates, link, estimate)
     classifierOf(link).observe(sample)
     if (!needsProbe(link)) certainty.notify()

@@ -12,7 +12,8 @@ export function createAdvisor(parts: {
   readonly clock: Clock
 }): PredictiveAdvisor & { readonly advises: (link: LinkId) => boolean } {
   const { clock, isNode, isV1, mode, onSample } = parts
-  const [ours, plain] = [createRateAdvisor({ clock, mode }), createLastValueAdvisor(clock)]
+  const ours = createRateAdvisor({ clock, mode })
+  const plain = createLastValueAdvisor(clock)
   return {
     advises: isNode,
     onRates: (hear) => ours.onRates(hear),

@@ -77,7 +77,8 @@ export class LogBook implements AsyncDisposable {
       node: this.#parts.self,
       text: logged.text.slice(0, MAX_TEXT_LENGTH),
     }
-    const [program, json] = [programOfShard(workload), JSON.stringify(line)]
+    const program = programOfShard(workload)
+    const json = JSON.stringify(line)
     const pending = this.#pending.get(program) ?? { lines: [], length: 0, droppedCount: 0 }
     this.#pending.set(program, pending)
     pending.lines.push(json)

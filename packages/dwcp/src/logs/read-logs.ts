@@ -124,7 +124,8 @@ class Reading {
   async *follow(): AsyncGenerator<readonly LogLine[]> {
     const { clock } = this.#parts
     const { signal } = this.#options
-    const [followed, changed] = [new Set<NodeId>(), new Notifier()]
+    const followed = new Set<NodeId>()
+    const changed = new Notifier()
     const fresh: LogLine[] = []
     const followNode = async (node: NodeId): Promise<void> => {
       followed.add(node)
@@ -186,7 +187,8 @@ class Reading {
 const byTime = (lines: LogLine[]): LogLine[] => lines.sort((one, other) => one.timeMs - other.timeMs)
 
 function latest(lines: readonly LogLine[], limit: number): readonly LogLine[] {
-  let [start, length] = [lines.length, 0]
+  let start = lines.length
+  let length = 0
   while (start > 0 && lines.length - start < limit && length < MAX_LENGTH) length += lines[--start]?.text.length ?? 0
   return lines.slice(start)
 }

@@ -46,7 +46,9 @@ export class CertificateIssuer {
         newest === undefined ? revoked.length > 0 : newest.revoked !== undefined || revoked.some(({ serial }) => serial === newest.serial)
       )
         throw new TypeError('your last certificate was revoked: ask the operator for another')
-      const [last, nowMs, sentMs] = [this.#last.get(keyId), clock.nowMs(), clock.monotonicMs()]
+      const last = this.#last.get(keyId)
+      const nowMs = clock.nowMs()
+      const sentMs = clock.monotonicMs()
       if (last !== undefined && last.notAfterMs === newest?.notAfterMs && nowMs >= last.freshMs[0] && nowMs < last.freshMs[1]) {
         if (sentMs - last.sentMs < RESEND_MS) throw new TypeError('your certificate is not due for renewal yet')
         this.#last.set(keyId, { ...last, sentMs })

@@ -134,7 +134,8 @@ export class CertificateRenewal {
   /** Asks up to `most` addresses in turn, until one renews the certificate. @returns the refusals. */
   async #askListeners(most: number): Promise<readonly unknown[]> {
     for (const address of this.#parts.addresses()) this.#toAsk.add(writeAddress(address))
-    const [asked, reasons] = [new Set<string>(), new Array<unknown>()]
+    const asked = new Set<string>()
+    const reasons = new Array<unknown>()
     let batch = this.#holder === undefined ? [] : [this.#holder]
     do {
       for (const address of batch) asked.add(address)
@@ -177,7 +178,8 @@ export class CertificateRenewal {
 
   /** A certificate is not valid yet if it was issued while a clock was ahead. */
   #isOutOfDate(): boolean {
-    const [installed, nowMs] = [this.#parts.identity.certificate(), this.#parts.clock.nowMs()]
+    const installed = this.#parts.identity.certificate()
+    const nowMs = this.#parts.clock.nowMs()
     return installed !== undefined && (nowMs < installed.notBeforeMs || nowMs > installed.notAfterMs)
   }
 

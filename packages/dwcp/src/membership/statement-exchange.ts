@@ -74,7 +74,8 @@ export class StatementExchange {
 
   /** Compares the digest of a peer with that of this node, and sends the peer what it may lack. */
   async compare(peer: NodeId, digest: Uint8Array): Promise<void> {
-    const [mine, theirs] = [this.digest, Buffer.from(digest).toString('hex')]
+    const mine = this.digest
+    const theirs = Buffer.from(digest).toString('hex')
     this.#heard.set(peer, { digest: theirs, sinceMs: this.#heard.get(peer)?.sinceMs ?? this.#context.clock.monotonicMs() })
     if (mine === theirs || this.#compared.get(peer) === `${mine} ${theirs}`) return
     this.#compared.set(peer, `${mine} ${theirs}`)

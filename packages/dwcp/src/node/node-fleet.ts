@@ -231,7 +231,8 @@ function workloadsHere(
 ): readonly Omit<FleetWorkload, 'node'>[] {
   return table.names().map((id) => {
     const workload = table.find(id)
-    const [to, phase] = [migrator.destination(id), migrator.phase(id)]
+    const to = migrator.destination(id)
+    const phase = migrator.phase(id)
     const { round = 0, ackedBytes = 0, rawBytes = 0, pendingBytes } = (workload && progress.get(workload)) ?? {}
     const migration =
       to === undefined || phase === undefined

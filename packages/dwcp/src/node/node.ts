@@ -169,7 +169,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       if (table.isDurable(workload)) requireDurable(workload, 'durable')
       else mover.localWorkload(workload)
-      const [count, endFirst] = [countOf(workload), () => table.end(workload, encodeEnding('ordered', reason))]
+      const count = countOf(workload)
+      const endFirst = () => table.end(workload, encodeEnding('ordered', reason))
       await (count === 1 || isLaterShard(workload) ? endFirst() : shards.end(workload, count, { reason, endFirst }))
     },
     async revive(workload) {

@@ -39,7 +39,8 @@ export function checkArguments(
     throw operationError(`"${name}" has no argument ${shown}${what} Nothing was done`)
   }
   for (const [key, text] of new URLSearchParams(query)) {
-    const [given, shown] = [isRecord(args) ? args : {}, JSON.stringify(key.slice(0, 64))]
+    const given = isRecord(args) ? args : {}
+    const shown = JSON.stringify(key.slice(0, 64))
     const isDry = isForReal && asksForDryRun(key, text !== 'false')
     const meant = meantBy(key, names) ?? (isDry ? 'dryRun' : undefined)
     // A parameter that only repeats what the body says does no harm.

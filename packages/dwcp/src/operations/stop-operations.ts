@@ -46,7 +46,8 @@ export const STOP_OPERATIONS: Operations = {
           : fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
     },
     async handle(args, context) {
-      const [{ isDeclared, workload }, node] = [args, context.node.id]
+      const { isDeclared, workload } = args
+      const node = context.node.id
       if (isDeclared && !(await isDeclaredStopped(context.context.rules, workload, context.signal)))
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
       if (!isProgram(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }

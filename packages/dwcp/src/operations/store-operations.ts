@@ -59,7 +59,8 @@ export const STORE_OPERATIONS: Operations = {
     async handle({ key, value }, context) {
       if (key.startsWith(CONTROL)) requireLocal(context, `the keys under ${CONTROL} cannot be written`)
       const { node, signal, tenant } = context
-      const [kv, bytes] = [await storeOf(context), Buffer.from(value, 'base64')]
+      const kv = await storeOf(context)
+      const bytes = Buffer.from(value, 'base64')
       const put = () => kv.put(key, bytes, { signal })
       if (tenant !== undefined && !key.startsWith(`${tenant}/`))
         throw new DwcpError('ERR_CORE_DENIED', `the keys of the tenant ${tenant} begin with "${tenant}/"`)
@@ -265,7 +266,8 @@ function selectionOf(
   { key, prefix }: v.InferOutput<typeof Keys>,
   { tenant }: OperationContext,
 ): { readonly prefix: string; readonly selection: Selection } {
-  const [own, named] = [tenant === undefined ? '' : `${tenant}/`, prefix ?? key]
+  const own = tenant === undefined ? '' : `${tenant}/`
+  const named = prefix ?? key
   if (named === undefined) throw operationError('"key" is missing')
   if (named.startsWith(own)) return { prefix: named, selection: prefix === undefined ? named : { prefix } }
   return prefix !== undefined && own.startsWith(prefix)

@@ -93,7 +93,8 @@ export class WorkloadPlacer {
   choose(request: PlacementRequest, accepts: (node: NodeId) => boolean): Selection | undefined {
     const { batch, from, keepers = [], load, service, workload } = request
     const { isV3 = true } = this.#options
-    const [fleet, task] = [this.#fleet, taskOf(workload, service, load)]
+    const fleet = this.#fleet
+    const task = taskOf(workload, service, load)
     const moveMs = from === undefined ? undefined : (to: NodeId): number => (1000 * load.memoryBytes) / this.#rate(from, to)
     const owned = { accepts: (node: NodeId): boolean => node !== from && this.#owned.has(node) && accepts(node), moveMs }
     const rented = { accepts: (node: NodeId): boolean => node !== from && accepts(node), among: this.#rented }

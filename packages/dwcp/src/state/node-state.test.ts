@@ -11,7 +11,8 @@ import { openNodeState } from './node-state.ts'
 test('follows the flag while it runs, and lowers the reputation of a peer that sends garbage', async () => {
   const home = mkdtempSync(join(tmpdir(), 'dwcp-node-state-'))
   onTestFinished(() => rmSync(home, { recursive: true }))
-  const [network, reputation] = [createMemoryNetwork(), createReputation()]
+  const network = createMemoryNetwork()
+  const reputation = createReputation()
   const clock = { ...systemClock, after: (delayMs: number, run: () => void) => systemClock.after(delayMs / 20, run) }
   let isV1 = false
   const open = async (id: string, peer: string) => {

@@ -158,7 +158,8 @@ export class Engine {
       clock_time_get: (_id: number, _precision: bigint, at: number) => void view(at, 8).writeBigUInt64LE(BigInt(this.#nowMs) * 1_000_000n),
       random_get: (at: number, length: number) => view(at, length).set(random(length)),
     }
-    const [module, imports] = [this.#module, { dwcp, wasi_snapshot_preview1: wasi }]
+    const module = this.#module
+    const imports = { dwcp, wasi_snapshot_preview1: wasi }
     this.#sleepers = moduleTraits(module).sleeps ? instantiateSleepers(module, imports) : undefined
     if (this.#sleepers === undefined && !compiled.has(module)) compiled.set(module, new WebAssembly.Module(module))
     const exports: Exports = Object((this.#sleepers ?? new WebAssembly.Instance(Object(compiled.get(module)), imports)).exports)

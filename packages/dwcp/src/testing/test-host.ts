@@ -24,7 +24,9 @@ interface Asker {
 }
 
 /** A node's defaults: `effectTimeoutMs`, `stopTimeoutMs`, and how often it tells a busy class of its upgrade. */
-const [EFFECT_TIMEOUT_MS, STOP_TIMEOUT_MS, NOTICE_MS] = [60_000, 10_000, 200]
+const EFFECT_TIMEOUT_MS = 60_000
+const STOP_TIMEOUT_MS = 10_000
+const NOTICE_MS = 200
 /** The real time that a slow stand-in gets for each of those notices. */
 const STAND_IN_WAIT_MS = 10
 /** A class that begins one effect after another never comes to rest, so the test goes on after this many turns of the event loop. */

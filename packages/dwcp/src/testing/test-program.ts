@@ -53,7 +53,8 @@ export async function testProgram(file: string | URL | Uint8Array, options: Test
     async fetch(input: string | URL | Request, init?: RequestInit) {
       const request = new Request(typeof input === 'string' ? new URL(input, 'http://localhost') : input, init)
       const { method, url, signal } = request
-      const [check, name] = [options.objects, /^\/objects\/([^/]+)/.exec(new URL(url).pathname)?.[1]]
+      const check = options.objects
+      const name = /^\/objects\/([^/]+)/.exec(new URL(url).pathname)?.[1]
       const isVisit = check !== undefined && name !== undefined
       const sent = { method, url, headers: [...request.headers], body: new Uint8Array(await request.arrayBuffer()) }
       const target = { workload: WORKLOAD, object: isVisit ? decodeURIComponent(name) : '' }

@@ -46,7 +46,8 @@ export function writeCall(to: ByteWriter, { sequence, lane, order, isRepeated, t
 /** The payloads are views of the message. @throws RangeError */
 export function readCalls(message: Uint8Array): Calls {
   const from = readerOf(message)
-  const [instance, workload] = [readText(from, MAX_NAME_LENGTH), readText(from, MAX_NAME_LENGTH)]
+  const instance = readText(from, MAX_NAME_LENGTH)
+  const workload = readText(from, MAX_NAME_LENGTH)
   if (workload === '' || instance.includes(' ')) throw from.error('the workload has no name, or the instance has a space')
   const calls: Call[] = []
   let mark: string | undefined
@@ -56,7 +57,9 @@ export function readCalls(message: Uint8Array): Calls {
       mark = readText(from, MAX_NAME_LENGTH)
       continue
     }
-    const [lane, order, flags] = [from.varint(), from.varint(), from.u8()]
+    const lane = from.varint()
+    const order = from.varint()
+    const flags = from.u8()
     if (flags >= 2 * FLAGS.named) throw from.error(`the flags ${flags} are not known`)
     const tenant = flags & FLAGS.tenant ? readText(from, MAX_NAME_LENGTH) : undefined
     const traceparent = flags & FLAGS.traceparent ? readText(from, MAX_NAME_LENGTH) : undefined
@@ -104,7 +107,9 @@ export function readResults(message: Uint8Array): Results {
     if (kind === undefined) throw from.error('the kind of a result is not known')
     if (kind === 'answer') results.push({ sequence, kind, payload: from.take(from.varint()) })
     else if (kind === 'refused') {
-      const [code, text, newest] = [readText(from, 64), readText(from, 4096), from.varint() - 1]
+      const code = readText(from, 64)
+      const text = readText(from, 4096)
+      const newest = from.varint() - 1
       results.push({ sequence, kind, code, message: text, newest: newest < 0 ? undefined : newest })
     } else results.push({ sequence, kind })
   }

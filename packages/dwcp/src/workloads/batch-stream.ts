@@ -45,7 +45,10 @@ export class BatchStream {
   receive(bytes: Uint8Array): Uint8Array | undefined {
     if (bytes[0] !== PART) return bytes
     const from = new ByteReader(bytes, (reason) => new RangeError(`a part of a batch cannot be read: ${reason}`), 1)
-    const [number, totalBytes, offset, part] = [from.varint(), from.varint(), from.varint(), from.rest()]
+    const number = from.varint()
+    const totalBytes = from.varint()
+    const offset = from.varint()
+    const part = from.rest()
     if (totalBytes > MAX_MESSAGE_BYTES) throw from.error(`the whole has ${totalBytes} bytes, and ${MAX_MESSAGE_BYTES} are allowed`)
     if (part.length !== Math.min(PART_BYTES, totalBytes - offset)) throw from.error('it has the wrong length')
     if (offset === 0) this.#arriving = { number, parts: [], lengthBytes: 0 }

@@ -25,7 +25,8 @@ const LONGEST_RETRY_MS = 30_000
 export function followDeclaredStops({ clock, closing, give, logger, rules, table }: FollowerParts): (workload: WorkloadId) => void {
   const working = new Set<WorkloadId>()
   const orderFor = (workload: WorkloadId): 'stop' | 'start' | undefined => {
-    const [declared, here] = [rules.declaredOf(workload), table.find(workload)]
+    const declared = rules.declaredOf(workload)
+    const here = table.find(workload)
     if (declared === undefined || here === undefined || closing.aborted) return undefined
     if (!declared.stopped) return stoppedByOf(here) === 'spec' ? 'start' : undefined
     const canStop = table.isDurable(workload) || here.orders?.['power-button'] !== undefined

@@ -10,7 +10,8 @@ const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & A
 
 /** The workload itself, or else what tells callers why it takes no requests. */
 export function answeringOf(workload: HostedWorkload, kindOf: (id: string) => string | undefined): Answering {
-  const [{ id }, stoppedBy] = [workload, stoppedByOf(workload)]
+  const { id } = workload
+  const stoppedBy = stoppedByOf(workload)
   if (stoppedBy !== undefined)
     return { ...withoutUndefined({ module: outlineOf(workload) }), request: () => Promise.reject(stoppedError(id, stoppedBy)) }
   if (takesRequests(workload)) return workload

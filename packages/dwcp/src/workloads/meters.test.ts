@@ -6,7 +6,9 @@ import { Meters } from './meters.ts'
 const CALL = encodeCall({ method: 'add', args: [] })
 
 function open() {
-  const [clock, closing, workload] = [new ManualClock(), new AbortController(), {}]
+  const clock = new ManualClock()
+  const closing = new AbortController()
+  const workload = {}
   const meters = new Meters('a', clock)
   void meters.run(() => [], closing.signal)
   onTestFinished(() => closing.abort())
@@ -21,7 +23,9 @@ function open() {
 
 test('a call without an answer fails after 30 s, and once, unless it was withdrawn', async () => {
   const { begin, figures, meters, pass } = open()
-  const [late, withdrawn] = [begin(), begin(), begin()]
+  const late = begin()
+  const withdrawn = begin()
+  begin()
   meters.withdraw(withdrawn)
   await pass(29)
   expect(figures()).toMatchObject({ calls: 0, failures: 0 })

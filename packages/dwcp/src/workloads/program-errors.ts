@@ -31,7 +31,8 @@ export class ProgramErrors {
   note(workload: WorkloadId, local: WithModule, answer: Uint8Array): boolean {
     const isError = isErrorOf(local, answer)
     if (!isError && this.#recent.size === 0) return false
-    const [known, module] = [this.#recent.get(workload), outlineOf(local)]
+    const known = this.#recent.get(workload)
+    const module = outlineOf(local)
     const recent = known !== undefined && known.module === module ? known : { module, errors: 0, lastErrorMs: 0 }
     recent.errors = ((recent.errors << 1) | Number(isError)) & (2 ** CALLS - 1)
     if (isError) recent.lastErrorMs = this.#clock.monotonicMs()

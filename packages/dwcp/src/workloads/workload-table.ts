@@ -311,7 +311,9 @@ export class WorkloadTable {
 
   #settle(id: WorkloadId): void {
     const { closing, ownership } = this.#parts
-    const [entry, reason, grant] = [this.#local.get(id), this.#unrecorded.get(id), ownership.known(id)]
+    const entry = this.#local.get(id)
+    const reason = this.#unrecorded.get(id)
+    const grant = ownership.known(id)
     this.#unrecorded.delete(id)
     if (reason !== undefined) void this.#recordEndInBackground(id, reason).then(() => this.#parts.onChange(id))
     if (entry === undefined) return

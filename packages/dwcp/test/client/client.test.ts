@@ -51,7 +51,8 @@ const count = (user: WorkloadClient, workload: string, timeoutMs = TIMEOUT_MS): 
 /** Returns a port on which nobody listens. */
 
 test('a client is told that a workload has ended or never was, once every node has said so', async () => {
-  const [a, b] = [await node('a'), await node('b')]
+  const a = await node('a')
+  const b = await node('b')
   const program = await loadWorkload('kv')
   for (const id of ['ended', 'moved']) await a.run(program, { id })
   await a.migrate('moved', b.address)
@@ -68,7 +69,8 @@ test('a client is told that a workload has ended or never was, once every node h
 })
 
 test('a client waits for a node that is starting, and for one that may know of a workload', async () => {
-  const [a, port] = [await node('a'), await reservePort()]
+  const a = await node('a')
+  const port = await reservePort()
   const user = await client([formatAddress(a.address), `127.0.0.1:${port}`])
   expect(await count(user, 'w', 500)).toBe('ERR_CORE_NO_ANSWER')
   const b = await node('b', { listen: { port } })

@@ -27,7 +27,8 @@ async function securities(kind: string, ...names: readonly string[]): Promise<re
 
 describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last release, in %s', { timeout: 180_000 }, (kind) => {
   test('a workload with open requests of all kinds of clients moves to a released node and back', async () => {
-    const [stage, released] = [openStage(), await loadReleased()]
+    const stage = openStage()
+    const released = await loadReleased()
     const [op, old, app, former] = await securities(kind, 'old', 'app', 'former')
     const newer = await stage.node('op', op)
     const older = await stage.node('old', { ...old, join: [newer.address] }, released)
@@ -45,7 +46,8 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 
   test.runIf(SECOND_RELEASE)('the kill switch names a node of 0cf2094, which goes on answering and taking workloads', async () => {
-    const [stage, released] = [openStage(), await loadReleased(SECOND_RELEASE)]
+    const stage = openStage()
+    const released = await loadReleased(SECOND_RELEASE)
     const [op, old] = await securities(kind, 'old')
     const newer = await stage.node('op', op)
     const older = await stage.node('old', { ...old, join: [newer.address] }, released)
@@ -61,7 +63,8 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 
   test('a released keeper takes over a workload with open requests, and a new one takes it back', async () => {
-    const [stage, released] = [openStage(), await loadReleased()]
+    const stage = openStage()
+    const released = await loadReleased()
     const group = ['op', 'b', 'c']
     const members = await securities(kind, 'b', 'c', 'app')
     const ports = [await reservePort(), await reservePort(), await reservePort()]
@@ -113,7 +116,8 @@ test.runIf(SECOND_RELEASE)(
   'a node of 0cf2094 takes a module with later imports neither as a target nor as a keeper',
   { timeout: 180_000 },
   async () => {
-    const [stage, members] = [openStage(), ['new', 'old', 'older']]
+    const stage = openStage()
+    const members = ['new', 'old', 'older']
     const released = await loadReleased(SECOND_RELEASE)
     const count = async (): Promise<unknown> => (await owner.request('w', Buffer.from('count'))).payload[0]
     const ports = await Promise.all(members.map(() => reservePort()))

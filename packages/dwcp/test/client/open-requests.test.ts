@@ -11,7 +11,8 @@ const MIB = 1 << 20
 
 test('a workload that is away holds up no other, and its requests end by their own time and signal', async () => {
   const stage = openStage()
-  const [a, b] = [await stage.node('a'), await stage.node('b')]
+  const a = await stage.node('a')
+  const b = await stage.node('b')
   await a.run(program, { id: 'away', durable: true })
   await b.run(program, { id: 'here' })
   const client = await connectClient({ nodes: [a.address, b.address], plaintext: true, maxOpenRequests: 3 })
@@ -20,7 +21,9 @@ test('a workload that is away holds up no other, and its requests end by their o
   await a.close()
 
   const aborting = new AbortController()
-  const [zero, one, two] = [Uint8Array.of(0), Uint8Array.of(1), Uint8Array.of(2)]
+  const zero = Uint8Array.of(0)
+  const one = Uint8Array.of(1)
+  const two = Uint8Array.of(2)
   const first = client.request('away', kv.cas('key', undefined, one))
   const aborted = Array.from({ length: 20 }, () => client.request('away', kv.put('key', zero), { signal: aborting.signal }).catch(String))
   const late = client.request('away', kv.put('key', zero), { timeoutMs: 20 })
@@ -122,7 +125,8 @@ test('wrong arguments are refused at once, by their name', async () => {
 
 test('the requests of a named caller count once and begin in order, whichever clients send them', async () => {
   const stage = openStage()
-  const [a, b] = [await stage.node('a'), await stage.node('b')]
+  const a = await stage.node('a')
+  const b = await stage.node('b')
   await a.run(program, { id: 'store' })
   const client = await stage.client([a])
   const swap = (from: Pick<typeof a, 'request'>, sequence: number, name = 'order'): Promise<string> => {

@@ -36,9 +36,12 @@ async function cluster(...names: readonly string[]) {
 
 test('members that do not trust each other share a store, locks, strong state and workloads', { timeout: 60_000 }, async () => {
   const { op, parties } = await cluster('guest1', 'guest2', 'guest3', 'visitor')
-  const [members, visitor = expect.unreachable()] = [['op', 'guest1', 'guest2', 'guest3'], parties[4]]
+  const members = ['op', 'guest1', 'guest2', 'guest3']
+  const visitor = parties[4] ?? expect.unreachable()
   const node = await startAll(parties.slice(0, 4), () => ({ members, protocol: 'auto' }))
-  const [one, two, three] = [node('guest1'), node('guest2'), node('guest3')]
+  const one = node('guest1')
+  const two = node('guest2')
+  const three = node('guest3')
   const lock = await (await one.kv).lock('turn')
   const next = (await two.kv).lock('turn')
   await (await one.kv).put('colour', 'red')
@@ -69,7 +72,8 @@ test('members that do not trust each other share a store, locks, strong state an
 test('leases, strong state and workloads outlast switches, and the authority orders the one to Raft', { timeout: 60_000 }, async () => {
   const { members, op, parties } = await cluster('b', 'c', 'd')
   const node = await startAll(parties, () => ({ members, protocol: 'auto' }))
-  const [b, c] = [node('b'), node('c')]
+  const b = node('b')
+  const c = node('c')
   const lock = await (await b.kv).lock('turn', { ttlMs: 30_000 })
   expect(b.group.status().protocol).toBe('raft')
   await b.run(await loadWorkload('kv'), { id: 'store', durable: { replicas: 1 } })
@@ -110,7 +114,8 @@ test.runIf(IS_WHOLE)(
     const others = await Promise.all(['b', 'c', 'd'].map((id) => nodes.start(id, options)))
     await Promise.all(others.map(async (node) => (await node.kv).put('colour', node.id)))
     await Promise.all(others.map((node) => node.close()))
-    const [log, copy] = [join(nodes.home, 'd', 'consensus'), join(nodes.home, 'copy')]
+    const log = join(nodes.home, 'd', 'consensus')
+    const copy = join(nodes.home, 'copy')
     await cp(log, copy, { recursive: true })
     // Without a quorum, "a" keeps the requests of one start, and the next start signs others under the same numbers.
     while (a.group.status().evidence?.length === 0) {

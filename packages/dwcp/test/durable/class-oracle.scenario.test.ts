@@ -148,7 +148,8 @@ class Oracle {
   async #serve(): Promise<string> {
     const server = createServer((request, response) => {
       const answer = async (): Promise<void> => {
-        const [key, secret] = [String(request.headers['idempotency-key']), await text(request)]
+        const key = String(request.headers['idempotency-key'])
+        const secret = await text(request)
         if (this.#fetched.has(key)) this.count('repeated fetches')
         if ((this.#fetched.get(key) ?? secret) !== secret) this.#failures.push(`the key ${key} has come with two bodies`)
         this.#fetched.set(key, secret)
@@ -194,7 +195,8 @@ const FAULTS = {
   },
   async 'a kill in a move'(oracle, [owner, ...others]) {
     const { chance, fleet } = oracle
-    const [to, phase] = [chance.pick(others), chance.pick(['stopped', 'transferring', 'starting'] as const)]
+    const to = chance.pick(others)
+    const phase = chance.pick(['stopped', 'transferring', 'starting'] as const)
     const victim = chance.pick([owner, to])
     const blow = { pid: fleet.node(victim).pid, signal: 'SIGKILL', name: phase, phase, delayMs: 0 } as const
     await unlessEnded(fleet.node(owner).call('migrate', { workload, to, blow }))

@@ -28,7 +28,8 @@ async function openGroup() {
 
 /** @returns the function that puts the directory back as it is now. */
 function snapshotOfA({ home }: TestNodes): () => void {
-  const [disk, snapshot] = [join(home, 'a'), join(home, 'snapshot')]
+  const disk = join(home, 'a')
+  const snapshot = join(home, 'snapshot')
   cpSync(disk, snapshot, { recursive: true, filter: (path) => !/(lock|\.new)$/.test(path) })
   return () => {
     rmSync(disk, { recursive: true })
@@ -124,7 +125,8 @@ test('a client that has seen later answers keeps the only copy from going on, un
   let a = await nodes.start('a', options)
   await a.run(program, { id: 'store', durable: true })
   const connect = () => Counter.connect([formatAddress(a.address)])
-  const [early, late] = [await connect(), await connect()]
+  const early = await connect()
+  const late = await connect()
   const restore = snapshotOfA(nodes)
   await late.raise()
   await a.close()
@@ -151,7 +153,8 @@ test('the group keeps the only copy from going on from an old disk, until the wo
   await first.close()
   const second = await start('a')
   await eventually(() => expect(statusOn(second)?.durable?.condition).toBe('running'))
-  const [store, { epoch = 0 } = {}] = [await second.kv, statusOn(second)]
+  const store = await second.kv
+  const { epoch = 0 } = statusOn(second) ?? {}
   await eventually(async () => expect(String(Buffer.from((await store.get('dwcp/durable/store'))?.value ?? []))).toContain(` ${epoch} `))
   await second.close()
   restore()

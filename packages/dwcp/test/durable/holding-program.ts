@@ -16,7 +16,8 @@ const COUNT = [...i32(AT.count), ...i32(1)]
 const onLetterAt =
   (at: number) =>
   (word: string, ...then: Code): Code => [...load(at), ...i32(word.charCodeAt(0)), 0x46, ...when(...then)]
-const [on, onSecond] = [onLetterAt(AT.request), onLetterAt(AT.request + 1)]
+const on = onLetterAt(AT.request)
+const onSecond = onLetterAt(AT.request + 1)
 
 const HANDLE = [
   // Of the node's requests, `!result` ends the work under way, and the notice of a trap drops the timer.

@@ -216,7 +216,9 @@ export class KeeperLab {
   }
 
   async #boot(name: Name, process: Process): Promise<void> {
-    const [clock, transport, store] = [this.#clockOf(process), this.#transportOf(name, process), this.stores[name]]
+    const clock = this.#clockOf(process)
+    const transport = this.#transportOf(name, process)
+    const store = this.stores[name]
     const storage = createMemoryWal(this.#logs[name])
     const group = await joinGroup({ members: NAMES, transport, storage, clock, electionTimeoutMs: 1000, heartbeatMs: 250 })
     const mount = group.mount.bind(group)

@@ -21,7 +21,8 @@ export default class Ledger {
 
   /** Raises the number of `key` after waiting in one way or another, and returns it. */
   async raise(key: string, way: Way, url = ''): Promise<number> {
-    const [startedMs, secret] = [Date.now(), crypto.randomUUID()]
+    const startedMs = Date.now()
+    const secret = crypto.randomUUID()
     if (way === 'timer') {
       await new Promise((resolve) => setTimeout(resolve, 30))
       if (Date.now() < startedMs + 30) throw new Error('a timer has fired early')

@@ -59,7 +59,8 @@ export class MemoryStore {
   }
 }
 
-const [SMALL, LARGE] = [new Uint8Array(8), new Uint8Array(70_000)]
+const SMALL = new Uint8Array(8)
+const LARGE = new Uint8Array(70_000)
 
 export class MemoryWorkload {
   readonly settings: DurableSettings

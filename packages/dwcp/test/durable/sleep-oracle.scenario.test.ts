@@ -25,7 +25,9 @@ test.runIf(IS_WHOLE)(
   { timeout: 300_000 + FAULTS * 60_000 },
   async () => {
     await using fleet = await NodeFleet.open({ peers: MEMBERS, isGroup: true, env: { DWCP_TEST_SLEEP_MS: String(SLEEP_MS) } })
-    const [chance, program, ending] = [openChance(), join(fleet.root, 'dozer.wasm'), new AbortController()]
+    const chance = openChance()
+    const program = join(fleet.root, 'dozer.wasm')
+    const ending = new AbortController()
     onTestFinished(() => ending.abort())
     const until = <T>(what: string, look: () => Promise<T>, holds: (seen: T) => boolean) =>
       fleet.until(`${what} (DWCP_SEED=${chance.seed})`, look, holds, PATIENCE_MS)
@@ -103,7 +105,8 @@ test.runIf(IS_WHOLE)(
         fleet.node(owner).kill('SIGCONT')
       },
       async 'a kill in a move'(owner, to) {
-        const [phase, victim] = [chance.pick(['stopped', 'transferring', 'starting'] as const), chance.pick([owner, to])]
+        const phase = chance.pick(['stopped', 'transferring', 'starting'] as const)
+        const victim = chance.pick([owner, to])
         const blow = { pid: fleet.node(victim).pid, signal: 'SIGKILL', name: phase, phase, delayMs: 0 } as const
         await unlessEnded(fleet.node(owner).call('migrate', { workload, to, blow }))
         await restart([victim])
@@ -112,7 +115,8 @@ test.runIf(IS_WHOLE)(
 
     const nextFault = chance.deck(Object.entries(faults))
     for (let left = FAULTS; left > 0; left--) {
-      const [[name, fault], [owner = '', keeper = '']] = [nextFault(), await roles()]
+      const [name, fault] = nextFault()
+      const [owner = '', keeper = ''] = await roles()
       for (let calls = 0; calls < 4; calls++) await act().then(pause)
       await act('alarm')
       await Promise.all([pause().then(() => fault(owner, keeper)), chance.pick([true, false]) && wait(someMs()).then(() => act())])

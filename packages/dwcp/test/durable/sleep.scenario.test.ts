@@ -34,7 +34,8 @@ test('a call, a timer and the result of an effect wake a class, and its reader g
   const events = dozer.deeds[Symbol.asyncIterator]()
   await asleep(node)
   await eventually(() => expect(node.fleet.workloads()[0]?.durable).toMatchObject({ condition: 'running', isAsleep: true }))
-  const [first, waiting] = [events.next(), dozer.act('', 'effect')]
+  const first = events.next()
+  const waiting = dozer.act('', 'effect')
   await eventually(() => expect(node.workload('w')?.sleep?.isBusy).toBe(true))
   result.resolve('result')
   expect([await waiting, (await first).value?.key]).toEqual([1, 'result'])
@@ -68,7 +69,8 @@ test('a restart loads only the sleepers that have an effect under way, until a c
 test.runIf(IS_WHOLE)(
   'a sleeper moves, is upgraded and reverted, and is taken over asleep; a keeper stands in for damaged files',
   async () => {
-    const [nodes, members] = [new TestNodes(), ['a', 'b', 'c']]
+    const nodes = new TestNodes()
+    const members = ['a', 'b', 'c']
     const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
     const { ran, ...options } = watched()
     const start = (id: string) => nodes.start(id, { ...options, peers, listen: peers[id], group: { members } })

@@ -5,7 +5,10 @@ import { expect, onTestFinished, test } from 'vitest'
 import { ask, COUNT, counting, RECURSE, SPIN, TRAP } from './counting-program.ts'
 import { MOVED, openStore, run, started } from './store-lab.ts'
 
-const [SLICES, ANNOUNCED, EMPTY, CONFIRMS] = [5, 6, 7, 0x80]
+const SLICES = 5
+const ANNOUNCED = 6
+const EMPTY = 7
+const CONFIRMS = 0x80
 const CHECK_BYTES = 4
 
 interface Lab {

@@ -108,7 +108,8 @@ test.each(ARRIVALS)(
     await source.addDisk('b', b.disk('w'), { content: undefined })
     await counter.raise(source)
     const target = b.target()
-    let [changed, stopped] = [0, 0]
+    let changed = 0
+    let stopped = 0
     const exported = async function* (): AsyncGenerator<StateChunk> {
       const stop = new AbortController()
       const steering = { bytesPerSecond: 1e9, downtimeMs: 100, throttleRatio: 0 }

@@ -31,7 +31,8 @@ export function watched(real: typeof Files): object {
       const file = files.get(path) ?? {}
       if (isNew) await report({ kind: 'create', path, file })
       const handle = await real.open(path, flags)
-      const [write, truncate] = [handle.write.bind(handle), handle.truncate.bind(handle)]
+      const write = handle.write.bind(handle)
+      const truncate = handle.truncate.bind(handle)
       return Object.assign(handle, {
         write: (bytes: Uint8Array, from: number, length: number, at: number) =>
           report({ kind: 'write', path, file, at, bytes: Buffer.from(bytes.subarray(from, from + length)) }).then(() =>

@@ -21,7 +21,8 @@ async function checkpointOf(workload: DurableWorkload): Promise<() => AsyncItera
 }
 
 test('a workload that went back to a lent checkpoint outlives a restart, with what it has answered since', async () => {
-  const [directory, counter] = [newDirectory(), new Counter()]
+  const directory = newDirectory()
+  const counter = new Counter()
   {
     await using store = await openStore(directory)
     const workload = await run(store)
@@ -39,7 +40,8 @@ test('a workload that went back to a lent checkpoint outlives a restart, with wh
 test('a lent checkpoint is restored, rehearsed and kept for another node', async () => {
   await using source = await openStore()
   await using store = await openStore()
-  const [workload, counter] = [await run(source), new Counter()]
+  const workload = await run(source)
+  const counter = new Counter()
   await counter.raise(workload, 2)
   const checkpoint = await checkpointOf(workload)
   expect(await store.rehearse(checkpoint(), 'drill')).toMatchObject({ program: workload.program })

@@ -52,7 +52,8 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
   test('is written to a file by a pipe, with the bytes of its stream', async () => {
     await using store = await openStore()
     const workload = await started(store.restore(unread, { id: 'w', epoch: 1, path: await backUp() }))
-    const [streamed, piped] = [join(newDirectory(), 'streamed'), join(newDirectory(), 'piped')]
+    const streamed = join(newDirectory(), 'streamed')
+    const piped = join(newDirectory(), 'piped')
     await writeFile(piped, '')
     // The first of these brings the pages of the snapshot into the image.
     for (const _ of [1, 2]) await workload.copy((bytes) => writeFile(streamed, bytes))
@@ -62,7 +63,8 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
       for await (const finalBytes of writeTo?.(piped) ?? []) lengthBytes = finalBytes
     })
     expect(pipes.copiedBytes).toBeGreaterThan(VALUE_BYTES)
-    const [expected, found] = [await readFile(streamed), await readFile(piped)]
+    const expected = await readFile(streamed)
+    const found = await readFile(piped)
     // The state at the end has the time.
     let stateAt = 0
     for (let at = 0; at < expected.length; at += 4 + expected.readUInt32BE(at)) stateAt = at
@@ -97,7 +99,8 @@ describe.skipIf(pipeBackend().kind !== 'native')('a large checkpoint', { timeout
   })
 
   test.each(['changed', 'cut short'])('is not loaded from an image that was %s', async (harm) => {
-    const [path, directory] = [await backUp(), newDirectory()]
+    const path = await backUp()
+    const directory = newDirectory()
     await using store = await openStore(directory)
     await (await store.restore(unread, { id: 'w', epoch: 1, path })).close()
     const image = join(directory, (await readdir(directory)).find((name) => name.endsWith('.image')) ?? '')

@@ -25,7 +25,8 @@ test('a request wakes a sleeper with the requests that it holds, and a copy, a n
   await using b = await openStore(undefined, QUICK)
   const module = holding({ source: '1' })
   const first = await run(a, module)
-  const [held, { outline }] = [ask(first, 'x', 'hold'), first]
+  const held = ask(first, 'x', 'hold')
+  const { outline } = first
   await asleep(first)
   expect([await ask(first, 'y', 'release'), await held]).toEqual([[1], [1]])
   await asleep(first)
@@ -78,7 +79,8 @@ test.runIf(IS_WHOLE)('the clock of a sleeper goes on, and a crash takes little f
 test.runIf(IS_WHOLE)('a sleeper is upgraded, tried and handed over as one that is awake', async () => {
   await using a = await openStore(undefined, QUICK)
   await using b = await openStore(undefined, QUICK)
-  const [first, counter] = [await run(a), new Counter()]
+  const first = await run(a)
+  const counter = new Counter()
   await counter.raise(first)
   await asleep(first)
   const { outline } = first
@@ -120,7 +122,8 @@ test('sleepAfterMs must not be negative', async () => {
 
 test.runIf(IS_WHOLE)('a stopped program sleeps, also after a restart, and its clock stands still until it is started', async () => {
   await using store = await openStore(undefined, QUICK)
-  const [first, counter] = [await run(store), new Counter()]
+  const first = await run(store)
+  const counter = new Counter()
   await counter.raise(first)
   await asleep(first)
   await first.setStopped?.('order')

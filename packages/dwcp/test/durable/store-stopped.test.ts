@@ -4,7 +4,9 @@ import { Counter, NEXT_KV, newDirectory, openStore, run, started } from './store
 const STOPPED = { code: 'ERR_WORKLOAD_STOPPED' }
 
 test('a stop is in the checkpoint, so a recovery and a restore keep it', async () => {
-  const [directory, counter, parts] = [newDirectory(), new Counter(), [] as Uint8Array[]]
+  const directory = newDirectory()
+  const counter = new Counter()
+  const parts = [] as Uint8Array[]
   {
     await using store = await openStore(directory)
     const workload = await run(store)

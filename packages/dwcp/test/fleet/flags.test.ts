@@ -42,7 +42,8 @@ test('the kill switch needs no majority, names the silent node, and reaches that
 
 test('the fleet overrides a node’s own file, except for its kill switch, and can leave a flag to the file again', async () => {
   const nodes = new TestNodes()
-  const [own, killed] = [join(nodes.home, 'own.json'), join(nodes.home, 'killed.json')]
+  const own = join(nodes.home, 'own.json')
+  const killed = join(nodes.home, 'killed.json')
   await writeFile(own, '{ "enableV3Compression": false }')
   await writeFile(killed, '{ "forceV1Mode": true }')
   const [a] = await nodes.three({}, { flags: own }, { flags: killed })
@@ -64,7 +65,8 @@ async function secured(...names: readonly string[]): Promise<readonly Partial<No
 }
 
 test('a node outside the trusted domain obeys, and is not obeyed', async () => {
-  const [nodes, [first, second]] = [new TestNodes(), await secured('guest')]
+  const nodes = new TestNodes()
+  const [first, second] = await secured('guest')
   const op = await nodes.start('op', first)
   await (await nodes.start('guest', second)).close()
   const orders = [{ serial: 1, node: 'op', flags: { forceV1Mode: true } }]
@@ -145,7 +147,8 @@ describe('each flag by itself changes what the nodes do', () => {
     let held: (() => void)[] | undefined
     const after = (ms: number, run: () => void) => systemClock.after(ms, () => (held && ms > 300 ? void held.push(run) : run()))
     const [a, b] = await pair({ clock: { ...systemClock, after } })
-    const [here, there] = [a.state.map('m'), b.state.map('m')]
+    const here = a.state.map('m')
+    const there = b.state.map('m')
     here.set('before', 1)
     await eventually(() => expect(there.get('before')).toBe(1))
     held = []
@@ -168,7 +171,8 @@ describe('each flag by itself changes what the nodes do', () => {
     const a = await nodes.start('a')
     await set(a, { enableV3Consensus: false })
     await a.close()
-    const [kept, free] = [await nodes.start('a', { group }), await nodes.start('b', { group })]
+    const kept = await nodes.start('a', { group })
+    const free = await nodes.start('b', { group })
     // Under `auto`, a member has no epoch until it knows the domains of the others.
     expect([kept.group.status().epoch, free.group.status().epoch]).toEqual([1, 0])
     kept.operations.call('group.switch', { protocol: 'pbft' }).catch(() => undefined)

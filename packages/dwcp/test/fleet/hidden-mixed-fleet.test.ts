@@ -12,7 +12,8 @@ const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 
 test.skipIf(RELEASED === '')('a released node and a released client work beside hidden nodes', { timeout: 300_000 }, async () => {
   const released: Build = await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href)
-  const [as, stage] = [await identities('old', 'a', 'b', 'app', 'former'), openStage()]
+  const as = await identities('old', 'a', 'b', 'app', 'former')
+  const stage = openStage()
   const relay = await stage.node('op', as('op'))
   const startHidden = async (id: string) => stage.node(id, { ...as(id), ...(await hidden()), join: [relay.address] })
   const old = await stage.node('old', { ...as('old'), join: [relay.address] }, released)

@@ -26,8 +26,10 @@ const savedHomes = async (nodes: TestNodes, id: string): Promise<unknown> =>
   JSON.parse(await readFile(join(nodes.home, id, 'ownership', 'addresses.json'), 'utf8')).homes
 
 test('two hidden members run, move and keep a workload, also after their relay has restarted', async () => {
-  const [as, nodes] = [await identities('a', 'b', 'app'), new TestNodes()]
-  const [listen, group] = [{ host: '127.0.0.1', port: await reservePort() }, { members: ['op', 'a', 'b'] }]
+  const as = await identities('a', 'b', 'app')
+  const nodes = new TestNodes()
+  const listen = { host: '127.0.0.1', port: await reservePort() }
+  const group = { members: ['op', 'a', 'b'] }
   const startRelay = (): Promise<DwcpNode> => nodes.start('op', { ...as('op'), listen, group })
   const startHidden = async (id: string): Promise<DwcpNode> => nodes.start(id, { ...as(id), ...(await hidden()), join: [listen], group })
   const [first, a, b] = await Promise.all([startRelay(), startHidden('a'), startHidden('b')])
@@ -58,7 +60,8 @@ test('two hidden members run, move and keep a workload, also after their relay h
 })
 
 test('a hidden node finds a second home, through which a client reaches it when the first is gone', async () => {
-  const [as, nodes] = [await identities('second', 'door', 'a', 'app'), new TestNodes()]
+  const as = await identities('second', 'door', 'a', 'app')
+  const nodes = new TestNodes()
   const first = await nodes.start('op', as('op'))
   const second = await nodes.start('second', { ...as('second'), join: [first.address] })
   const door = await nodes.start('door', { ...as('door'), join: [first.address], relay: false })
@@ -73,7 +76,8 @@ test('a hidden node finds a second home, through which a client reaches it when 
 })
 
 test('a hidden node is known as such although it learns that while it still starts', async () => {
-  const [as, nodes] = [await identities('a'), new TestNodes()]
+  const as = await identities('a')
+  const nodes = new TestNodes()
   const relay = await nodes.start('op', as('op'))
   // A node lists the disks of its drivers after gossip has begun. Its group dials the relay meanwhile.
   const homes = new Deferred()
@@ -92,7 +96,8 @@ test('a hidden node is known as such although it learns that while it still star
 })
 
 test('a group of hidden members finds together from its address books', async () => {
-  const [as, nodes] = [await identities('a', 'b'), new TestNodes()]
+  const as = await identities('a', 'b')
+  const nodes = new TestNodes()
   const relay = await nodes.start('op', as('op'))
   const options = { a: { ...as('a'), ...(await hidden()) }, b: { ...as('b'), ...(await hidden()) } }
   const start = (more: Partial<NodeOptions>): Promise<DwcpNode[]> =>
@@ -108,7 +113,8 @@ test('a group of hidden members finds together from its address books', async ()
 })
 
 test('a relay serves only those who keep the right', async () => {
-  const [as, nodes] = [await identities('a', 'app', 'guest'), new TestNodes()]
+  const as = await identities('a', 'app', 'guest')
+  const nodes = new TestNodes()
   const relay = await nodes.start('op', { ...as('op'), rights: { relay: 'trusted' } })
   const a = await nodes.start('a', { ...as('a'), ...(await hidden()), join: [relay.address] })
   await a.run(module, { id: 'store' })
@@ -122,7 +128,8 @@ test.each<readonly [string, Partial<NodeOptions> | undefined]>([
   ['it reaches no relay', { relay: false }],
   ['it reaches no relay', { rights: { relay: 'nobody' } }],
 ])('a hidden node is told that %s, if its seed has %j', async (reason, options) => {
-  const [as, nodes] = [options ? await identities('a') : () => ({}), new TestNodes()]
+  const as = options ? await identities('a') : () => ({})
+  const nodes = new TestNodes()
   const seed = await nodes.start('op', { ...as('op'), ...options })
   await nodes.start('a', { ...as('a'), ...(await hidden()), join: [seed.address] })
   const warning = new RegExp(`^a: other nodes cannot dial this one at 127.0.0.1:\\d+, and ${reason}`)

@@ -12,7 +12,8 @@ export const hidden = async (): Promise<Pick<NodeOptions, 'advertise'>> => ({ ad
 export async function identities(...names: readonly string[]): Promise<(name: string) => Pick<NodeOptions, 'tls' | 'trust'>> {
   const members = await createCluster(600_000, ...names)
   return (name) => {
-    const [op, member] = [members[0], members.find(({ identity }) => identity.nodeId === name)]
+    const op = members[0]
+    const member = members.find(({ identity }) => identity.nodeId === name)
     if (op === undefined || member === undefined) throw new Error(`${name} is no member`)
     return { tls: member.identity, trust: op.trust }
   }

@@ -4,7 +4,8 @@ import { createPeerList } from '../../src/links/peer-directory.ts'
 import { eventually, TestNodes } from './nodes.ts'
 
 test('a node joins with one session for each seed', { timeout: 60_000 }, async () => {
-  const [callers, greeted]: [string[], string[]] = [[], []]
+  const callers: string[] = []
+  const greeted: string[] = []
   const accept = ({ nodeId }: { readonly nodeId: string }): boolean => callers.push(nodeId) > 0
   const seed = await createTransport({ self: 'seed', directory: createPeerList(), listen: { accept }, plaintext: true })
   onTestFinished(() => seed.close())

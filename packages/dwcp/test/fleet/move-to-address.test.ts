@@ -10,7 +10,8 @@ test("a move to the node's own address says that the workload is there already",
 
 test('two lone nodes that meet for a move become a fleet', async () => {
   const nodes = new TestNodes()
-  const [a, b] = [await nodes.start('a'), await nodes.start('b')]
+  const a = await nodes.start('a')
+  const b = await nodes.start('b')
   await a.run(await loadWorkload('kv'), { id: 'store' })
   await a.migrate('store', b.address)
   await expect.poll(() => a.fleet.workloads(), { timeout: 10_000 }).toMatchObject([{ id: 'store', node: 'b' }])

@@ -23,7 +23,8 @@ const protocol = pbft ? ({ protocol: 'pbft', operators: [pbft.publicKey] } as co
 const group = await joinGroup({ members: first, transport, storage, electionTimeoutMs, heartbeatMs, snapshotEntries: 200, ...protocol })
 const kv = await openKv(group)
 
-const [encoder, decoder] = [new TextEncoder(), new TextDecoder()]
+const encoder = new TextEncoder()
+const decoder = new TextDecoder()
 
 async function apply(input: KeyValueInput): Promise<KeyValueOutput> {
   const { kind, key } = input

@@ -62,7 +62,9 @@ test.runIf(IS_WHOLE)(
     const cause = async (clients: Clients): Promise<string> => {
       // The group must have recovered from the last fault, or the history would be mostly empty.
       await expect.poll(() => clients.answers, { timeout: 60_000 }).toBeGreaterThan(clients.answers + 50)
-      const [fault, isSwitching, delayMs] = [nextFault(), chance.fraction() < 0.5, chance.fraction() * 200]
+      const fault = nextFault()
+      const isSwitching = chance.fraction() < 0.5
+      const delayMs = chance.fraction() * 200
       // A switch needs all members, so faults often spoil it. The first one in each direction is left alone, which keeps a short run short.
       const before = reached.size < 2 && (await switchProtocol())
       const [during] = await Promise.all([

@@ -6,7 +6,8 @@ import { expect, onTestFinished, test } from 'vitest'
 import { startNode } from '../../src/index.ts'
 
 test('on macOS a node refuses machines and the domains of libvirt, and says that they need Linux', async () => {
-  const [{ platform }, dataDirectory] = [process, mkdtempSync(join(tmpdir(), 'dwcp-systems-'))]
+  const { platform } = process
+  const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-systems-'))
   Object.defineProperty(process, 'platform', { value: 'darwin' })
   onTestFinished(() => {
     Object.defineProperty(process, 'platform', { value: platform })

@@ -162,7 +162,8 @@ describe.each<[string, object]>([['without a group', {}], ...(isWhole ? [['in a 
 
 test('in a group, a crash loses the programs of a node, and not the workload that has outlived it', async () => {
   const hosts = new Hosts({ group: QUICK })
-  const [first, b] = [await hosts.up('a'), await hosts.up('b')]
+  const first = await hosts.up('a')
+  const b = await hosts.up('b')
   await eventually(() => first.run(SPEC))
   await first.run(await loadWorkload('kv'), { id: 'program' })
   await first.ownership.create('never started')

@@ -116,7 +116,8 @@ describe.runIf(host.problem === undefined)('a guest sees the same bytes on each 
         await overwrite(site, 9)
       },
     }
-    let [from, to] = [b, a]
+    let from = b
+    let to = a
     for (const [name, change] of Object.entries(cases)) {
       await change(to)
       let former: unknown
@@ -247,7 +248,9 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
     await a.run()
     await a.onDisk('write -P 1 0 1M')
     await moveChecked(a, b)
-    const [notes, detached, kept] = [join(a.directory, 'notes.txt'), join(a.directory, 'disk-1.qcow2'), join(a.definitions, 'kept')]
+    const notes = join(a.directory, 'notes.txt')
+    const detached = join(a.directory, 'disk-1.qcow2')
+    const kept = join(a.definitions, 'kept')
     await writeFile(notes, 'mine')
     await copyFile(a.disk, kept)
     const { disks, state } = JSON.parse(await readFile(markOf(a), 'utf8'))

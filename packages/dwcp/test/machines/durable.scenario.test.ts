@@ -90,7 +90,8 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     const [a] = sites
     await start(a, { takeOverMs: 60_000, whenFewer: 'wait' })
     await write(a, 1, '0 4k')
-    const [keeper, pid] = [named((await whole(a))[0]), await a.pid()]
+    const keeper = named((await whole(a))[0])
+    const pid = await a.pid()
     await a.node.close()
     await write(a, 3, '8M 128k')
     await a.restart()

@@ -52,7 +52,8 @@ const STATES: Record<string, State> = {
 describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () => {
   test.for(Object.entries(STATES))('is shown as %s, and no order kills it', async ([name, { enter, args = [], isProblem, needsReset }]) => {
     const options = { definition: { args: [...DEVICES, ...args], disks: [{ size: '1MiB' }] } }
-    const [a, b] = [await openSite('a', options), await openSite('b', options)]
+    const a = await openSite('a', options)
+    const b = await openSite('b', options)
     await a.run()
     const pid = await a.pid()
     const shown = (site: Site) => site.node.fleet.workloads().find(({ id }) => id === 'vm')?.condition

@@ -203,7 +203,8 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     const [a, b] = await pair({ definition: { disks: [{ size: '1MiB' }] } })
     const markOf = (site: Site) => join(site.directory, 'mark.json')
     await a.run()
-    let [leaving, arrived] = ['', '']
+    let leaving = ''
+    let arrived = ''
     b.hooks.wrap = (target) => ({
       async import(chunks) {
         const digest = await target.import(chunks)

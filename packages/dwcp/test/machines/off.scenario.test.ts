@@ -83,7 +83,8 @@ test.for([
   ['the seed of cloud-init', { cloudInit: {} }, 'cloud-init.qcow2', 1],
 ] as const)('a machine that has lost %s gets a blank one only on order', PATIENT, async ([, definition, name, firstByte]) => {
   const [a, b] = await twoSites({ definition })
-  const [file, kept] = [join(b.directory, name), join(b.definitions, 'kept')]
+  const file = join(b.directory, name)
+  const kept = join(b.definitions, 'kept')
   await runAndWrite(a, 1)
   await stop(a)
   await a.node.migrate('vm', 'b')

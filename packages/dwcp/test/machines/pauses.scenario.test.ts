@@ -20,7 +20,8 @@ async function beginExport(throttleRatio: number) {
   await site.node.close()
   const machine = await recover(site)
   await machine.describe()
-  const [stop, cancel] = [new AbortController(), new AbortController()]
+  const stop = new AbortController()
+  const cancel = new AbortController()
   const steering = { bytesPerSecond: Number.POSITIVE_INFINITY, downtimeMs: 300, throttleRatio }
   const chunks = machine.export({ steering, stop: stop.signal, signal: cancel.signal })[Symbol.asyncIterator]()
   const readTo = async (isLast: (chunk: StateChunk) => boolean): Promise<StateChunk> => {
@@ -101,7 +102,8 @@ describe.runIf(host.problem === undefined && Number.parseInt(host.version ?? '0'
   test('counts the flush within the stop as a part of the pause', async () => {
     // The stop has to wait for this drive, which takes a second for each request.
     const args = ['-blockdev', 'driver=null-co,node-name=slow,latency-ns=1000000000']
-    const [a, b] = [await openSite('a', { definition: { args } }), await openSite('b', { definition: { args } })]
+    const a = await openSite('a', { definition: { args } })
+    const b = await openSite('b', { definition: { args } })
     await a.run()
     let stoppedForMs = 0
     await a.node.close()

@@ -19,7 +19,8 @@ async function running(security: 'tls' | 'plaintext', diskBytes = 0, args: strin
   const definition = { disks: diskBytes > 0 ? [{ size: '64MiB', from: 'image' }] : [], args }
   const [first, second] = await fastPair(security)
   const open = (node: typeof first) => openSite('', { definition, node: { plaintext: undefined as never, ...node } })
-  const [a, b] = [await open(first), await open(second)]
+  const a = await open(first)
+  const b = await open(second)
   await writeFile(join(a.definitions, 'image'), randomBytes(diskBytes))
   await a.run()
   await expect.poll(async () => (await a.memory()).readUInt32LE(5 * MIB - 4096), { timeout: 10_000 }).not.toBe(0)

@@ -12,7 +12,8 @@ test.runIf(host.problem === undefined)(
   { timeout: 120_000 },
   async () => {
     const options = { definition: { disks: [{ size: '64MiB', from: 'image' }] } }
-    const [a, b] = [await openSite('a', options), await openSite('b', options)]
+    const a = await openSite('a', options)
+    const b = await openSite('b', options)
     await writeFile(join(a.definitions, 'image'), randomBytes(16 * MIB))
     await a.run()
     const abort = new AbortController()
@@ -32,7 +33,8 @@ test.runIf(host.problem === undefined)(
 )
 
 test('a program that was prefetched brings only what has changed since, and a migration ends a prefetch', async () => {
-  const [{ node: a }, { node: b }] = [await openSite('a'), await openSite('b')]
+  const { node: a } = await openSite('a')
+  const { node: b } = await openSite('b')
   await a.run(await loadWorkload('kv'), { id: 'store' })
   const { wireBytes } = await a.prefetch('store', b.address)
   const { encoding } = await a.migrate('store', b.address)

@@ -70,7 +70,8 @@ interface SiteOptions {
 /** A node whose definition `vm` is that guest. The test talks to its QEMU through a monitor of its own, as a user could. */
 export async function openSite(id: string, { definition = {}, node: options, isRestless = false }: SiteOptions = {}): Promise<Site> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-vm-'))
-  const [definitions, machines] = [join(root, 'definitions'), join(root, `a name, with a comma${', and long'.repeat(10)}`)]
+  const definitions = join(root, 'definitions')
+  const machines = join(root, `a name, with a comma${', and long'.repeat(10)}`)
   await mkdir(definitions)
   await writeFile(join(definitions, 'rom'), firmware(isRestless))
   const define = ({ args = [], ...keys }: NonNullable<SiteOptions['definition']>) => {
@@ -160,7 +161,8 @@ export async function moveChecked(
     ...wrap?.(target),
     async import(chunks) {
       const digest = await target.import(chunks)
-      const [arrived, sent] = [await to.memory(), await from.memory()]
+      const arrived = await to.memory()
+      const sent = await from.memory()
       const pages = Array.from({ length: sent.length / 4096 }, (_, page) => page * 4096)
       const differing = pages.filter((at) => sent.compare(arrived, at, at + 4096, at, at + 4096) !== 0)
       expect(differing.map((at) => at.toString(16)).join(), `the addresses that differ`).toBe('')

@@ -28,7 +28,8 @@ async function openFleet() {
       await fleet.until('a move', () => moveTo('laptop', other))
       await fleet.until('a move back', () => moveTo(other, 'laptop'))
     }
-    const [beganMs, working] = [performance.now(), work()]
+    const beganMs = performance.now()
+    const working = work()
     await fleet.until(`work after ${what}`, () => working, BACK_MS)
     console.log(`${what}: working after ${((performance.now() - beganMs) / 1000).toFixed(1)} s`)
   }

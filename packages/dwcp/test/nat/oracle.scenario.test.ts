@@ -161,7 +161,9 @@ describe.skipIf(FAULT_COUNT === 0 || natLabObstacle() !== undefined)('a durable 
     const draw = chance.deck(Object.keys(FAULTS) as (keyof typeof FAULTS)[])
     await oracle.begin()
     for (let number = 1; number <= FAULT_COUNT; number += 1) {
-      const [fault, role, beganMs] = [draw(), chance.pick([0, 1] as const), performance.now()]
+      const fault = draw()
+      const role = chance.pick([0, 1] as const)
+      const beganMs = performance.now()
       const roles = await oracle.roles()
       const what = `fault ${number} of ${FAULT_COUNT}, ${fault} (owner ${roles[0]}, keeper ${roles[1]}, victim ${roles[role]})`
       try {

@@ -56,7 +56,8 @@ test('calls carry values with their types, errors with their lines, and end by t
 
 test('a reader gets each event once and in order through a move, a restart and an upgrade, or learns that it fell behind', async () => {
   const stage = openStage()
-  const [a, b] = [await stage.node('a'), await stage.node('b')]
+  const a = await stage.node('a')
+  const b = await stage.node('b')
   await a.run(module, { id: 'shop', durable: true })
   const client = await stage.client([a])
   const shop = client.program<Shop>('shop')
@@ -159,7 +160,8 @@ test('a class that is restored under another name calls as itself, and not befor
   await node.backups.copy('buyer', async (bytes) => {
     for await (const piece of bytes) pieces.push(new Uint8Array(piece))
   })
-  const [store, seller] = [await node.kv, node.program<Shop>('seller')]
+  const store = await node.kv
+  const seller = node.program<Shop>('seller')
   await store.put(node.backups.restoringKey, '')
   await node.run({ kind: 'wasm', image: Buffer.concat(pieces), isCheckpoint: true }, { id: 'copy', durable: true })
   await node.program<Shop>('copy').order('seller', ['ann', undefined])
@@ -238,7 +240,8 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
     else if (keys.push(request.headers['idempotency-key']) > 1) response.end('at last')
   })
   const stage = openStage()
-  const [a, b] = [await stage.node('a', { allowFetch: [host, `http://${other}`] }), await stage.node('b', { allowFetch: [host] })]
+  const a = await stage.node('a', { allowFetch: [host, `http://${other}`] })
+  const b = await stage.node('b', { allowFetch: [host] })
   await a.run(module, { id: 'shop' })
   const shop = a.program<Shop>('shop')
   await expect(shop.load(`http://${forbidden}/`)).rejects.toThrow(`--allow-fetch ${forbidden}`)

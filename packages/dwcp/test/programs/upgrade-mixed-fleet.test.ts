@@ -38,7 +38,8 @@ test.skipIf(RELEASED === '' || !existsSync(BUILDER))(
     onTestFinished(() => rm(folder, { recursive: true }))
     const file = join(folder, 'room.ts')
     await writeFile(file, SOURCE)
-    const [former, today] = [await (await import(pathToFileURL(BUILDER).href)).buildProgram(file), await buildProgram(file)]
+    const former = await (await import(pathToFileURL(BUILDER).href)).buildProgram(file)
+    const today = await buildProgram(file)
     const stage = openStage()
     const older = await stage.node('a', {}, await import(pathToFileURL(join(RELEASED, 'packages/dwcp/dist/index.js')).href))
     const used = (count: number): unknown => [count, count, 'no', 'http://a/?b=1', 'b']

@@ -14,7 +14,8 @@ const module = await buildProgram(join(import.meta.dirname, 'worker.ts'), { maxS
 const WAIT = { timeout: 60_000 }
 const LONG = { timeout: 180_000 }
 /** A program holds four times `maxClients` requests, and the node's request for effects may be one of them. */
-const [MAX_CLIENTS, MAX_HELD] = [8, 32]
+const MAX_CLIENTS = 8
+const MAX_HELD = 32
 
 const codeOf = (call: Promise<unknown>): Promise<unknown> =>
   call.then(

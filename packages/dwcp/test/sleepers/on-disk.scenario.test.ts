@@ -152,7 +152,8 @@ test('objects take no more room after an upgrade, so a full shard still reads an
 
 test('on nodes, sleepers come from a shared heap, move, restart, call each other, are listed, tried and reverted', async () => {
   const stage = openStage()
-  const [a, b] = [await stage.node('a'), await stage.node('b')]
+  const a = await stage.node('a')
+  const b = await stage.node('b')
   await a.run(shared, { id: 'rooms', durable: true })
   const client = await stage.client([a, b])
   const room = (name: string) => client.program<Room>('rooms', name)

@@ -14,7 +14,8 @@ const join = (rooms: TestProgram<Room>, object: string, name: string) => rooms.c
 test('closures, module variables, timers, waiting calls and effects go on after sleep', async () => {
   const paid = new Deferred<string>()
   const rooms = await open({ effects: { charge: () => paid.promise }, env: { CURRENCY: 'EUR' } })
-  const [ann, odd] = [rooms.object('ann'), rooms.object('ä "\\ \ud800 😀')]
+  const ann = rooms.object('ann')
+  const odd = rooms.object('ä "\\ \ud800 😀')
   expect([await ann.counts(), await ann.counts(), await odd.counts()]).toEqual([
     [1, 1],
     [2, 2],
@@ -37,7 +38,8 @@ test('closures, module variables, timers, waiting calls and effects go on after 
 
 test('an endless loop or a lack of memory undoes one turn of one object, which pauses after three in a minute', async () => {
   const rooms = await open()
-  const [ann, bob] = [rooms.object('ann'), rooms.object('bob')]
+  const ann = rooms.object('ann')
+  const bob = rooms.object('bob')
   await Promise.all([ann.add('tea'), bob.add('jam')])
   const stopped = (why: string) => ({ code: 'ERR_PROGRAM_STOPPED', message: expect.stringContaining(why) })
   await expect(ann.spin()).rejects.toMatchObject({ ...stopped('endless loop'), stack: expect.stringContaining('room.ts:') })
@@ -77,7 +79,8 @@ test('forget() frees the name at once, and no key or position is used again; a r
 
 test('readers and sockets wait while their objects sleep, and go on through an upgrade', async () => {
   const rooms = await open()
-  const [eva, max] = [await join(rooms, 'one', 'eva'), await join(rooms, 'two', 'max')]
+  const eva = await join(rooms, 'one', 'eva')
+  const max = await join(rooms, 'two', 'max')
   const reader = rooms.object('one').said[Symbol.asyncIterator]()
   const next = reader.next()
   await rooms.advance(100_000)
@@ -98,7 +101,9 @@ test('readers and sockets wait while their objects sleep, and go on through an u
 test('an upgrade reaches each object when it is quiet, version by version, and one that cannot be carried keeps its code', async () => {
   const third = await buildVersion(3, ['/* more */', 'delete former.peer'])
   const rooms = await open()
-  const [ann, bob, cem] = [rooms.object('ann'), rooms.object('bob'), rooms.object('cem')]
+  const ann = rooms.object('ann')
+  const bob = rooms.object('bob')
+  const cem = rooms.object('cem')
   await Promise.all([ann.remind(10_000, 'reminded'), bob.keepFunction(true)])
   const waiting = cem.waitForDoor()
   await cem.list()
@@ -148,7 +153,10 @@ test('an upgrade fails if none of three named objects can be carried', async () 
 test('after 10 s an upgrade ends waiting calls, loops of effects and what the newest class lets it interrupt', async () => {
   const charges: Deferred<string>[] = []
   const rooms = await open({ effects: { charge: () => charges[charges.push(new Deferred()) - 1]?.promise } })
-  const [door, loop, poll, pay] = [rooms.object('door'), rooms.object('loop'), rooms.object('poll'), rooms.object('pay')]
+  const door = rooms.object('door')
+  const loop = rooms.object('loop')
+  const poll = rooms.object('poll')
+  const pay = rooms.object('pay')
   const versions = (): Promise<number[]> => Promise.all([door, loop, poll, pay].map((room) => room.version()))
   await loop.keepPaying()
   const calls = [door.waitForDoor(), poll.poll(), pay.pay(1)].map((call) => call.catch(({ code }) => code))
@@ -171,9 +179,11 @@ test('after 10 s an upgrade ends waiting calls, loops of effects and what the ne
 
 test('a class with a shared heap is upgraded to one that sleeps, with its objects, schedules, sockets and env', async () => {
   const rooms = await open({ env: { CURRENCY: 'EUR' } }, shared)
-  const [ann, bob] = [rooms.object('ann'), rooms.object('bob')]
+  const ann = rooms.object('ann')
+  const bob = rooms.object('bob')
   await Promise.all([ann.add('tea'), bob.remind(5000, 'reminded'), bob.fill(10)])
-  const [eva, max] = [await join(rooms, 'ann', 'eva'), await join(rooms, 'bob', 'max')]
+  const eva = await join(rooms, 'ann', 'eva')
+  const max = await join(rooms, 'bob', 'max')
   await eva.call.say('hi')
   expect(await rooms.upgrade(second)).toMatchObject({ objects: 3, changed: ['items'], warnings: [] })
   await rooms.advance(5000)

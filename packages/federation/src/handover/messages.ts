@@ -88,7 +88,8 @@ export function encodeRecords(records: readonly Uint8Array[]): Uint8Array {
 
 /** The records are copies, since they stay in memory and each goes to a worker. */
 export function decodeRecords(bytes: Uint8Array): readonly Uint8Array[] {
-  const [reader, records] = [new ByteReader(bytes, malformed), new Array<Uint8Array>()]
+  const reader = new ByteReader(bytes, malformed)
+  const records = new Array<Uint8Array>()
   while (!reader.isAtEnd) records.push(new Uint8Array(reader.take(reader.varint())))
   return records
 }

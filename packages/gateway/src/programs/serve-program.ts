@@ -77,7 +77,8 @@ export async function serveProgram(
       }
       const body = await readBody(request, MAX_CALL_BYTES)
       const sent = { ...described, body }
-      const [route, traced] = [objects?.find(request), { traceparent: traceOf(request) }]
+      const route = objects?.find(request)
+      const traced = { traceparent: traceOf(request) }
       const given = await (route === undefined ? programs.fetch(target, sent, traced) : objects?.visit(route, sent, traced))
       if (given === undefined)
         return await feeds.stream(request, response, { target: { workload, object: route?.object }, feed: route?.feed ?? '' })

@@ -174,7 +174,8 @@ export class ShardLink {
     const write = (socket: Socket, frame: Buffer): unknown => socket.add(frame) && written.push(socket)
     for (const notice of notices) {
       if (notice[0] === 'event') {
-        let [plain, typed]: (Buffer | undefined)[] = []
+        let plain: Buffer | undefined
+        let typed: Buffer | undefined
         for (const socket of this.#readers.get(notice[1]) ?? [])
           write(socket, socket.isPlain ? (plain ??= plainFrameOf(notice[2])) : (typed ??= frameOf(JSON.stringify(notice))))
         continue

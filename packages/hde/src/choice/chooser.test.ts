@@ -18,7 +18,9 @@ function modelOf(prices: readonly Price[]): CostModel {
   return { version: 'test', machine: 'none', features: [], methods: PAGE_METHODS.map(({ name }) => name), withOld: fit, withoutOld: fit }
 }
 
-const [RAW, ZSTD, SLOW] = [0, 3, 6]
+const RAW = 0
+const ZSTD = 3
+const SLOW = 6
 const model = modelOf([
   ['zstd 1', 2.5, 0.2, 1.25],
   ['zstd 9', 25, 0.15, 1.25],
@@ -105,7 +107,9 @@ describe('exploration', () => {
 
   test('tries what seems hardly worse, and costs no more than its share of the time', () => {
     const chooser = new MethodChooser(near, { explorationRatio: 0.01 })
-    let [all, lost, tried] = [0, 0, 0]
+    let all = 0
+    let lost = 0
+    let tried = 0
     for (let turn = 0; turn < 500; turn += 1) {
       const choice = chooser.choose(question(50e6, true))
       const ms = finishMs(choice.expected, 50e6)

@@ -50,7 +50,9 @@ export class Correction {
     const last = this.#measured.length - 1
     const weights = this.#measured.map((each, index) => FADING ** (last - index) * similarity(each, place))
     return (method) => {
-      let [all, time, bytes] = [TRUST, 0, 0]
+      let all = TRUST
+      let time = 0
+      let bytes = 0
       for (const [index, each] of this.#measured.entries()) {
         if (this.#kinds[each.method] !== this.#kinds[method]) continue
         const isOwn = each.method === method || each.hasOld !== place.hasOld
@@ -65,7 +67,8 @@ export class Correction {
 
   /** @param ratios - The measured costs divided by the predicted ones, before any correction. */
   learn(method: number, place: Place, ratios: Factors): void {
-    const [time, bytes] = [boundedLog(ratios.time), boundedLog(ratios.bytes)]
+    const time = boundedLog(ratios.time)
+    const bytes = boundedLog(ratios.bytes)
     if (Number.isNaN(time + bytes)) return
     this.#measured.push({ ...place, method, time, bytes })
     if (this.#measured.length > MAX_MEASUREMENTS) this.#measured.shift()

@@ -65,7 +65,9 @@ export function predictCosts(fit: CostFit, place: readonly number[] | undefined,
   }
   return new Map(
     fit.methods.map((method, index) => {
-      const [encodeNs, bytes, decodeNs] = [figure(index * FIGURES), figure(index * FIGURES + 1), figure(index * FIGURES + 2)]
+      const encodeNs = figure(index * FIGURES)
+      const bytes = figure(index * FIGURES + 1)
+      const decodeNs = figure(index * FIGURES + 2)
       return [method, { encodeMs: encodeNs / 1e6, bytes, decodeMs: decodeNs / 1e6 }]
     }),
   )

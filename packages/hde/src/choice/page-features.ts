@@ -118,8 +118,13 @@ export class PageSampler {
 
   #countRepeats(runs: number): Readonly<Record<'units' | 'zeros' | 'aligned' | 'between' | 'uppers', number>> {
     const units = runs * RUN_UNITS
-    const [now, seen, counts] = [this.#nowUnits, this.#seen.fill(0), this.#counts.fill(0)]
-    let [zeros, aligned, between, uppers] = [0, 0, 0, 0]
+    const now = this.#nowUnits
+    const seen = this.#seen.fill(0)
+    const counts = this.#counts.fill(0)
+    let zeros = 0
+    let aligned = 0
+    let between = 0
+    let uppers = 0
     for (let at = 0; at < units; at += 1) {
       const unit = now[at] ?? 0
       countBytes(counts, unit)
@@ -140,8 +145,12 @@ export class PageSampler {
 
   /** Returns the share of words that a page delta would contain, and the share of these that belong to pages it would contain whole. */
   #measureChanges(runs: number): { readonly content: number; readonly whole: number } {
-    const [now, old, counts] = [this.#nowUnits, this.#oldUnits, this.#changedCounts.fill(0)]
-    let [listed, whole, held] = [0, 0, 0]
+    const now = this.#nowUnits
+    const old = this.#oldUnits
+    const counts = this.#changedCounts.fill(0)
+    let listed = 0
+    let whole = 0
+    let held = 0
     for (let run = 0; run < runs; run += 1) {
       if (!this.#hasOld(run)) continue
       held += 1
@@ -163,7 +172,8 @@ export class PageSampler {
     const bytes = Math.min(pages.length, SAMPLE_PAGES * pageBytes)
     const now = this.#tagPages(pages.subarray(0, bytes), pageBytes)
     const before = this.#tagPages(old.subarray(0, bytes), pageBytes)
-    let [tags, fresh] = [0, 0]
+    let tags = 0
+    let fresh = 0
     for (let first = 0; first < now.length; first += TAGS_PER_PAGE) {
       const known = before.subarray(first, first + TAGS_PER_PAGE)
       if (!this.#hasOld(first / TAGS_PER_PAGE)) continue

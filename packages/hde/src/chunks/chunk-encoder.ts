@@ -106,7 +106,8 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
       const described = await describe(source, mode, kind, signal)
       const whole: Span = { offset: 0, lengthBytes: source.lengthBytes }
       let missing: readonly Span[] = source.lengthBytes === 0 ? [] : [whole]
-      let [askedBytes, answeredBytes] = [0, 0]
+      let askedBytes = 0
+      let answeredBytes = 0
       const round = async (name: Level, parts: readonly (readonly Part[])[], opening?: ObjectQuestion): Promise<boolean> => {
         signal?.throwIfAborted()
         const all = parts.flat()
@@ -146,7 +147,8 @@ export function createChunkEncoder(options: ChunkEncoderOptions = {}): ChunkEnco
         signal?.throwIfAborted()
         const bytes = await readSpans(source, group)
         await whole?.update(bytes, signal)
-        const [before, after] = [gaps.before(group), group.map((span) => gaps.after(span))]
+        const before = gaps.before(group)
+        const after = group.map((span) => gaps.after(span))
         const context = kernels.zstdPrefix ? await readSpans(source, contextOf(group, before, after)) : new Uint8Array()
         const last = group.at(-1)
         const continues = last !== undefined && gaps.after(last) === 0 && last.offset + last.lengthBytes < source.lengthBytes
@@ -173,7 +175,8 @@ interface ObjectDescription {
 
 async function describe(source: DeltaBase, mode: ChunkMode, kind: DigestKind, signal?: AbortSignal): Promise<ObjectDescription> {
   const whole = await startObjectDigest(kind)
-  const [parts, keys]: [Part[], string[]] = [[], []]
+  const parts: Part[] = []
+  const keys: string[] = []
   let offset = 0
   for await (const segment of segmentsOf(source, mode, kind, signal)) {
     signal?.throwIfAborted()
@@ -226,7 +229,8 @@ async function readSpans(source: DeltaBase, spans: readonly Span[]): Promise<Uin
 
 /** Measures how many known bytes there are before and after each missing stretch. */
 function measureKnown(missing: readonly Span[], totalBytes: number): { before(group: readonly Span[]): number; after(span: Span): number } {
-  const [starts, ends] = [new Map<number, number>(), new Map<number, number>()]
+  const starts = new Map<number, number>()
+  const ends = new Map<number, number>()
   let end = 0
   for (const { offset, lengthBytes } of missing) {
     starts.set(offset, offset - end)

@@ -104,7 +104,8 @@ test('former versions of the same name help where no chunk is the same', async (
   const store = await storeOf(base)
   await using without = createChunkDecoder({ store })
   await using named = createChunkDecoder({ store, name: 'n' })
-  const [alone, helped] = [await sent(edited, without), await sent(edited, named)]
+  const alone = await sent(edited, without)
+  const helped = await sent(edited, named)
   expect([alone.bytes.equals(edited), helped.bytes.equals(edited)]).toEqual([true, true])
   expect(helped.wireBytes).toBeLessThan(alone.wireBytes * 0.6)
 })
@@ -162,7 +163,8 @@ describe('refused', () => {
     const base = prose(2, 60_000)
     const object = Buffer.concat([base.subarray(0, 30_000), noise(3, 500), base.subarray(30_000)])
     const store = await storeOf(base)
-    const [questions, answers]: [Uint8Array[], Uint8Array[]] = [[], []]
+    const questions: Uint8Array[] = []
+    const answers: Uint8Array[] = []
     await using decoder = createChunkDecoder({ store })
     const encoder = createChunkEncoder()
     const have = await encoder.have(object, async (question) => {
@@ -202,7 +204,8 @@ describe('refused', () => {
 })
 
 test("frames are the caller's: what becomes of them changes neither the object nor the next stream", async () => {
-  const [encoder, object] = [createChunkEncoder(), older.slice()]
+  const encoder = createChunkEncoder()
+  const object = older.slice()
   const before = await gathered(encoder.encode(object))
   for await (const frame of encoder.encode(object)) frame.fill(0)
   expect((await gathered(encoder.encode(object))).equals(before)).toBe(true)

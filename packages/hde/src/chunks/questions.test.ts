@@ -85,12 +85,11 @@ test('each level is asked about once, from the largest parts to the smallest', a
       for (const question of questions) await decoder.answer(question)
     })
   }
-  const [whole, runs] = [asked('runs', [], 99_999), asked('runs', [MISSING_TAG], 99_999)]
-  const [nextRuns, chunks, pieces] = [
-    askedNext('runs', [MISSING_TAG]),
-    askedNext('chunks', [MISSING_TAG]),
-    askedNext('pieces', [MISSING_TAG]),
-  ]
+  const whole = asked('runs', [], 99_999)
+  const runs = asked('runs', [MISSING_TAG], 99_999)
+  const nextRuns = askedNext('runs', [MISSING_TAG])
+  const chunks = askedNext('chunks', [MISSING_TAG])
+  const pieces = askedNext('pieces', [MISSING_TAG])
   expect(await one(whole, nextRuns, chunks, pieces)).toBe('no error')
   expect(await one(runs, chunks, pieces)).toBe('no error')
   expect(await one(runs, nextRuns)).toBe('ERR_HDE_CORRUPT')

@@ -28,7 +28,9 @@ export function joinSpans(spans: Iterable<Span>): readonly Span[] {
  */
 export function* groupsOf(missing: readonly Span[]): Generator<readonly Span[], void, undefined> {
   let group: Span[] = []
-  let [room, contextRoom, end] = [GROUP_BYTES, MAX_BETWEEN_BYTES, 0]
+  let room = GROUP_BYTES
+  let contextRoom = MAX_BETWEEN_BYTES
+  let end = 0
   for (const { offset, lengthBytes } of missing) {
     if (group.length > 0) contextRoom -= Math.min(2 * CONTEXT_BYTES, offset - end)
     if (contextRoom < 0) {

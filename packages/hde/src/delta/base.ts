@@ -85,7 +85,8 @@ function startsOf(parts: readonly { readonly lengthBytes: number }[]): Float64Ar
 
 /** Returns the index of the part that has this offset. */
 function partAt(starts: Float64Array, offset: number): number {
-  let [low, high] = [0, starts.length - 1]
+  let low = 0
+  let high = starts.length - 1
   while (low + 1 < high) {
     const middle = (low + high) >> 1
     if ((starts[middle] ?? 0) <= offset) low = middle
@@ -128,7 +129,8 @@ export async function findEnd(file: Pick<FileHandle, 'read'>): Promise<number> {
   const has = async (offset: number): Promise<boolean> => (await file.read(probe, 0, 1, offset)).bytesRead === 1
   let past = 1
   while (past < Number.MAX_SAFE_INTEGER / 2 && (await has(past - 1))) past *= 2
-  let [from, to] = [Math.floor(past / 2), past - 1]
+  let from = Math.floor(past / 2)
+  let to = past - 1
   while (from < to) {
     const middle = Math.floor((from + to) / 2)
     if (await has(middle)) from = middle + 1

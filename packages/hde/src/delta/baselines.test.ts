@@ -32,7 +32,8 @@ async function joined(parts: AsyncIterable<Uint8Array>): Promise<Buffer> {
 }
 
 test('an object on a baseline that both sides keep is found by its digest, and given back to the stores after use', async () => {
-  const [here, there] = [storeOf(older), storeOf(older)]
+  const here = storeOf(older)
+  const there = storeOf(older)
   const frames = await joined(createDeltaEncoder({ baselines: here }).encode(newer, { baseline: digest }))
   expect(frames.length).toBeLessThan(1000)
   const decoded = await joined(createDeltaDecoder({ baselines: there }).decode(frames))

@@ -240,7 +240,8 @@ test('a level that is not one is refused', () => {
 })
 
 test('a stream of Node is taken for what it is, and parts whose memory is used again for what they were', async () => {
-  const [base, object] = [prose(4000, 1), prose(4000, 2)]
+  const base = prose(4000, 1)
+  const object = prose(4000, 2)
   async function* reused(): AsyncGenerator<Uint8Array, void, undefined> {
     const part = new Uint8Array(10_000)
     for (let at = 0; at < object.length; at += part.length) {

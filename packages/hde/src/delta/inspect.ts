@@ -46,7 +46,9 @@ export async function inspectDelta(
   }
   await source.magic()
   const { version, baseBytes, baseHash } = readHead(await source.fields())
-  let [blocks, blockBytes, packedBytes] = [0, 0, 0]
+  let blocks = 0
+  let blockBytes = 0
+  let packedBytes = 0
   // The loop ends with the source, because each pass reads a frame of it.
   for (;;) {
     const reader = await source.fields()

@@ -12,10 +12,12 @@ const VERSION_AT = 10
  */
 function memoryOf(pages: number, isMoved: boolean): Buffer {
   const words = new Uint32Array((pages * PAGE_BYTES) / 4)
-  const [content, moves] = [seeded(7), seeded(99)]
+  const content = seeded(7)
+  const moves = seeded(99)
   for (let page = 0; page < pages; page += 2) {
     for (let at = (page * PAGE_BYTES) / 4; at < ((page + 1) * PAGE_BYTES) / 4; at += 16) {
-      const [address, moved] = [content(), moves()]
+      const address = content()
+      const moved = moves()
       words.set([isMoved && page % 16 === 0 ? (moved % 4096) * 64 : address, 0x7f00, address & 0xffff, 0, at], at)
     }
   }
@@ -96,7 +98,8 @@ test('longer ones than a segment are read a stretch at a time', { timeout: 30_00
     },
     [Symbol.asyncDispose]: async () => undefined,
   })
-  const [before, after] = [long(older), long(memoryOf(pages, true))]
+  const before = long(older)
+  const after = long(memoryOf(pages, true))
   const encoder = createDeltaEncoder({ memories: true })
   const encoded = await joined(encoder.encode(after, { base: before }))
   expect(encoder.stats().memoryBytes).toBe(after.lengthBytes)

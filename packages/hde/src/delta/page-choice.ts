@@ -33,7 +33,8 @@ export async function takesFewerBytesAsPages(
 ): Promise<boolean> {
   const pages = Math.floor(Math.min(object.lengthBytes, base.lengthBytes) / PAGE_BYTES)
   if (pages < MIN_PAGES) return false
-  const [now, old] = [await sampleOf(object, pages), await sampleOf(base, pages)]
+  const now = await sampleOf(object, pages)
+  const old = await sampleOf(base, pages)
   const known = scanPages(now, old, PAGE_BYTES).reduce((sum, kind) => sum + (kind === PAGE_KIND_CODES.words ? 0 : 1), 0)
   if (known < MIN_KNOWN_RATIO * MIN_PAGES) return false
   let pagesBytes = 0

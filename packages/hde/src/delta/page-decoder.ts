@@ -17,7 +17,8 @@ export interface SegmentWindow {
 
 /** Reads and checks the head of a segment, before memory is allocated by it. The caller has already read the kind of the frame. */
 export function readSegment(reader: ByteReader, baseBytes: number, limitBytes: number): SegmentWindow {
-  const [windowOffset, windowBytes] = [reader.varint(), reader.varint()]
+  const windowOffset = reader.varint()
+  const windowBytes = reader.varint()
   reader.end()
   if (windowBytes > limitBytes) throw limitExceeded('a base window', windowBytes, limitBytes, 'raise limits.windowBytes')
   if (windowBytes > WINDOW_BYTES || windowBytes % PAGE_BYTES > 0) throw corrupt(`a segment of pages by ${windowBytes} bytes of its base`)

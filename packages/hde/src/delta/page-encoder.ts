@@ -48,7 +48,8 @@ async function* encodeSegment(
   level: DeltaLevel,
   signal: AbortSignal | undefined,
 ): AsyncGenerator<EncodedBlock, void, undefined> {
-  const [end, baseEnd] = [Math.min(pagesEnd(object), offset + WINDOW_BYTES), pagesEnd(base)]
+  const end = Math.min(pagesEnd(object), offset + WINDOW_BYTES)
+  const baseEnd = pagesEnd(base)
   const windowOffset = Math.min(offset, baseEnd)
   const window = { windowOffset, windowBytes: Math.min(WINDOW_BYTES, baseEnd - windowOffset) }
   const image = await imageOf(kernels.images, base, window, signal)
@@ -66,7 +67,8 @@ async function* encodeSegment(
   try {
     const head = new ByteWriter().u8(KINDS.segment).varint(window.windowOffset).varint(window.windowBytes)
     let begin = [framed(head.finish(), [])]
-    let [sequence, literalsBefore] = [0, 0]
+    let sequence = 0
+    let literalsBefore = 0
     for (let at = offset; at < end; ) {
       const bytes = await object.read(at, Math.min(LISTED_BYTES, end - at))
       for (let done = 0; done < bytes.length; ) {

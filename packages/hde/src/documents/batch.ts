@@ -55,7 +55,8 @@ export async function encodeBatch<Document>(
   const known = formers.some((former) => former !== undefined) ? form.canonical(formers) : undefined
   const packed = bytes.length > 0 ? await packPayload(kernels, bytes, referenceOf(known, loaded)) : undefined
   signal?.throwIfAborted()
-  const [hasFormers, hasGroup] = [known === undefined ? 0 : FLAGS.formers, groupBy === undefined ? 0 : FLAGS.group]
+  const hasFormers = known === undefined ? 0 : FLAGS.formers
+  const hasGroup = groupBy === undefined ? 0 : FLAGS.group
   const flags = form.code | hasFormers | hasGroup | (loaded === undefined ? 0 : FLAGS.dictionary)
   const head = new ByteWriter().u8(VERSION).u8(flags).varint(documents.length).varint(columns.length).varint(bytes.length)
   if (packed !== undefined) head.varint(partBytes).u8(packed.method)

@@ -18,7 +18,8 @@ function history(count: number): ChangeValue[] {
   let latest = hex(64)
   return Array.from({ length: count }, (_, index) => {
     const who = below(ACTORS.length)
-    const [actor, counter] = [ACTORS[who] ?? '', counters[who] ?? { seq: 0, op: 1 }]
+    const actor = ACTORS[who] ?? ''
+    const counter = counters[who] ?? { seq: 0, op: 1 }
     counter.seq += 1
     counter.op += 2
     const deps = [latest]

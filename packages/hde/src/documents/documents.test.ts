@@ -189,7 +189,8 @@ describe('documents as bytes', () => {
         ['list'],
         [new ArrayNode(Array.from({ length: 2_000 }, (_, at) => new MapNode(['id', 'load'], [`node-${at}`, load + at / 4])))],
       )
-    const [before, after] = [[msgpackOfNode(value(5))], [msgpackOfNode(value(6))]]
+    const before = [msgpackOfNode(value(5))]
+    const after = [msgpackOfNode(value(6))]
     const frame = await encodeDocumentBytes(after, before, { form: 'msgpack' })
     expect(await decodeDocumentBytes(frame, before, { form: 'msgpack' })).toEqual(after)
     expect(frame.length).toBeLessThan(300)
@@ -205,7 +206,8 @@ describe('documents as bytes', () => {
     ['keys that are no texts', '810102', '810103'],
     ['a text that is not UTF-8', 'a1ff', 'a1fe'],
   ])('MessagePack keeps %s', async (_what, older, newer) => {
-    const [before, after] = [[Buffer.from(older, 'hex')], [Buffer.from(newer, 'hex')]]
+    const before = [Buffer.from(older, 'hex')]
+    const after = [Buffer.from(newer, 'hex')]
     const frame = await encodeDocumentBytes(after, before, { form: 'msgpack' })
     const [back] = await decodeDocumentBytes(frame, before, { form: 'msgpack' })
     expect(Buffer.from(back ?? []).toString('hex')).toBe(newer)

@@ -41,7 +41,8 @@ const WORD = new DataView(new ArrayBuffer(8))
 
 function codeFloat64(coder: Coder, value: number): number {
   WORD.setFloat64(0, value)
-  const [high, low] = [coder.bits(WORD.getUint32(0), 32), coder.bits(WORD.getUint32(4), 32)]
+  const high = coder.bits(WORD.getUint32(0), 32)
+  const low = coder.bits(WORD.getUint32(4), 32)
   WORD.setUint32(0, high)
   WORD.setUint32(4, low)
   return WORD.getFloat64(0)

@@ -128,7 +128,8 @@ function writeNumber(writer: ByteWriter, value: number): ByteWriter {
 }
 
 function writeWide(writer: ByteWriter, value: bigint): ByteWriter {
-  const [high, low] = [Number(BigInt.asUintN(32, value >> 32n)), Number(BigInt.asUintN(32, value))]
+  const high = Number(BigInt.asUintN(32, value >> 32n))
+  const low = Number(BigInt.asUintN(32, value))
   return writer
     .u8(value < 0n ? 0xd3 : 0xcf)
     .u32(high)

@@ -86,7 +86,8 @@ export class NumberColumn {
   /** Chooses the prediction whose differences take the fewest bits. */
   #plan(integers: readonly number[], scale: number, context: NumberContext): { readonly mode: number; readonly base: number } {
     const least = integers.reduce((low, value) => Math.min(low, value), Number.POSITIVE_INFINITY)
-    const [inherited, last] = [toScaledInteger(this.#base, scale), toScaledInteger(this.#last, scale)]
+    const inherited = toScaledInteger(this.#base, scale)
+    const last = toScaledInteger(this.#last, scale)
     const baseBits = 6 + widthOf(Math.abs(least - inherited))
     if (integers.every((value) => value === least)) {
       const own = integers.length * (1 + widthOf(Math.abs(least - inherited)))

@@ -15,7 +15,9 @@ test('a reader gives what was written', () => {
   fc.assert(
     fc.property(fc.array(step, { maxLength: 300 }), (steps) => {
       const run = (coder: Coder): number[] => {
-        const [flags, integers, signed] = [new Uint32Array(1), integerOdds(), integerOdds()]
+        const flags = new Uint32Array(1)
+        const integers = integerOdds()
+        const signed = integerOdds()
         return steps.map(({ kind, value }) => {
           const given = coder.writing ? value : 0
           if (kind === 'bit') return coder.bit(flags, 0, given)

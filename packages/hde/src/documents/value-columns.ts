@@ -212,7 +212,8 @@ export class ValueColumns {
     const inside = new Rows()
     const members: number[] = []
     for (const row of maps) {
-      const [node, former] = [nodes[row], formers[row]]
+      const node = nodes[row]
+      const former = formers[row]
       const index = node instanceof MapNode ? node.keys.indexOf(key) : -1
       if (!(node instanceof MapNode) || index < 0) continue
       members.push(row)

@@ -22,7 +22,8 @@ async function decoded(
 }
 
 test('documents are told from their former versions, which the decoder must have too', async () => {
-  const [former, documents] = [nodes(200, 1), nodes(200, 2)]
+  const former = nodes(200, 1)
+  const documents = nodes(200, 2)
   const encoder = createEncoder()
   const alone = await joined(encoder.encode({ documents }))
   const frames = await joined(encoder.encode({ documents, former }))
@@ -49,7 +50,8 @@ test('any documents come back, with any former versions', async () => {
   const json = fc.jsonValue().map((value): JsonValue => JSON.parse(JSON.stringify(value)))
   await fc.assert(
     fc.asyncProperty(fc.array(fc.tuple(json, fc.option(json, { nil: undefined })), { maxLength: 20 }), async (pairs) => {
-      const [documents, former] = [pairs.map(([one]) => one), pairs.map(([, other]) => other)]
+      const documents = pairs.map(([one]) => one)
+      const former = pairs.map(([, other]) => other)
       expect(await decoded(await joined(createEncoder().encode({ documents, former })), { former })).toEqual(documents)
     }),
     { numRuns: 30 },
@@ -57,7 +59,8 @@ test('any documents come back, with any former versions', async () => {
 })
 
 test('documents of a kind begin with its dictionary; a decoder that lacks it says so', async () => {
-  const [ours, theirs] = [createDictionaryStore(), createDictionaryStore()]
+  const ours = createDictionaryStore()
+  const theirs = createDictionaryStore()
   const encoder = createEncoder({ dictionaries: ours, sendDictionaries: false })
   await joined(encoder.encode({ documents: nodes(400, 5) }, { kind: 'node' }))
   const digest = await ours.train('node')

@@ -35,7 +35,8 @@ async function decodes(decoder: ObjectDecoder, frames: Uint8Array, object: Uint8
 }
 
 test('an object is described by a baseline that both sides keep, and kept as the next one', async () => {
-  const [ours, theirs] = [await createMemoryStore(), await createMemoryStore()]
+  const ours = await createMemoryStore()
+  const theirs = await createMemoryStore()
   const { digest } = await ours.put(older)
   await theirs.put(older)
   const encoder = createEncoder({ baselines: ours })
@@ -51,7 +52,8 @@ test('an object is described by a baseline that both sides keep, and kept as the
 test('an object that only the decoder has much of is asked about, and what it lacks is sent', async () => {
   const store = await createMemoryStore()
   await store.put(older)
-  const [encoder, decoder] = [createEncoder(), createDecoder({ baselines: store })]
+  const encoder = createEncoder()
+  const decoder = createDecoder({ baselines: store })
   await using receiver = decoder.receiver()
   const have = await encoder.have(newer, (question) => receiver.answer(question))
   expect(have.missingBytes).toBeLessThan(newer.length / 4)
@@ -61,7 +63,8 @@ test('an object that only the decoder has much of is asked about, and what it la
 })
 
 test('small objects of a kind share a dictionary; a decoder that lacks it says so', async () => {
-  const [ours, theirs] = [createDictionaryStore(), createDictionaryStore()]
+  const ours = createDictionaryStore()
+  const theirs = createDictionaryStore()
   const encoder = createEncoder({ dictionaries: ours, sendDictionaries: false })
   for (let index = 0; index < 400; index += 1) await joined(encoder.encode(prose(index, 600), { kind: 'prose' }))
   const digest = await ours.train('prose')

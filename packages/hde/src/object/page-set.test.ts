@@ -39,7 +39,8 @@ async function written(
 }
 
 test('pages against a baseline in both stores cost what changed in them, and the last may be short', async () => {
-  const [ours, theirs] = [await createMemoryStore(), await createMemoryStore()]
+  const ours = await createMemoryStore()
+  const theirs = await createMemoryStore()
   const { digest } = await ours.put(older)
   await theirs.put(older)
   const encoder = createEncoder({ baselines: ours, link: () => 125e6 })

@@ -122,7 +122,8 @@ function pagesOf(base: DeltaBase, { pages, pageBytes, lengthBytes }: PageNumbers
           next += 1
         const bytes = await base.read(from, Math.min(startOf(next - 1) + pageBytes, heldBytes) - from)
         for (let index = first; index < next; index += 1) {
-          const [low, high] = [Math.max(index * pageBytes, offset), Math.min((index + 1) * pageBytes, end)]
+          const low = Math.max(index * pageBytes, offset)
+          const high = Math.min((index + 1) * pageBytes, end)
           const shift = startOf(index) - from - index * pageBytes
           joined.set(bytes.subarray(low + shift, high + shift), low - offset)
         }

@@ -28,7 +28,8 @@ function records(count: number): JsonValue[] {
 }
 
 test('a dictionary goes to the decoder with the first object that takes it, and once', async () => {
-  const [encoder, decoder] = [createEncoder({ dictionaries: await trained() }), createDecoder()]
+  const encoder = createEncoder({ dictionaries: await trained() })
+  const decoder = createDecoder()
   const lengths: number[] = []
   for (let index = 1_000; index < 1_003; index += 1) {
     const frames = await joined(encoder.encode(prose(index, 600), { kind: KIND }))
@@ -82,7 +83,8 @@ test('a decoder that lost the dictionary is sent it again, once it has said so',
 })
 
 test('what is given up before its object is sent counts as not sent', async () => {
-  const [encoder, decoder] = [createEncoder({ dictionaries: await trained() }), createDecoder()]
+  const encoder = createEncoder({ dictionaries: await trained() })
+  const decoder = createDecoder()
   const object = prose(1_000, 600)
   for await (const frame of encoder.encode(object, { kind: KIND })) {
     expect(frame.length).toBeGreaterThan(600)

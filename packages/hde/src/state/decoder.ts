@@ -112,7 +112,8 @@ export class StateDecoder implements PageDecoder {
         return bytes === undefined ? [] : [{ kind: 'opaque', bytes }]
       }
       case FRAME_KINDS.round: {
-        const [remainingBytes, dirtyBytesPerSecond] = [frame.reader.float64(), frame.reader.float64()]
+        const remainingBytes = frame.reader.float64()
+        const dirtyBytesPerSecond = frame.reader.float64()
         verifyWhole(frame)
         if (!(remainingBytes >= 0 && dirtyBytesPerSecond >= 0)) throw corrupt('a round with a negative or invalid number')
         return [{ kind: 'round', remainingBytes, dirtyBytesPerSecond }]

@@ -54,7 +54,8 @@ export function openFrame(frame: Uint8Array, sequence: number, limits: DecodeLim
   const kind = reader.u8()
   const found = reader.varint()
   if (found !== sequence) throw corrupt(`frame ${found} arrived instead of frame ${sequence}`, { found, due: sequence })
-  const [head, check] = [(headBytes: number): Uint8Array => frame.subarray(0, headBytes), frame.subarray(-HASH_BYTES)]
+  const head = (headBytes: number): Uint8Array => frame.subarray(0, headBytes)
+  const check = frame.subarray(-HASH_BYTES)
   return {
     kind,
     reader,

@@ -57,7 +57,9 @@ export class OpaqueJoiner {
   /** @returns the whole chunk once its last part is here, and undefined before. */
   async add(frame: OpenFrame, kernels: Kernels): Promise<Uint8Array | undefined> {
     const { reader } = frame
-    const [flags, lengthBytes, method] = [reader.u8(), reader.varint(), reader.u8()]
+    const flags = reader.u8()
+    const lengthBytes = reader.varint()
+    const method = reader.u8()
     checkMethod(method, false)
     // Empty parts that announce another one could follow each other without end.
     if (flags > 1 || (flags === 1 && lengthBytes === 0))

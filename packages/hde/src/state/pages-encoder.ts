@@ -85,7 +85,8 @@ export class PagesEncoder {
     const { counters, kernels } = this.#parts
     const { outcomes, references, hashes, changed, sharedMs } = taken
     const hasDeltas = outcomes.includes(OUTCOMES.delta)
-    const [hasImage, hasFormer] = [hasDeltas || taken.sources > 0, hasDeltas || (taken.sources > 0 && this.#parts.hasBaseline)]
+    const hasImage = hasDeltas || taken.sources > 0
+    const hasFormer = hasDeltas || (taken.sources > 0 && this.#parts.hasBaseline)
     const headOf = (method: number): PagesHead => ({ region, pages, outcomes, references, method, sources: NO_PAGES })
     // The final head may differ from this one, and still fits: `pack` leaves more room for sources, and a head for raw pages is no longer.
     const spareBytes = (method: number): number => headBytes(headOf(method), sequence).length + HASH_BYTES

@@ -77,7 +77,8 @@ export class PackFiles implements ChunkStorage<PackPlace> {
     const pack = this.#newPack()
     const names: ChunkName[] = []
     const buffer = Buffer.allocUnsafeSlow(WRITE_BYTES)
-    let [buffered, lengthBytes] = [0, 0]
+    let buffered = 0
+    let lengthBytes = 0
     let file: StoreFile | undefined
     let isDone = false
     const opened = async (): Promise<StoreFile> => {

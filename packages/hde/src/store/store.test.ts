@@ -45,7 +45,8 @@ describe.each(stores)('a store %s', (_where, open) => {
           expect(lengthBytes).toBe(length)
           expect(same(await contentOf(store, digest), bytes)).toBe(true)
           await using base = await store.base(digest)
-          const [from, to] = [Math.floor(length / 3), Math.floor(length / 2)]
+          const from = Math.floor(length / 3)
+          const to = Math.floor(length / 2)
           expect(same(await base?.read(from, to - from), bytes.subarray(from, to))).toBe(true)
           await expect(base?.read(to, length + 1)).rejects.toThrow(RangeError)
         },
@@ -148,7 +149,8 @@ describe('a store on disk', () => {
     const put: Baseline[] = []
     for (const [index, object] of objects.entries()) put.push(await first.put(object, { name: `n${index % 2}` }))
     await first.delete(put[0]?.digest ?? 'blake3:')
-    const [generation, stats] = [first.generation, first.stats()]
+    const generation = first.generation
+    const stats = first.stats()
     await first.close()
     const second = await openDiskStore(directory)
     expect([second.generation, second.stats()]).toEqual([generation, stats])

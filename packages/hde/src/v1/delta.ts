@@ -89,7 +89,9 @@ export async function readDelta(bytes: Uint8Array, loopYield: LoopYield): Promis
   if (baselineId === undefined || bytes.length < idEnd + HEAD_BYTES) return undefined
   const view = viewOf(bytes)
   const start = idEnd + HEAD_BYTES
-  let [at, objectBytes, copiedEnd] = [start, 0, 0]
+  let at = start
+  let objectBytes = 0
+  let copiedEnd = 0
   for (let left = view.getUint32(idEnd + 1); left > 0; left -= 1) {
     const operation = operationAt(view, at, objectBytes)
     if (operation === undefined) return undefined

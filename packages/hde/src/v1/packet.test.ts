@@ -91,7 +91,8 @@ test('an abort is heard before and between stretches of work, with its reason', 
   const baseline = (): Uint8Array => large
   await expect(encodeV1Packet(large, { signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
   await expect(decodeV1Packet(packet, { signal: AbortSignal.abort(reason) })).rejects.toBe(reason)
-  const [encoding, decoding] = [new AbortController(), new AbortController()]
+  const encoding = new AbortController()
+  const decoding = new AbortController()
   const encoded = encodeV1Packet(large, { baseline: { id: ID, bytes: large }, signal: encoding.signal })
   encoding.abort(reason)
   await expect(encoded).rejects.toBe(reason)

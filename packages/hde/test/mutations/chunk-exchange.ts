@@ -55,7 +55,8 @@ async function sides(makes: Modules, reads: Modules): Promise<Sides> {
 }
 
 async function exchange({ hde }: Modules, receiver: ChunkDecoder, object: Buffer, mode: ChunkMode): Promise<Exchange> {
-  const [questions, answers]: [Uint8Array[], Uint8Array[]] = [[], []]
+  const questions: Uint8Array[] = []
+  const answers: Uint8Array[] = []
   const encoder = hde.createChunkEncoder({ chunks: mode })
   const have = await encoder.have(object, async (question) => {
     const answer = await receiver.answer(question)

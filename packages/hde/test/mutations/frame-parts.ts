@@ -78,11 +78,14 @@ export function deltaStreamParts(stream: Uint8Array): Part[] {
 export function documentParts(batch: Uint8Array): Part[] {
   const reader = readerOf(batch)
   const head = reader.take(2)
-  const [count, columnBytes, payloadBytes] = [reader.varint(), reader.varint(), reader.varint()]
+  const count = reader.varint()
+  const columnBytes = reader.varint()
+  const payloadBytes = reader.varint()
   const described = payloadBytes > 0 ? [numberPart(reader.varint()), bytesPart([reader.u8()])] : []
   const formers = bytesPart(reader.take(((head[1] ?? 0) & 4) === 0 ? 0 : 4))
   const columns = bytesPart(reader.take(columnBytes))
-  const [payload, check] = [bytesPart(reader.take(batch.length - reader.offset - 8)), bytesPart(reader.rest())]
+  const payload = bytesPart(reader.take(batch.length - reader.offset - 8))
+  const check = bytesPart(reader.rest())
   const isRaw = described[1]?.kind === 'bytes' && described[1].bytes[0] === 0
   const length = isRaw ? measureOf(payload) : numberPart(payloadBytes)
   return [bytesPart(head), numberPart(count), measureOf(columns), length, ...described, formers, columns, payload, check]

@@ -13,7 +13,8 @@ const REFUSALS = /^ERR_HDE_(CORRUPT|LIMIT|VERSION|BASELINE_MISSING|DICTIONARY_MI
 export async function pageSets(makes: Modules, reads: Modules): Promise<Target> {
   const older = prose(81, 100 * PAGE_BYTES)
   const newer = Buffer.concat([older.subarray(0, 6_000), noise(82, 90), older.subarray(6_090), prose(83, 100)])
-  const [ours, theirs] = [await makes.hde.createMemoryStore(), await reads.hde.createMemoryStore()]
+  const ours = await makes.hde.createMemoryStore()
+  const theirs = await reads.hde.createMemoryStore()
   const { digest: baseline } = await ours.put(older)
   await theirs.put(older)
   const encoder = makes.hde.createEncoder({ baselines: ours })

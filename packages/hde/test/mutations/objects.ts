@@ -38,9 +38,11 @@ async function dictionariesOf({ hde }: Modules): Promise<DictionaryStore> {
 
 /** Mutants of every kind of frame that a decoder accepts. */
 export async function objects(makes: Modules, reads: Modules): Promise<Target> {
-  const [older, small] = [Buffer.from(prose(73, 12_000)), texts(74, 1)[0] ?? Buffer.alloc(0)]
+  const older = Buffer.from(prose(73, 12_000))
+  const small = texts(74, 1)[0] ?? Buffer.alloc(0)
   const newer = Buffer.concat([older.subarray(5_000, 8_500), noise(75, 60), older.subarray(200, 3_000)])
-  const [ours, theirs] = [await makes.hde.createMemoryStore(), await reads.hde.createMemoryStore()]
+  const ours = await makes.hde.createMemoryStore()
+  const theirs = await reads.hde.createMemoryStore()
   const { digest: baseline } = await ours.put(older)
   await theirs.put(older)
   const dictionaries = await dictionariesOf(makes)

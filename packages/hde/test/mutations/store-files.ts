@@ -38,7 +38,8 @@ function directoryParts({ files }: Directory): Part[] {
   return files.map((file): Part => {
     const tableBytes = Number(file.readBigUInt64LE(file.length - TAIL_BYTES))
     const table = file.length - TAIL_BYTES - tableBytes
-    const [chunks, rest] = [file.subarray(0, table), file.subarray(table)]
+    const chunks = file.subarray(0, table)
+    const rest = file.subarray(table)
     const tail = [rest.subarray(-TAIL_BYTES, -40), rest.subarray(-40, -8), rest.subarray(-8)]
     return { kind: 'sized', parts: [bytesPart(chunks), bytesPart(rest.subarray(0, tableBytes)), ...tail.map(bytesPart)] }
   })

@@ -58,7 +58,8 @@ export async function v1Packets({ hde }: Modules, reads: Modules): Promise<Targe
     await hde.encodeV1Packet(V1_OBJECT, { tier: 'global' }),
   ]
   const seeds = packets.map((packet): Seed => {
-    const [head, frame] = [packet.subarray(0, 8), packet.subarray(16)]
+    const head = packet.subarray(0, 8)
+    const frame = packet.subarray(16)
     return { parts: () => [bytesPart(frame)], wrap: (bytes) => v1Packet(head, bytes), decode: (bytes) => v1Object(reads, bytes) }
   })
   return { name: 'v1 packets', seeds, ...V1 }
@@ -106,7 +107,8 @@ export async function documentBatches({ hde }: Modules, reads: Modules): Promise
     seeds.push({ parts: () => documentParts(bytes), decode })
   }
   const texts = (documents: readonly unknown[]): Uint8Array[] => documents.map((document) => Buffer.from(JSON.stringify(document)))
-  const [older, newer] = [texts(former), texts(batches[1] ?? [])]
+  const older = texts(former)
+  const newer = texts(batches[1] ?? [])
   const bytes = await hde.encodeDocumentBytes(newer, older, { form: 'json' })
   const decode = async (mutant: Uint8Array): Promise<Uint8Array> =>
     Buffer.concat(await reads.hde.decodeDocumentBytes(mutant, older, { form: 'json', ...options }))

@@ -148,7 +148,8 @@ export class Rebalancing {
 
   /** Makes room for all tasks of a gang, or for none. */
   #makeRoomFor(gang: readonly FleetTask[]): readonly PlannedPlace[] {
-    const [moves, steps] = [this.#moves.length, this.#undo.length]
+    const moves = this.#moves.length
+    const steps = this.#undo.length
     const places: PlannedPlace[] = []
     for (const task of gang) {
       const there = this.#makeRoom(task)
@@ -166,7 +167,8 @@ export class Rebalancing {
     const [free] = this.#choice.best(task, 1, this.#isOpen)
     if (free) return this.#placeWaiting(task, free.member)
     for (const { leaving, member } of this.#preemptions(task)) {
-      const [moves, steps] = [this.#moves.length, this.#undo.length]
+      const moves = this.#moves.length
+      const steps = this.#undo.length
       // The tasks that leave must not move within the same node.
       const isOpen = (other: Member): boolean => other !== member && this.#isOpen(other)
       if (leaving.every((placed) => this.#relocate(placed, isOpen) !== undefined)) return this.#placeWaiting(task, member)
@@ -201,7 +203,8 @@ export class Rebalancing {
   #defragment(): void {
     const tasks = [...this.#fleet.tasks.values()].filter(({ task }) => task.gpu !== undefined)
     for (const placed of tasks.toSorted((one, other) => sizeOf(one.task) - sizeOf(other.task))) {
-      const [moves, steps] = [this.#moves.length, this.#undo.length]
+      const moves = this.#moves.length
+      const steps = this.#undo.length
       if (moves >= this.#options.maxMoves) return
       const gainMilli = this.#relocate(placed, this.#isOpen)
       if (gainMilli !== undefined && gainMilli < MIN_GAIN_MILLI) this.#undoTo(moves, steps)

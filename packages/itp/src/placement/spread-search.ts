@@ -91,7 +91,8 @@ export class SpreadSearch {
 
 /** Returns the index of the first entry that does not come before this one. */
 function indexFor(entries: readonly Entry[], { member, usedRatio }: Entry): number {
-  let [low, high] = [0, entries.length]
+  let low = 0
+  let high = entries.length
   while (low < high) {
     const middle = (low + high) >>> 1
     const other = entries[middle]

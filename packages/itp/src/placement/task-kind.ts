@@ -91,7 +91,8 @@ export class TaskKind {
     const { location } = example
     const { traffic = [] } = this.task
     const bytes = traffic.reduce((sum, { bytesPerHour }) => sum + bytesPerHour, 0)
-    let [rttMs, egressUsdPerHour] = [0, 0]
+    let rttMs = 0
+    let egressUsdPerHour = 0
     for (const { bytesPerHour, with: peer } of traffic) {
       const share = bytesPerHour / Math.max(1, bytes)
       rttMs += share * (location ? this.#geography.rttMs(location, peer) : UNKNOWN_RTT_MS)

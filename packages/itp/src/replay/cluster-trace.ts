@@ -76,7 +76,8 @@ const rowsOf = (text: string, needed: readonly string[]): readonly TableRow[] =>
 
 /** Removes a last row with sums, which spreadsheets often have. */
 function withoutTotals(rows: readonly TableRow[], name: string): readonly TableRow[] {
-  const [above, last] = [rows.slice(0, -1), rows.at(-1)]
+  const above = rows.slice(0, -1)
+  const last = rows.at(-1)
   if (!last || above.length === 0 || !/^(grand )?(total|sum|totale|somme|summe|gesamt)s?\b/i.test(last.text(name))) return rows
   const sum = above.reduce((all, row) => all + row.number('cpu_milli'), 0)
   return last.number('cpu_milli') === sum ? above : rows

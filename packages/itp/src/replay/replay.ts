@@ -120,7 +120,9 @@ function replayTimes(tasks: readonly RecordedTask[], filling: ClusterFilling): A
     const coming = { atS: createdS, isComing: true, task }
     return deletedS === undefined ? [coming] : [coming, { atS: deletedS, isComing: false, task }]
   })
-  let [gpuMilli, cpuMilli, beforeS] = [0, 0, 0]
+  let gpuMilli = 0
+  let cpuMilli = 0
+  let beforeS = 0
   // Of events at the same time, departures come first, because they make room.
   const ordered = events.toSorted((one, other) => one.atS - other.atS || Number(one.isComing) - Number(other.isComing))
   const firstS = ordered[0]?.atS ?? 0

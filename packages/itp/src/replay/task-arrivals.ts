@@ -43,7 +43,8 @@ function shuffled<Item>(items: readonly Item[], random: () => number): readonly 
   const order = [...items]
   for (let last = order.length - 1; last > 0; last -= 1) {
     const other = Math.floor(random() * (last + 1))
-    const [one, two] = [order[last], order[other]]
+    const one = order[last]
+    const two = order[other]
     if (one === undefined || two === undefined) continue
     order[last] = two
     order[other] = one

@@ -31,7 +31,8 @@ export class Fragmentation {
   of(shape: GpuShape, freeCpuMilli: number): number {
     if (shape.freeMilli === 0) return 0
     const levels = this.#levels
-    let [reached, beyond] = [0, levels.length]
+    let reached = 0
+    let beyond = levels.length
     while (reached < beyond) {
       const middle = (reached + beyond) >>> 1
       if ((levels[middle] ?? 0) <= freeCpuMilli) reached = middle + 1

@@ -37,7 +37,8 @@ export class Geography {
 /** Returns the length of the great circle, by the haversine formula (Sinnott 1984). */
 function distanceKm(from: GeoLocation, to: GeoLocation): number {
   const radians = (degrees: number): number => (degrees * Math.PI) / 180
-  const [latitude, other] = [radians(from.latitude), radians(to.latitude)]
+  const latitude = radians(from.latitude)
+  const other = radians(to.latitude)
   const half =
     Math.sin((other - latitude) / 2) ** 2 + Math.cos(latitude) * Math.cos(other) * Math.sin(radians(to.longitude - from.longitude) / 2) ** 2
   return 2 * EARTH_KM * Math.asin(Math.min(1, Math.sqrt(half)))

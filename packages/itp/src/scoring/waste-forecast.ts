@@ -54,7 +54,8 @@ export class WasteForecast {
       this.#known.set(gpus.number, known)
     }
     // CPU and memory are rounded, because smaller differences hardly change the forecast.
-    const [cpu, memory] = [Math.floor(cpuMilli / CPU_STEP_MILLI), Math.floor(memoryBytes / MEMORY_STEP_BYTES)]
+    const cpu = Math.floor(cpuMilli / CPU_STEP_MILLI)
+    const memory = Math.floor(memoryBytes / MEMORY_STEP_BYTES)
     const key = MAX_MEMORY_STEPS * cpu + Math.min(MAX_MEMORY_STEPS - 1, memory)
     let waste = known.get(key)
     if (waste === undefined) {
@@ -68,7 +69,10 @@ export class WasteForecast {
 
 /** Writes {@link WASTE_INPUTS} numbers that describe a node. Hardly any is larger than 1. */
 export function describeNode(gpus: GpuShape, cpuMilli: number, memoryBytes: number, demand: DemandEstimate, inputs: Float64Array): void {
-  let [whole, parts, largest, small] = [0, 0, 0, 0]
+  let whole = 0
+  let parts = 0
+  let largest = 0
+  let small = 0
   for (const { freeMilli } of gpus.devices) {
     if (freeMilli === WHOLE_MILLI) whole += 1
     else if (freeMilli > 0) {
@@ -80,7 +84,8 @@ export function describeNode(gpus: GpuShape, cpuMilli: number, memoryBytes: numb
   const free = gpus.freeMilli / WHOLE_MILLI
   const fragment = demand.fragmentation.of(gpus, cpuMilli) / WHOLE_MILLI
   const fragmentOfGpus = demand.fragmentation.of(gpus, Number.POSITIVE_INFINITY) / WHOLE_MILLI
-  const [cores, coresPerGpu] = [cpuMilli / 1000, Math.max(0.1, demand.cpuMilliPerGpu / 1000)]
+  const cores = cpuMilli / 1000
+  const coresPerGpu = Math.max(0.1, demand.cpuMilliPerGpu / 1000)
   const needed = coresPerGpu * free
   inputs[0] = free / MAX_DEVICES
   inputs[1] = whole / MAX_DEVICES

@@ -29,7 +29,9 @@ export class WasteNetwork {
     // Four sums are computed side by side, because each addition has to wait for the one before it.
     for (let unit = 0; unit < units; unit += TOGETHER) {
       const row = unit * (width + 2)
-      const [second, third, fourth] = [row + width + 2, row + 2 * (width + 2), row + 3 * (width + 2)]
+      const second = row + width + 2
+      const third = row + 2 * (width + 2)
+      const fourth = row + 3 * (width + 2)
       let one = weights[row + width] ?? 0
       let two = weights[second + width] ?? 0
       let three = weights[third + width] ?? 0

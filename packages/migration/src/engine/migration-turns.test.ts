@@ -47,7 +47,9 @@ test('the seventeenth waits to leave, and who gives up waiting is passed over', 
 
 test('nothing is stopped while the target makes a place for another one, and none is made while something is stopped', async () => {
   const targets = new TurnsByTarget()
-  const [first, second, third] = [targets.to('b'), targets.to('b'), targets.to('b')]
+  const first = targets.to('b')
+  const second = targets.to('b')
+  const third = targets.to('b')
   await first.waitToBegin(signal)
   await second.waitToBegin(signal)
   first.prepared()

@@ -79,7 +79,8 @@ export class ConsoleHistory {
 
   #parts(): Part[] {
     const parts = readdirSync(this.#directory).flatMap((name) => {
-      const [path, position] = [join(this.#directory, name), PART.exec(name)?.[1]]
+      const path = join(this.#directory, name)
+      const position = PART.exec(name)?.[1]
       return position === undefined ? [] : [{ path, position: Number(position), lengthBytes: statSync(path).size }]
     })
     return parts.sort((one, other) => one.position - other.position)

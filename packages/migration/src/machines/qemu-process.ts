@@ -68,7 +68,8 @@ export class QemuProcess {
     await lingering.get(files.directory)?.end()
     rmSync(join(files.directory, 'qmp.sock'), { force: true })
     new ConsoleHistory(files.directory).setAside()
-    const [log, directory] = [openSync(join(files.directory, 'qemu.log'), 'w'), openSync(files.directory, 'r')]
+    const log = openSync(join(files.directory, 'qemu.log'), 'w')
+    const directory = openSync(files.directory, 'r')
     const child = spawn(QEMU, argumentsOf(files, launch), {
       cwd: dirname(launch.definition.file),
       detached: true,
@@ -207,7 +208,8 @@ export function livingPid(files: MachineFiles): number | undefined {
 /** A number may have been given to another process since, but only this QEMU has the directory as its descriptor 3. */
 function isAlive({ directory }: Pick<MachineFiles, 'directory'>, pid: number): boolean {
   try {
-    const [held, own] = [statSync(`/proc/${pid}/fd/3`), statSync(directory)]
+    const held = statSync(`/proc/${pid}/fd/3`)
+    const own = statSync(directory)
     return held.ino === own.ino && held.dev === own.dev
   } catch {
     return false

@@ -53,7 +53,8 @@ describe('the page tree', () => {
   })
 
   test('does not copy its hashes each time that it grows', () => {
-    const [grown, whole] = [createPageTree(hash, [region(0)]), createPageTree(hash, [region(256 * 256)])]
+    const grown = createPageTree(hash, [region(0)])
+    const whole = createPageTree(hash, [region(256 * 256)])
     const buffers = new Set<unknown>()
     for (let node = 0; node < 256; node++) {
       for (const tree of [grown, whole]) tree.update(0, Uint32Array.of(256 * node), page(node))

@@ -66,6 +66,7 @@ export class CopyComparison {
 /** Positive if the first log ends later than the second. Terms also grow from one workload to the next with the same name. */
 function lead(one: DiskContent | undefined, other: DiskContent | undefined): number {
   const none = { index: -1, term: -1 }
-  const [ours, theirs] = [one?.ends.at(-1) ?? none, other?.ends.at(-1) ?? none]
+  const ours = one?.ends.at(-1) ?? none
+  const theirs = other?.ends.at(-1) ?? none
   return ours.term - theirs.term || ours.index - theirs.index
 }

@@ -25,7 +25,8 @@ class Pair {
     )
     this.#heard = []
     for (const [to, bytes] of this.#queue) {
-      const [pulse, message] = [decodePulse(bytes), decodeMessage(bytes)]
+      const pulse = decodePulse(bytes)
+      const message = decodeMessage(bytes)
       if (message !== undefined) this.#hear(to, message as Beat)
       else if (pulse !== undefined && !this.loses(pulse) && !this.isKeeperOld) this.nodes[to].receive(to === 'a' ? 'b' : 'a', pulse)
     }
@@ -47,7 +48,8 @@ class Pair {
 const names = (length: number): string[] => Array.from({ length }, (_, index) => `w${index}`).sort()
 
 test('the heartbeats of many workloads become one short message each way, and each change of them arrives at once', () => {
-  const [pair, all] = [new Pair(), names(130)]
+  const pair = new Pair()
+  const all = names(130)
   for (const workloads of [all, all, all, all.slice(1), all, all.slice(0, 3), all]) expect(pair.tick(workloads).answered).toEqual(workloads)
   const { bytes, messages } = pair.tick(all)
   expect(messages).toBe(2)
@@ -60,7 +62,8 @@ test.each(['an older keeper', 'an owner that is no member'])('%s gets or sends e
 })
 
 test('a list that was lost or forgotten is sent again, once for each pulse', () => {
-  const [pair, all] = [new Pair(), names(3)]
+  const pair = new Pair()
+  const all = names(3)
   pair.tick(all)
   pair.loses = (pulse) => pulse?.kind === 'list'
   expect(pair.tick(all)).toMatchObject({ answered: [], messages: 6 })

@@ -94,7 +94,8 @@ export class Heartbeats {
     const lane = this.#peers.get(to)?.[side] ?? newLane()
     const former = lane.sent
     lane.sent = Array.from({ length: Math.ceil(beats.length / BEATS_MAX) }, (_, place) => {
-      const [list, part] = [former[place], beats.slice(place * BEATS_MAX, (place + 1) * BEATS_MAX)]
+      const list = former[place]
+      const part = beats.slice(place * BEATS_MAX, (place + 1) * BEATS_MAX)
       return list !== undefined && areEqual(list.beats, part) ? list : { token: ++this.#lastToken, beats: part }
     })
     lane.mayRepeat = true

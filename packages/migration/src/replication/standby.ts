@@ -237,7 +237,8 @@ export class Standby {
   #isDue(stored: StoredWorkload | undefined): boolean {
     const { ended, epoch, keepers = [], owner, workload } = this.#grant
     const isForbidden = this.#options.isForbidden?.(workload, this.#options.transport.self) === true
-    const [replicas, takeOverMs] = [this.#replicasOf(stored), stored?.settings?.takeOverMs ?? 0]
+    const replicas = this.#replicasOf(stored)
+    const takeOverMs = stored?.settings?.takeOverMs ?? 0
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if (!this.#isKeeper && (stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
     if (ended !== undefined) return true
@@ -342,7 +343,8 @@ export class Standby {
     this.isGone = grant === this.#grant
     if (stored === undefined) return
     const reason = grant.ended ?? `its keepers are ${grant.keepers?.join(', ')}`
-    const [{ logger, transport }, facts] = [this.#options, { workload: grant.workload, reason }]
+    const { logger, transport } = this.#options
+    const facts = { workload: grant.workload, reason }
     // A machine's disks stay, as its own or as an old copy.
     if (stored.outlivesNode) return logger.info(facts, 'this node no longer keeps the machine')
     // The owner deletes its own copy when it ends a workload. If that copy is still here, somebody else has ended it.

@@ -97,7 +97,8 @@ describe('machines', () => {
 
   test('get no frames from a node that is not trusted', async () => {
     const lab = new SwitchLab(['a', 'b'])
-    const [db, web] = [await lab.run('a', 'db'), await lab.run('b', 'web')]
+    const db = await lab.run('a', 'db')
+    const web = await lab.run('b', 'web')
     lab.untrusted.add('b')
     await web.exchange(toMachine('db'))
     expect(await db.exchange()).toEqual([])
@@ -129,7 +130,8 @@ describe('a guest that calls out', () => {
   })
 
   test("never reaches its node's loopback, by any address or name", async () => {
-    const [lab, { port, sockets }] = [new SwitchLab(['a']), await listen()]
+    const lab = new SwitchLab(['a'])
+    const { port, sockets } = await listen()
     const guest = await lab.run('a', 'db', lab.plug('a', 'db', [`*:${port}`]))
     for (const name of ['127.0.0.1', '127.1', '2130706433', '0177.0.0.1', '0']) expect(await resolve(guest, name)).toBeUndefined()
     const addresses = [addressOf('127.0.0.1'), 0, GATEWAY]
@@ -153,7 +155,8 @@ describe('a guest that calls out', () => {
   })
 
   test('keeps the connection through the node on which it has opened it', async () => {
-    const [lab, { port, sockets }] = [new SwitchLab(['a', 'b', 'c']), await listen()]
+    const lab = new SwitchLab(['a', 'b', 'c'])
+    const { port, sockets } = await listen()
     // The test has no server that a guest may reach.
     const dial = vi
       .spyOn(AllowedCalls.prototype, 'dial')
@@ -179,7 +182,8 @@ describe('a guest that calls out', () => {
 describe('the frames of a pause', () => {
   test.each(['target', 'source'])('wait for the guest, and reach it on the %s', async (where) => {
     const lab = new SwitchLab(['a', 'b', 'c'])
-    const [source, web] = [await lab.run('a', 'db'), await lab.run('c', 'web')]
+    const source = await lab.run('a', 'db')
+    const web = await lab.run('c', 'web')
     const target = lab.plug((lab.destination = 'b'), 'db')
     source.cable.hold(0)
     await web.exchange(...['1', '2', '3'].map((text) => toMachine('db', Buffer.from(text))))
@@ -198,7 +202,8 @@ describe('a door', () => {
   test('listens on the loopback, and ends only its own connections when it closes', async () => {
     const lab = new SwitchLab(['a', 'b', 'c'])
     const guest = await lab.run('a', 'db')
-    const [one, other] = [await enter(lab, 'b', guest), await enter(lab, 'c', guest)]
+    const one = await enter(lab, 'b', guest)
+    const other = await enter(lab, 'c', guest)
     expect(lab.switches.get('b')?.doors()).toMatchObject([
       { workload: 'db', ports: [{ host: '127.0.0.1', guestPort: 80 }], connections: 1 },
     ])
@@ -259,7 +264,9 @@ test.each([
 ])('a guest that floods %i Mbit/s and %i ms fills the link, and adds little to the wait of other messages', async (mbits, rttMs) => {
   const bytesPerMs = mbits * 125
   const lab = new SwitchLab(['a', 'b'], { bytesPerMs, oneWayMs: rttMs / 2 })
-  const [flooder, quiet, listener] = [await lab.run('a', 'red/web'), await lab.run('a', 'blue/web'), await lab.run('b', 'blue/db')]
+  const flooder = await lab.run('a', 'red/web')
+  const quiet = await lab.run('a', 'blue/web')
+  const listener = await lab.run('b', 'blue/db')
   await lab.run('b', 'red/db').then(({ cable }) => cable.unplug('detached'))
   const flood = Array(Math.ceil((2 * bytesPerMs * rttMs) / 8000)).fill(toMachine('red/db', Buffer.alloc(8000)))
   const waits: number[] = []

@@ -74,7 +74,8 @@ export class SwitchLab {
 
   /** Connects a guest that does not run yet. */
   plug(node: string, id: string, allow: readonly string[] = []): PluggedGuest {
-    const [fleet, guests] = [this.switches.get(node), this.#guests.get(node)]
+    const fleet = this.switches.get(node)
+    const guests = this.#guests.get(node)
     const got: Buffer[] = []
     const socket = new Duplex({ read: () => undefined, write: (bytes, _, done) => done(void got.push(...splitFrames(bytes).frames)) })
     const cable: Cable = new Cable({

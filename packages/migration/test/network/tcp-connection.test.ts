@@ -64,7 +64,8 @@ interface Plan extends Partial<StackOptions> {
 }
 
 function connect({ delays = () => [0], isFromGuest = false, ownSyn = 5, ...options }: Plan = {}) {
-  const [clock, client] = [new ManualClock(), new ClientSocket()]
+  const clock = new ManualClock()
+  const client = new ClientSocket()
   const state = { isOver: false, isCut: false, step: 0 }
   const due = new Map<number, (() => void)[]>()
   const sent: Segment[] = []
@@ -194,7 +195,8 @@ describe('a connection', () => {
   })
 
   test('passes a reset on, in either direction', async () => {
-    const [one, other] = [connect(), connect()]
+    const one = connect()
+    const other = connect()
     for (const { steps } of [one, other]) await steps(4)
     one.guest.reset()
     other.client.destroy(new Error('ECONNRESET'))
@@ -245,7 +247,8 @@ describe('a connection', () => {
     ['boots', 0, 60],
     ['is paused', 4, 15 * 60],
   ])('waits for a guest that %s, but not for ever', async (_, before, seconds) => {
-    const [patient, late] = [connect(), connect()]
+    const patient = connect()
+    const late = connect()
     for (const { client, state, steps } of [patient, late]) {
       await steps(before)
       state.isCut = true

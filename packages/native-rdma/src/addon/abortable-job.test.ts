@@ -17,7 +17,8 @@ describe('a job that is told to stop', () => {
 
   test('gives no result, also where it had come to one', async () => {
     if (deltaBackend().kind === 'js') return expect(deltaBackend().reason).not.toBe('')
-    const [target, base] = [randomBytes(24 << 20), randomBytes(24 << 20)]
+    const target = randomBytes(24 << 20)
+    const base = randomBytes(24 << 20)
     const controller = new AbortController()
     const work = deltaMatch(target, base, signalOf(controller))
     controller.abort(new Error('enough'))

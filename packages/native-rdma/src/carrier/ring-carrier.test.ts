@@ -31,7 +31,8 @@ describe.runIf(sharedMemoryBackend().kind === 'native')('shared memory', () => {
   test('a body that is freed before the addon has reported it as sent gives its room back', async () => {
     const options = { bodyBytesMax: new Map([[4, 1 << 17]]), sendQueueBytes: 1 << 17 }
     using caller = prepareSharedMemory({ isCaller: true })
-    const [peer, stream] = [prepareSharedMemory({ isCaller: false }).open(caller.invitation, options), caller.open(NOTHING, options)]
+    const peer = prepareSharedMemory({ isCaller: false }).open(caller.invitation, options)
+    const stream = caller.open(NOTHING, options)
     const body = new Uint8Array(1 << 17)
     expect(stream.write({ type: 4, id: 1, sequence: 0, ack: 0, body })).toBe(false)
     const moved = structuredClone(body.buffer, { transfer: [body.buffer] })

@@ -46,7 +46,8 @@ describe('without the addon', () => {
       }
     }
     for (let round = 0; round < 3_000; round += 1) {
-      const [frame, dictionary] = [Uint8Array.from(goldenFrame), Uint8Array.from(goldenDictionary)]
+      const frame = Uint8Array.from(goldenFrame)
+      const dictionary = Uint8Array.from(goldenDictionary)
       if (round % 2 === 0) frame[next() % frame.length] = next()
       else dictionary[4 + (next() % 160)] = next()
       await spoilt(frame, dictionary)

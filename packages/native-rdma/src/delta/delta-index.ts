@@ -11,7 +11,8 @@ export function createSeedFinder({ target, base }: Pair): (at: number) => number
   const stride = Math.max(STRIDE_BYTES, Math.ceil(base.length / MAX_ENTRIES))
   const tableLog = Math.max(MIN_TABLE_LOG, Math.ceil(Math.log2(base.length / stride + 1)))
   const table = new Uint32Array(2 ** tableLog)
-  const [targetWords, baseWords] = [wordsOf(target), wordsOf(base)]
+  const targetWords = wordsOf(target)
+  const baseWords = wordsOf(base)
   for (let at = 0; at + SEED_BYTES <= base.length; at += stride) table[slot(baseWords, at, tableLog)] = at / stride + 1
   return (at) => {
     const entry = table[slot(targetWords, at, tableLog)] ?? 0

@@ -13,8 +13,11 @@ export function matchStreamsJs(target: Uint8Array, base: Uint8Array, position: n
   const pair = { target: bytesOf(target), base: bytesOf(base) }
   const script = new DeltaWriter(pair)
   const find = createSeedFinder(pair)
-  const [targetWords, baseWords] = [wordsOf(target), wordsOf(base)]
-  let [done, shift, misses] = [0, 0, 0]
+  const targetWords = wordsOf(target)
+  const baseWords = wordsOf(base)
+  let done = 0
+  let shift = 0
+  let misses = 0
   for (let at = 0; at + SEED_BYTES <= target.length; ) {
     const expectedSource = position + at + shift
     const continuesCopy =
@@ -113,7 +116,8 @@ class DeltaWriter {
     const { target, base } = this.#pair
     const end = stretch.at + stretch.length
     for (let at = Math.max(stretch.at, this.#patched); at < end; ) {
-      const [now, old] = [target[at] ?? 0, base[at + toSource] ?? 0]
+      const now = target[at] ?? 0
+      const old = base[at + toSource] ?? 0
       if (now === old) {
         at += 1
         continue

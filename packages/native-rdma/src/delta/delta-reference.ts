@@ -55,7 +55,8 @@ function copiedPieces(operations: Operations, baseBytes: number, position: numbe
     shift += changes.zigzag()
     const source = position + at + shift
     if (!Number.isSafeInteger(shift) || source < 0 || source + length > baseBytes) throw corruptDelta('a copy from outside the base')
-    const [first, end] = [Math.ceil(source / PIECE_BYTES), Math.floor((source + length) / PIECE_BYTES)]
+    const first = Math.ceil(source / PIECE_BYTES)
+    const end = Math.floor((source + length) / PIECE_BYTES)
     if (first < end) copied.fill(1, first, end)
     at += length
   }

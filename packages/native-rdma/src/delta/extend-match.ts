@@ -39,7 +39,9 @@ export function equalBefore({ target, base }: Pair, at: number, source: number, 
 
 /** How many bytes after this position are similar enough that patching a copy is cheaper than literals. */
 export function similarAfter({ target, base }: Pair, at: number, source: number, most: number): number {
-  let [score, best, length] = [0, 0, 0]
+  let score = 0
+  let best = 0
+  let length = 0
   for (let k = 0; k < most && score >= best - PATIENCE && best <= ENOUGH_BYTES; k += 1) {
     score += target[at + k] === base[source + k] ? 1 : -MISMATCH_COST
     if (score <= best) continue
@@ -51,7 +53,9 @@ export function similarAfter({ target, base }: Pair, at: number, source: number,
 
 /** How many bytes before this position are similar enough that patching a copy is cheaper than literals. */
 export function similarBefore({ target, base }: Pair, at: number, source: number, most: number): number {
-  let [score, best, length] = [0, 0, 0]
+  let score = 0
+  let best = 0
+  let length = 0
   for (let k = 1; k <= Math.min(most, MAX_BACKWARD_BYTES) && score >= best - PATIENCE; k += 1) {
     score += target[at - k] === base[source - k] ? 1 : -MISMATCH_COST
     if (score <= best) continue

@@ -41,7 +41,8 @@ describe.each(ways)('BLAKE3 by $backend.kind', (blake3) => {
   test('streams that take turns give the digest of the whole at every point', async () => {
     const bytes = stateLike(1_000_000, seeded(6))
     const next = seeded(7)
-    const [first, second] = [blake3.stream(), blake3.stream()]
+    const first = blake3.stream()
+    const second = blake3.stream()
     expect(first.digest()).toEqual(blake3.digest(new Uint8Array()))
     let at = 0
     while (at < bytes.length) {

@@ -37,7 +37,8 @@ export async function cutChunksJs(
 
 async function digestsOf(bytes: Uint8Array, lengths: readonly number[], kind: DigestKind | undefined): Promise<Uint8Array> {
   if (kind === undefined) return new Uint8Array()
-  const [blake3, hash] = [await loadBlake3(), await loadHash()]
+  const blake3 = await loadBlake3()
+  const hash = await loadHash()
   const digestBytes = kind === 'blake3' ? 32 : 16
   const digests = new Uint8Array(lengths.length * digestBytes)
   let at = 0

@@ -51,7 +51,8 @@ export class JsPageBatch implements PageBatch {
     this.#refuseClosed()
     this.#region = region
     this.#pageBytes = pageBytes
-    const [outcomes, references] = [new Uint8Array(pages.length), new Array<number>()]
+    const outcomes = new Uint8Array(pages.length)
+    const references = new Array<number>()
     const hashes = Buffer.alloc(pages.length * DIGEST_BYTES)
     const zeros = Buffer.alloc(pageBytes)
     const zeroHash = this.#hash.xxh3_128(zeros)

@@ -34,7 +34,8 @@ export async function applyPageDeltaJs(
   const named = readNamedPages(reader, pages.length / pageBytes)
   const next = (lengthBytes: number, prefix: Uint8Array = NO_BYTES): Promise<Uint8Array> => readStream(codecs, reader, lengthBytes, prefix)
   const kinds = spreadKinds(await next(kindBytes(count)), count)
-  const [few, whole] = [countOf(kinds, PAGE_KINDS.words), countOf(kinds, PAGE_KINDS.whole)]
+  const few = countOf(kinds, PAGE_KINDS.words)
+  const whole = countOf(kinds, PAGE_KINDS.whole)
   const summaries = await next(few * summaryBytes(pageBytes))
   const marks = await next(countMarks(summaries, pageBytes))
   const changed = marks.reduce((sum, bits) => sum + bitCount(bits), 0)
@@ -125,7 +126,10 @@ function write(
   content: Uint8Array,
   words: Uint8Array,
 ): void {
-  let [nextPage, nextWord, nextMark, nextSummary] = [0, 0, 0, 0]
+  let nextPage = 0
+  let nextWord = 0
+  let nextMark = 0
+  let nextSummary = 0
   for (const [page, kind] of kinds.entries()) {
     const at = page * pageBytes
     if (kind === PAGE_KINDS.zero) pages.fill(0, at, at + pageBytes)

@@ -36,7 +36,8 @@ type PageDescription = Readonly<Record<'kinds' | 'summaries' | 'marks' | 'words'
 function describe(newPages: Uint8Array, oldPages: Uint8Array, pageBytes: number, packs: boolean): PageDescription {
   const count = newPages.length / pageBytes
   const pageWords = pageBytes / 4
-  const [now, old] = [wordsOf(newPages), wordsOf(oldPages)]
+  const now = wordsOf(newPages)
+  const old = wordsOf(oldPages)
   const kinds = new Uint8Array(kindBytes(count))
   const summaries: Uint8Array[] = []
   const marks: number[] = []

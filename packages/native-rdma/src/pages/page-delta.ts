@@ -108,7 +108,8 @@ export function scanPages(newPages: Uint8Array, oldPages: Uint8Array, pageBytes:
     addon.scanPages(oldPages, newPages, pageBytes, kinds)
     return kinds
   }
-  const [now, old] = [Buffer.from(newPages.buffer, newPages.byteOffset, newPages.length), oldPages]
+  const now = Buffer.from(newPages.buffer, newPages.byteOffset, newPages.length)
+  const old = oldPages
   const words = wordsOf(newPages)
   for (const page of kinds.keys()) {
     const at = page * pageBytes

@@ -115,7 +115,8 @@ async function unpack(payload: Uint8Array, method: number, lengthBytes: number):
 /** Writes the frame's pages into `bytes`, which must hold zeros. */
 function fillPages(frame: PageFrame, image: JsPageImage | undefined, changed: Buffer, bytes: Buffer): void {
   const { region, pageBytes, pages, outcomes, references } = frame
-  let [nextReference, changedEnd] = [0, 0]
+  let nextReference = 0
+  let changedEnd = 0
   for (const [index, page] of pages.entries()) {
     const offset = index * pageBytes
     const outcome = outcomes[index]

@@ -135,14 +135,16 @@ class NativePageBatch implements PageBatch {
     const words = new Uint32Array(found.buffer, found.byteOffset + TAKEN_WORDS * WORD_BYTES, references)
     const rest = found.subarray((TAKEN_WORDS + references) * WORD_BYTES)
     this.#image?.grow(region, pages.subarray(0, taken))
-    const [hashes, outcomes] = [rest.subarray(0, taken * DIGEST_BYTES), rest.subarray(taken * DIGEST_BYTES)]
+    const hashes = rest.subarray(0, taken * DIGEST_BYTES)
+    const outcomes = rest.subarray(taken * DIGEST_BYTES)
     return { taken, changed, sources, references: words, hashes, outcomes }
   }
 
   sample(mostPages: number): SampledPages {
     this.#closing.signal.throwIfAborted()
     const lengthBytes = mostPages * this.#pageBytes
-    const [pages, old] = [new Uint8Array(lengthBytes), new Uint8Array(lengthBytes)]
+    const pages = new Uint8Array(lengthBytes)
+    const old = new Uint8Array(lengthBytes)
     const end = this.#addon.batchSample(this.#held, pages, old, this.#pageBytes) * this.#pageBytes
     return { pages: pages.subarray(0, end), old: old.subarray(0, end) }
   }

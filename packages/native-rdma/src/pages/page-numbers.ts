@@ -13,7 +13,8 @@ export function endNumberOf(regions: readonly PageRegion[], others: readonly Pag
  * page.
  */
 export function lastBefore(regions: readonly Pick<PageRegion, 'firstPage'>[], number: number): number {
-  let [low, high] = [0, regions.length]
+  let low = 0
+  let high = regions.length
   while (low < high) {
     const middle = (low + high) >> 1
     if ((regions[middle]?.firstPage ?? 0) <= number) low = middle + 1

@@ -96,7 +96,8 @@ class Endpoint implements RdmaEndpoint {
   #closing: Promise<void> | undefined
 
   constructor(addon: Addon, endpoint: NativeHandle<'endpoint'>, provider: string, shmVersion: string | undefined) {
-    const [jobs, regions] = [new Jobs(addon, endpoint), new Regions(addon, endpoint)]
+    const jobs = new Jobs(addon, endpoint)
+    const regions = new Regions(addon, endpoint)
     this.provider = provider
     this.#shmVersion = shmVersion
     this.#context = { addon, endpoint, jobs, regions, peers: new Set(), isShm: provider === 'shm' }

@@ -23,7 +23,8 @@ export function whyNoShm(version: string): string | undefined {
  */
 export function reserveShmFile(): Disposable {
   const { bavail, blocks, bsize } = statfsSync('/dev/shm')
-  const [freeMiB, neededMiB] = [(bavail * bsize) / 2 ** 20, ((connecting + 1) * FILE_BYTES + SPARE_BYTES) / 2 ** 20]
+  const freeMiB = (bavail * bsize) / 2 ** 20
+  const neededMiB = ((connecting + 1) * FILE_BYTES + SPARE_BYTES) / 2 ** 20
   // A tmpfs without a limit reports no blocks.
   if (blocks > 0 && freeMiB < neededMiB)
     throw unavailable(

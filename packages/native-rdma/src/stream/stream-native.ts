@@ -180,7 +180,11 @@ export class NativeFrameStream implements FrameStream {
     let at = NUMBERS_PER_TAKE
     const number = (): number => numbers[at++] ?? 0
     return bodies.map((body) => {
-      const [type, id, sequence, ack, isIntact] = [number(), number(), number(), number(), number()]
+      const type = number()
+      const id = number()
+      const sequence = number()
+      const ack = number()
+      const isIntact = number()
       const digest = new Uint8Array(numbers.buffer, at * numbers.BYTES_PER_ELEMENT, DIGEST_BYTES)
       at += DIGEST_BYTES / numbers.BYTES_PER_ELEMENT
       return { type, id, sequence, ack, body: new Uint8Array(body), digest, intact: isIntact === 1 }

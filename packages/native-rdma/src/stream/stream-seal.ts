@@ -49,7 +49,8 @@ export function streamSecrets(options: StreamSecretsOptions): StreamSecrets {
   const salt = Buffer.alloc(8)
   salt.writeBigUInt64BE(BigInt(serial))
   const derive = (label: string): Uint8Array => new Uint8Array(hkdfSync('sha256', shared, salt, label, SECRET_BYTES))
-  const [caller, listener] = [derive('dwcp stream caller'), derive('dwcp stream listener')]
+  const caller = derive('dwcp stream caller')
+  const listener = derive('dwcp stream listener')
   return isCaller ? { send: caller, receive: listener } : { send: listener, receive: caller }
 }
 

@@ -43,7 +43,8 @@ export const dateLocaleOf: (tag: string) => DateLocale = readerOf(table.locales,
 
 export function patternOf(locale: DateLocale, given: Options, defaults: Defaults): string {
   const options = completed(given, defaults)
-  const [dateKey, timeKey] = [keyOf(options, DATE_FIELDS), keyOf(options, TIME_FIELDS)]
+  const dateKey = keyOf(options, DATE_FIELDS)
+  const timeKey = keyOf(options, TIME_FIELDS)
   const whole = locale.patterns[locale.restyled[dateKey + timeKey] ?? -1]
   if (whole !== undefined) return whole
   const find = (indexes: readonly number[], keys: string, key: string): string | undefined => {

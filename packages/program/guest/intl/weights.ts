@@ -66,7 +66,8 @@ function lettersOfPiece(piece: string, isNumeric: boolean): readonly Letter[] {
 function decompose(character: string): readonly Letter[] {
   const own = lookUp(character)
   if (own !== undefined) return [own]
-  const [canonical, compatible] = [character.normalize('NFD'), character.normalize('NFKD')]
+  const canonical = character.normalize('NFD')
+  const compatible = character.normalize('NFKD')
   if (canonical !== character) return Array.from(canonical).flatMap(decompose)
   const [letters, secondary] = table.expansions[character] ?? [compatible, 0]
   if (letters === character) return [UNKNOWN]
@@ -82,13 +83,15 @@ function lookUp(character: string): Letter | undefined {
   const point = character.codePointAt(0) ?? 0
   const unit = (run: number, index: number): number => table.runs.charCodeAt(6 * run + index)
   const startOf = (run: number): number => (unit(run, 0) << 16) + unit(run, 1)
-  let [low, high] = [0, table.runs.length / 6]
+  let low = 0
+  let high = table.runs.length / 6
   while (low < high) {
     const middle = (low + high) >> 1
     if (startOf(middle) <= point) low = middle + 1
     else high = middle
   }
-  const [run, distance] = [low - 1, point - startOf(low - 1)]
+  const run = low - 1
+  const distance = point - startOf(low - 1)
   if (distance >= unit(run, 2)) return undefined
   if (unit(run, 3) === NOT_IN_TABLE) return UNKNOWN
   return { primary: unit(run, 3) + distance, secondary: unit(run, 4), tertiary: unit(run, 5), accents: '' }

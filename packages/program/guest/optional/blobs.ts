@@ -55,9 +55,11 @@ function read(bytes: Uint8Array, type: string): FormData {
   for (let at = 0; at < bytes.length; at += 8192) text += Reflect.apply(String.fromCharCode, undefined, bytes.subarray(at, at + 8192))
   const mark = `\r\n--${boundary}`
   for (let start = text.indexOf(mark); !text.startsWith('--', start + mark.length); ) {
-    const [split, end] = [text.indexOf('\r\n\r\n', start + mark.length), text.indexOf(mark, start + mark.length)]
+    const split = text.indexOf('\r\n\r\n', start + mark.length)
+    const end = text.indexOf(mark, start + mark.length)
     if (start < 0 || split < 0 || end < split) throw new TypeError('the form is cut off')
-    const [head, content] = [textOf(bytes.subarray(start, split - 2)), bytes.subarray(split + 2, end - 2)]
+    const head = textOf(bytes.subarray(start, split - 2))
+    const content = bytes.subarray(split + 2, end - 2)
     const [name = '', file] = [/; name="([^"]*)"/i, /; filename="([^"]*)"/i].map((pattern) => pattern.exec(head)?.[1])
     const options = { type: /^content-type: *(.*)/im.exec(head)?.[1] ?? 'text/plain' }
     form.append(unquoted(name), file === undefined ? textOf(content) : new File([content.slice()], unquoted(file), options))

@@ -60,10 +60,12 @@ class Collator {
       }
       if (one.length !== other.length) return one.length - other.length
     }
-    const [left, right] = [lettersOf(one, this.#isNumeric), lettersOf(other, this.#isNumeric)]
+    const left = lettersOf(one, this.#isNumeric)
+    const right = lettersOf(other, this.#isNumeric)
     const first = (compare: (one: Letter, other: Letter) => number): number => {
       for (let at = 0; at < left.length || at < right.length; at++) {
-        const [mine, theirs] = [left[at], right[at]]
+        const mine = left[at]
+        const theirs = right[at]
         // A letter that is not known may count for nothing.
         const order = mine && theirs ? compare(mine, theirs) : Math.sign((mine?.primary ?? 0) - (theirs?.primary ?? 0))
         if (order !== 0) return order

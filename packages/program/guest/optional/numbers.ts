@@ -36,7 +36,8 @@ class NumberFormat {
   readonly #groupedFrom: number
 
   constructor(locales?: unknown, given?: unknown) {
-    const [tag, options] = [tagOf(locales), optionsOf(given)]
+    const tag = tagOf(locales)
+    const options = optionsOf(given)
     const { style = 'decimal', currency, currencyDisplay, useGrouping = 'auto' } = options
     allowOnly(options, { ...USUAL, numberingSystem: 'latn', currencySign: 'standard', trailingZeroDisplay: 'auto' })
     this.#style = style

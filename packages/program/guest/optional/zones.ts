@@ -11,7 +11,8 @@ declare const ZONES: {
 }
 
 /** The rules end after these 28 years, which have every calendar. A later year is read as the one among them that has its calendar. */
-const [FIRST_MODEL_YEAR, LAST_MODEL_YEAR] = [2101, 2128]
+const FIRST_MODEL_YEAR = 2101
+const LAST_MODEL_YEAR = 2128
 const END_MS = Date.UTC(LAST_MODEL_YEAR + 1, 0)
 const table = ZONES
 const zones = new Map<string, Zone>()
@@ -27,7 +28,8 @@ function zoneOf([, name = '', rules, names]: readonly string[]): Zone {
   const text = table.rules[Number(rules)] ?? ''
   const [kindsText = '', order = ''] = text.split(' ')
   const kinds = kindsText.split(',').map((kind) => kind.split(':'))
-  const [starts, offsets] = [new Float64Array(order.length), new Int32Array(order.length)]
+  const starts = new Float64Array(order.length)
+  const offsets = new Int32Array(order.length)
   for (let index = 0, startMs = 0; index < order.length; index++) {
     const [step = '', offset] = kinds[order.charCodeAt(index) - 35] ?? []
     starts[index] = startMs += 1000 * (Number.parseInt(step, 36) || 0)
@@ -36,7 +38,8 @@ function zoneOf([, name = '', rules, names]: readonly string[]): Zone {
   const named: { sinceMs?: number; byOffset?: Record<number, string[]> } = JSON.parse(table.names[Number(names)] ?? '{}')
   function offsetAt(given: number): number {
     const ms = given < END_MS ? given : inModelYear(given)
-    let [low, high] = [1, starts.length]
+    let low = 1
+    let high = starts.length
     while (low < high) {
       const middle = (low + high) >> 1
       if ((starts[middle] ?? 0) <= ms) low = middle + 1

@@ -162,7 +162,8 @@ function follow(session: Session, link: Link, [, slot, reader, name, position]: 
   try {
     const feed = feedOf(session.target, name)
     Feed.renumber(feed)
-    const [oldest, next] = [oldestOf(feed), feed.next]
+    const oldest = oldestOf(feed)
+    const next = feed.next
     const from = position === 'oldest' ? oldest : position === 'next' ? next : position
     if (from < oldest || from > next)
       throw new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: it begins at ${oldest}, and its next is ${next}`)

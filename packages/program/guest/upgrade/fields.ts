@@ -64,7 +64,8 @@ function compare(name: string, fresh: object, value: unknown): void {
       else if (fresh.keep < value.keep) noted.warnings.add(`${name} still keeps ${value.keep} events, since an upgrade drops none`)
     })
   } else if (!isObject(value) || Reflect.getPrototypeOf(value) !== Reflect.getPrototypeOf(fresh)) {
-    const [was, is] = [kindOf(value), kindOf(fresh)]
+    const was = kindOf(value)
+    const is = kindOf(fresh)
     if (was === undefined || was === is) return
     if (fresh instanceof Feed)
       throw new Error(`${name} was ${was} and is a Feed now, which the former value would hide; ${remedyFor(name)}`)
@@ -74,7 +75,8 @@ function compare(name: string, fresh: object, value: unknown): void {
 }
 
 function clash(object: object, key: Key, what: string): Error {
-  const [name, owner] = [nameOfKey(key), object.constructor.name.replace(/^_/, '')]
+  const name = nameOfKey(key)
+  const owner = object.constructor.name.replace(/^_/, '')
   return new Error(`the field ${name} of ${owner} is ${what} in the new class, so its value has no place; ${remedyFor(name)}`)
 }
 

@@ -69,7 +69,9 @@ export function leave(): void {
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
   const layouts: Layout[] = []
-  let [shapes, mentioned, listedItems] = [0, 0, 0]
+  let shapes = 0
+  let mentioned = 0
+  let listedItems = 0
   let tokens: unknown[] = []
 
   function flush(): void {
@@ -181,7 +183,8 @@ export function leave(): void {
   // The shard cannot tell which of its held requests were this heap's.
   while (home.isOwn && dismissReader());
   const { incarnation, lastId } = numbering
-  const [work, schedules] = [describeWork(), allSchedules()]
+  const work = describeWork()
+  const schedules = allSchedules()
   const sessions = sessionsToCarry()
   const hasSessions = sessions !== undefined
   const version = hasSessions ? VERSION : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1

@@ -119,7 +119,9 @@ export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
 function followsBuffer(view: ArrayBufferView): boolean {
   const buffer: Resizable = Object(view.buffer)
   if (!buffer.resizable) return false
-  const [bytes, end, isEmpty] = [buffer.byteLength, view.byteOffset + view.byteLength, view.byteLength === 0]
+  const bytes = buffer.byteLength
+  const end = view.byteOffset + view.byteLength
+  const isEmpty = view.byteLength === 0
   const kept = isEmpty ? bytes : end - 1
   const tail = new Uint8Array(buffer).slice(kept)
   buffer.resize(isEmpty ? Math.min(bytes + BigInt64Array.BYTES_PER_ELEMENT, buffer.maxByteLength) : kept)

@@ -92,7 +92,8 @@ function pathOf(last: Step): { holder: Step['key']; keys: string[] } {
 }
 
 function explain(holder: Step['key'], keys: readonly string[], { what, remedy }: Reason): string {
-  const [path, fault] = [`this${keys.join('')}`, `is ${what}, which an upgrade cannot carry`]
+  const path = `this${keys.join('')}`
+  const fault = `is ${what}, which an upgrade cannot carry`
   if (typeof holder !== 'string') return `${keys.length > 0 ? `${path} of ` : ''}${holder.what} ${fault}; ${remedy}${holder.remedy}`
   const place = holder === '' ? path : `${path} of the object ${JSON.stringify(holder)}`
   const drop = `remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${keys[0]?.slice(1) ?? ''}']\``

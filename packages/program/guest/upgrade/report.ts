@@ -2,7 +2,8 @@
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
 
 /** With these, the report fits into one reply. */
-const [MAX_NAMES, MAX_LENGTH] = [100, 300]
+const MAX_NAMES = 100
+const MAX_LENGTH = 300
 
 export const noted: Readonly<Record<'kept' | 'added' | 'changed' | 'dropped' | 'mistyped' | 'transient' | 'warnings', Set<string>>> = {
   kept: new Set(),

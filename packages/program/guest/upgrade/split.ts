@@ -21,7 +21,8 @@ import {
 } from './state-graph.js'
 
 /** Each heap numbers the watches of a link from a multiple of this. The shard hands out the multiples below FIRST_WATCH_BLOCK. */
-const [WATCH_BLOCK, FIRST_WATCH_BLOCK] = [2 ** 24, 2 ** 28]
+const WATCH_BLOCK = 2 ** 24
+const FIRST_WATCH_BLOCK = 2 ** 28
 /** With more signatures than this, they name their objects. Each state would have those of all. */
 const MAX_SIGNATURES = 32
 
@@ -31,7 +32,8 @@ const watchesOfLinks = new Map<Value | undefined, Map<Value, Value | undefined>>
 
 export function split(): void {
   const { header, tokens: first } = firstParts()
-  let [tokens, at] = [first, 1]
+  let tokens = first
+  let at = 1
   const graph = readGraph(header, () => {
     if (at === tokens.length) [tokens, at] = [nextPart(), 0]
     return tokens[at++]
@@ -42,7 +44,8 @@ export function split(): void {
   for (const { id, lane, fields, body } of work?.effects ?? []) tellShard(['begun', id, lane ?? 0, JSON.parse(fields)], fromBase64(body))
   for (const link of itemsOf(fieldOf(graph.sessions, 'links'))) tellLink(link)
   const ownerOfSchedule = (one: Value): unknown => {
-    const [name, target] = [fieldOf(one, 'objectName'), fieldOf(one, 'target')]
+    const name = fieldOf(one, 'objectName')
+    const target = fieldOf(one, 'target')
     return typeof name === 'string' ? name : ((isVertex(target) ? target.name : undefined) ?? '')
   }
   const schedules = groupBy(itemsOf(graph.schedules), ownerOfSchedule)
@@ -55,7 +58,9 @@ export function split(): void {
   const owners = new Map<Vertex, string>()
   for (const object of graph.objects) {
     const { name = '' } = object
-    const [ownOpen, ownClosing, ownSchedules] = [open?.get(name) ?? [], closing?.get(name) ?? [], schedules.get(name)]
+    const ownOpen = open?.get(name) ?? []
+    const ownClosing = closing?.get(name) ?? []
+    const ownSchedules = schedules.get(name)
     const sessions = [...ownOpen, ...ownClosing]
     const slots = sessions.map((one) => [fieldOf(one, 'id'), fieldOf(fieldOf(one, 'link'), 'id'), plainOf(fieldOf(one, 'slot'))])
     const values: Value[] = [name, object]

@@ -25,7 +25,8 @@ const methodOf = (call: Held | undefined): string => call?.method ?? 'constructo
 
 /** Describes the work of the program that leaves. */
 export function describeWork(): Work {
-  const [set, effects] = [[...timers.values()], [...outbox.values()]]
+  const set = [...timers.values()]
+  const effects = [...outbox.values()]
   const working = new Set([...set, ...effects].map(({ call }) => call))
   return {
     timerIds: set.filter(({ owner }) => owner === 'code' || owner === 'constructor').map(({ id }) => id),

@@ -39,7 +39,9 @@ export class FormData extends PairList<string | File> {
 
 function entryOf(parts: readonly unknown[]): Entry {
   needArguments(parts.length, 2, 'an entry of a form')
-  const [name, value, fileName] = [toWellFormed(parts[0]), parts[1], parts[2]]
+  const name = toWellFormed(parts[0])
+  const value = parts[1]
+  const fileName = parts[2]
   if (value instanceof File && fileName === undefined) return [name, value]
   if (value instanceof Blob) {
     const options = { type: value.type, ...(value instanceof File && { lastModified: value.lastModified }) }

@@ -89,7 +89,8 @@ class URLSearchParams extends PairList {
 }
 
 function matcher(name: unknown, value?: unknown): (pair: Pair) => boolean {
-  const [wantedName, wantedValue] = [toWellFormed(name), value === undefined ? undefined : toWellFormed(value)]
+  const wantedName = toWellFormed(name)
+  const wantedValue = value === undefined ? undefined : toWellFormed(value)
   return (pair) => pair[0] === wantedName && (wantedValue === undefined || pair[1] === wantedValue)
 }
 

@@ -13,7 +13,10 @@ export function collationTable(languages, letterPairs) {
   const sorted = own.filter(isLetterOfItsOwn).sort(variant)
   const weights = new Map()
   const expansions = {}
-  let [primary, secondary, tertiary, previous] = [0, 0, 0, '']
+  let primary = 0
+  let secondary = 0
+  let tertiary = 0
+  let previous = ''
   for (const one of sorted) {
     const isNewLetter = base(previous, one) !== 0
     if (isNewLetter && previous !== '' && primary > 0 && base(one, `${previous}\uffff`) < 0) {

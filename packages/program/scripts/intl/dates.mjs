@@ -41,7 +41,8 @@ export function dateTable(locales) {
 }
 
 function localeData(locale) {
-  const [names, patterns] = [[], []]
+  const names = []
+  const patterns = []
   const formatOf = (options) => new Intl.DateTimeFormat(locale, { ...options, timeZone: 'UTC' })
   function patternOf(options) {
     const format = formatOf(options)
@@ -70,7 +71,8 @@ function localeData(locale) {
   })
   // With an hour cycle that is not the locale's own, a styled date can change too.
   const restyled = product({ dateStyle: STYLES, timeStyle: STYLES, cycle: CYCLES.slice(1) }).flatMap(({ dateStyle, timeStyle, cycle }) => {
-    const [at, whole] = [DATES.findIndex((options) => options.dateStyle === dateStyle), patternOf({ dateStyle, timeStyle, ...cycle })]
+    const at = DATES.findIndex((options) => options.dateStyle === dateStyle)
+    const whole = patternOf({ dateStyle, timeStyle, ...cycle })
     const joined = joints[at].replace('<date>', dates[at]).replace('<time>', patternOf({ timeStyle, ...cycle }))
     return whole === joined ? [] : [[keyOf({ dateStyle, timeStyle, ...cycle }), indexIn(patterns, whole)]]
   })

@@ -49,7 +49,8 @@ export async function missingGlobals(file: string, contents: string): Promise<Mi
   // The build itself reports a syntax error.
   const marked = await transform(contents, { define, loader: /x$/i.test(file) ? 'tsx' : 'ts', sourcemap: true }).catch(() => undefined)
   if (marked === undefined) return []
-  const [map, lines] = [new TraceMap(marked.map), contents.split('\n')]
+  const map = new TraceMap(marked.map)
+  const lines = contents.split('\n')
   return marked.code.split('\n').flatMap((text, index) => {
     const mark = /\$lacks_(\d+)/.exec(text)
     const lacking = named[Number(mark?.[1])]

@@ -20,7 +20,8 @@ export function withLineTable(bundled: string, sourceMap: string): { readonly co
   const indexes = new Map<string, number>()
   eachMapping(new TraceMap(sourceMap), ({ source, generatedLine, generatedColumn: column, originalLine, originalColumn }) => {
     if (source === null || source === '<stdin>' || source.startsWith('dwcp:')) return
-    const [line, isLibrary] = [generatedLine - 1, source.includes('node_modules/')]
+    const line = generatedLine - 1
+    const isLibrary = source.includes('node_modules/')
     // The table lies in the program's memory, so a library has only one entry for each line.
     if (isLibrary && words.at(-5) === line) return
     const text = texts[line] ?? ''

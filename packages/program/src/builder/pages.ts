@@ -35,7 +35,8 @@ export function pages(sources: Set<string>, onFile: (path: string) => void): Plu
     setup(build) {
       build.onLoad({ filter: /\.html$/, namespace: 'file' }, async ({ path }) => {
         const html = decodeText(await readSource(path))
-        let [contents, end] = ['', 0]
+        let contents = ''
+        let end = 0
         for (const { 0: element, 1: attributes = '', index } of html.matchAll(SCRIPT)) {
           const src = [...attributes.matchAll(ATTRIBUTE)].find(([, name]) => name?.toLowerCase() === 'src')
           const address = src?.[2] ?? src?.[3] ?? src?.[4] ?? ''
@@ -56,7 +57,8 @@ export function pages(sources: Set<string>, onFile: (path: string) => void): Plu
 
 function placeIn({ initialOptions }: PluginBuild, path: string, html: string, index: number): NonNullable<PartialMessage['location']> {
   const before = html.slice(0, index).split('\n')
-  const [line, column] = [before.length, before.at(-1)?.length ?? 0]
+  const line = before.length
+  const column = before.at(-1)?.length ?? 0
   return { file: relative(initialOptions.absWorkingDir ?? '', path), line, column, lineText: html.split('\n')[line - 1] ?? '' }
 }
 

@@ -25,8 +25,10 @@ declare const WebAssembly: {
 /** It must end before V8's own stack does, which can differ between nodes. */
 const STACK_BYTES = 256 << 10
 /** The glue's variables lie below this, and the stack above, up to the engine's data. */
-const [SCRATCH_START, SCRATCH_END] = [4096, 1 << 20]
-const [SMALLEST_BLOCK_BYTES, LARGEST_BLOCK_BYTES] = [128, 16 << 10]
+const SCRATCH_START = 4096
+const SCRATCH_END = 1 << 20
+const SMALLEST_BLOCK_BYTES = 128
+const LARGEST_BLOCK_BYTES = 16 << 10
 const WITH_STACK_TRACES = 8
 const WITHOUT_SOURCE_TEXT = 16
 
@@ -103,7 +105,9 @@ export async function snapshot(
   }
 
   function evaluate(script: string, name: string): void {
-    const [source, sourceBytes, lengthAt] = [place(script), Buffer.byteLength(script), place('1234')]
+    const source = place(script)
+    const sourceBytes = Buffer.byteLength(script)
+    const lengthAt = place('1234')
     const bytecode = call('qjs_compile', source, sourceBytes, place(name), WITH_STACK_TRACES, WITHOUT_SOURCE_TEXT, lengthAt)
     erase(source, sourceBytes)
     const length = memory().readUInt32LE(lengthAt)
@@ -123,7 +127,8 @@ export async function snapshot(
   }
   call('qjs_set_max_stack_size', STACK_BYTES)
   shared = call('qjs_new_object')
-  const [lines, files] = [new Uint8Array(options.table.lines.buffer), options.table.files.join('\n')]
+  const lines = new Uint8Array(options.table.lines.buffer)
+  const files = options.table.files.join('\n')
   const linesAt = place(lines)
   set(call('qjs_get_global'), '$dwcp', shared)
   set(shared, 'host', call('qjs_new_host_function', place('host'), 4, 0))

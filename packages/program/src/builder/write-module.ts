@@ -1,6 +1,10 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
 
-const [CUSTOM, IMPORTS, MEMORY, EXPORTS, DATA] = [0, 2, 5, 7, 11]
+const CUSTOM = 0
+const IMPORTS = 2
+const MEMORY = 5
+const EXPORTS = 7
+const DATA = 11
 const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind']
 const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'eraseFree', 'size', 'split']
 /** Fewer zeros than this do not pay for the head of another segment. */
@@ -46,7 +50,9 @@ function onlyExports(names: readonly string[], content: Uint8Array): Uint8Array 
   const all = readerOf(content)
   const kept = new ByteWriter().varint(names.length)
   for (let left = all.varint(); left > 0; left--) {
-    const [name, kind, index] = [all.take(all.varint()), all.varint(), all.varint()]
+    const name = all.take(all.varint())
+    const kind = all.varint()
+    const index = all.varint()
     if (names.includes(Buffer.from(name).toString())) kept.varint(name.length).raw(name).varint(kind).varint(index)
   }
   return kept.finish()

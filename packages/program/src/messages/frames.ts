@@ -201,10 +201,8 @@ function decode<Value>(answer: Uint8Array, letters: string, read: (head: string,
   if (failure?.code === 'ERR_PROGRAM_INTERRUPTED') throw new DwcpError(failure.code, failure.message)
   if (String(failure?.code).startsWith('ERR_PROGRAM_') && failure !== undefined)
     throw new ProgramError(failure.code, failure.message, failure)
-  const [other, empty] = [
-    'is the workload a module with a protocol of its own?',
-    'a revert has ended this call, or the workload is no class',
-  ]
+  const other = 'is the workload a module with a protocol of its own?'
+  const empty = 'a revert has ended this call, or the workload is no class'
   throw new ProgramError(
     'ERR_PROGRAM_BAD_ANSWER',
     answer.length === 0 ? `the answer is empty: ${empty}` : `the answer is not that of a class; ${other}`,

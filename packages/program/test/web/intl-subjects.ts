@@ -48,7 +48,9 @@ function dateOptions(draw: Draw): Loose {
 
 export const subjects: Record<string, Subject> = {
   async dates(draw, note) {
-    const [locale, options, date] = [localeOf(draw), dateOptions(draw), new Date(timeOf(draw))]
+    const locale = localeOf(draw)
+    const options = dateOptions(draw)
+    const date = new Date(timeOf(draw))
     const method = draw.one(['toLocaleString', 'toLocaleDateString', 'toLocaleTimeString'] as const)
     await note([method, locale, options, date], () => date[method](locale, options))
     await note('parts', () => new Intl.DateTimeFormat(locale, options).formatToParts(date).map(({ type, value }) => `${type}=${value}`))
@@ -68,7 +70,8 @@ export const subjects: Record<string, Subject> = {
       ...draw.options({ currencyDisplay: ['code', 'name'], notation: ['compact'], signDisplay: ['always'] }, 30),
     }
     const special = draw.one([0, -0, 0.5, 1.005, 0.0005, 999.9995, 1e21, 1e-7, Number.NaN, Number.NEGATIVE_INFINITY, 12345678901234567890n])
-    const [locale, value] = [localeOf(draw), draw.below(4) ? Number(`${draw.below(20_000) - 5000}e${draw.below(12) - 7}`) : special]
+    const locale = localeOf(draw)
+    const value = draw.below(4) ? Number(`${draw.below(20_000) - 5000}e${draw.below(12) - 7}`) : special
     await note([locale, options, value], () => value.toLocaleString(locale, options))
     await note('list', () => [value, null, 'a', Float64Array.of(1234.5)].toLocaleString(locale, options))
     await note('text', () => new Intl.NumberFormat(locale, options).format('-12345678901234567890.125' as never))
@@ -87,7 +90,8 @@ export const subjects: Record<string, Subject> = {
       Array.from('あアｱぁかが'),
       Array.from('0129²'),
     ])
-    const [one, other] = [start + draw.text(kin, 3), start + draw.text(kin, 3)]
+    const one = start + draw.text(kin, 3)
+    const other = start + draw.text(kin, 3)
     const locale = draw.below(2) ? 'en' : localeOf(draw)
     const options = {
       ...draw.options({ numeric: [true], sensitivity: ['base', 'accent', 'case', 'variant'] }),
@@ -95,14 +99,13 @@ export const subjects: Record<string, Subject> = {
     }
     await note([one, other, locale, options], () => one.localeCompare(other, locale, options))
     const any = (): string => draw.many(2, () => String.fromCodePoint(draw.below(draw.one([0x250, 0x2000, 0xd800])))).join('')
-    const [left, right] = [any(), any()]
+    const left = any()
+    const right = any()
     await note([left, right], () => new Intl.Collator('en').compare(left, right))
   },
   async casing(draw, note) {
-    const [text, locale] = [
-      draw.text(Array.from('iIıİjJÌßάΣσև\u0307\u0301 a')),
-      draw.one(['en', 'de-DE', 'tr', 'az-Latn', 'lt', 'el', 'hy']),
-    ]
+    const text = draw.text(Array.from('iIıİjJÌßάΣσև\u0307\u0301 a'))
+    const locale = draw.one(['en', 'de-DE', 'tr', 'az-Latn', 'lt', 'el', 'hy'])
     await note([text, locale], () => text.toLocaleUpperCase(locale))
     await note('lower', () => text.toLocaleLowerCase(locale))
   },

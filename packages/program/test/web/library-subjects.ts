@@ -11,7 +11,10 @@ const STARTS = ['2031-03-08', '2031-03-29', '2031-04-05', '2031-10-25', '2031-11
 
 export const subjects: Record<string, Subject> = {
   async luxon(draw, note) {
-    const [ms, zone, other, days] = [timeOf(draw), draw.one(ZONES), draw.one(ZONES), draw.below(400)]
+    const ms = timeOf(draw)
+    const zone = draw.one(ZONES)
+    const other = draw.one(ZONES)
+    const days = draw.below(400)
     const time = DateTime.fromMillis(ms, { zone, locale: 'en-US' })
     await note([ms, zone, days], () => [time.toISO(), time.plus({ days }).startOf('day').toISO(), time.isInDST, time.isWeekend])
     await note(other, () => time.setZone(other).toFormat('cccc d LLL yyyy HH:mm ZZ'))
@@ -20,7 +23,9 @@ export const subjects: Record<string, Subject> = {
     await note('name', () => DateTime.fromJSDate(draw.one(STARTS), { zone }).setLocale('en-US').toLocaleString(DateTime.DATETIME_FULL))
   },
   async 'cron-parser'(draw, note) {
-    const [schedule, tz, currentDate] = [draw.one(SCHEDULES), draw.one(ZONES), draw.one(STARTS)]
+    const schedule = draw.one(SCHEDULES)
+    const tz = draw.one(ZONES)
+    const currentDate = draw.one(STARTS)
     await note([schedule, tz, currentDate], () =>
       CronExpressionParser.parse(schedule, { tz, currentDate })
         .take(2)
@@ -28,7 +33,9 @@ export const subjects: Record<string, Subject> = {
     )
   },
   async croner(draw, note) {
-    const [schedule, timezone, start] = [draw.one(SCHEDULES), draw.one(ZONES), draw.one(STARTS)]
+    const schedule = draw.one(SCHEDULES)
+    const timezone = draw.one(ZONES)
+    const start = draw.one(STARTS)
     await note([schedule, timezone, start], () => new Cron(schedule, { timezone }).nextRuns(3, start))
   },
 }

@@ -69,7 +69,8 @@ async function callMethods(
 ): Promise<void> {
   const iterator = list[draw.one(['entries', 'keys', 'values'])]()
   for (let left = 6; left > 0; left--) {
-    const [method, args] = [draw.one(methods), pair().slice(0, draw.one([2, 2, 2, 2, 1, 1, 0]))]
+    const method = draw.one(methods)
+    const args = pair().slice(0, draw.one([2, 2, 2, 2, 1, 1, 0]))
     await note([method, args], () => list[method](...args))
     await note('state', () => [state(), draw.below(2) && iterator.next().value])
   }
@@ -130,7 +131,8 @@ async function useBody(draw: Draw, note: Note, first: Loose, keys: string[]): Pr
     },
   }
   for (let left = 4; left > 0; left--) {
-    const [index, use] = [draw.below(made.length), draw.one(Object.keys(uses))]
+    const index = draw.below(made.length)
+    const use = draw.one(Object.keys(uses))
     await note([index, use], () => uses[use]?.(made[index]))
     await note('state', () => [made[index].bodyUsed, made[index].headers, keys.map((key) => made[index][key])])
   }
@@ -203,10 +205,8 @@ export const subjects: Record<string, Subject> = {
     if (url === undefined) return
     const query = url.searchParams
     for (let left = 3; left > 0; left--) {
-      const [part, value] = [
-        draw.one(URL_PARTS),
-        draw.below(2) ? odd(draw) : draw.one(['https', 'b:81', '8080', '80', 'a=1&b', 'http://c/?d=1', '']),
-      ]
+      const part = draw.one(URL_PARTS)
+      const value = draw.below(2) ? odd(draw) : draw.one(['https', 'b:81', '8080', '80', 'a=1&b', 'http://c/?d=1', ''])
       if (typeof value === 'string' && MISREAD[part]?.test(value) && (part !== 'pathname' || url.protocol === 'x:')) continue
       await note([part, value], () => void (url[part] = value))
       await note('state', () => [URL_PARTS.map((one) => url[one]), url.origin, JSON.stringify(url), query, query === url.searchParams])
@@ -292,7 +292,8 @@ export const subjects: Record<string, Subject> = {
       draw.one(['1', 'a\nb\r', 2, null, new Blob(['b']), new File(['c'], 'c.txt', { type: 'a/b' })]),
     ]
     for (let left = 5; left > 0; left--) {
-      const [method, args] = [draw.one(['append', 'append', 'set', 'delete', 'get', 'getAll', 'has']), pair()]
+      const method = draw.one(['append', 'append', 'set', 'delete', 'get', 'getAll', 'has'])
+      const args = pair()
       await note([method, args], () => [(form as Loose)[method](...args), form])
     }
     if ([...form].length > 0) await note('as a body', () => new Response(form).formData())
@@ -304,7 +305,8 @@ export const subjects: Record<string, Subject> = {
     await note('transfer', () => [structuredClone({ buffer }, { transfer: [buffer] }), buffer.byteLength])
   },
   async encoders(draw, note) {
-    const [text, room] = [draw.text(WIDE), new Uint8Array(draw.below(9))]
+    const text = draw.text(WIDE)
+    const room = new Uint8Array(draw.below(9))
     await note(['encode', text], () => [...new TextEncoder().encode(text)])
     await note(['encodeInto', room.length], () => [new TextEncoder().encodeInto(text, room), room])
     await note('btoa', () => btoa(text))

@@ -169,7 +169,8 @@ export class VirtualLog implements Group {
    * seal in the previous epoch. After Raft nobody is, since a state counts only if a quorum has it by its own history.
    */
   #inviteNewMembers(): void {
-    const [{ group, number, pbft }, before] = [this.#current, this.#previous?.pbft]
+    const { group, number, pbft } = this.#current
+    const before = this.#previous?.pbft
     if (!pbft || !before) return
     const added = group.protocol.unheard.filter((member) => !before.members.includes(member))
     this.#environment.introductions.invite(added, { epoch: number, pbft })
@@ -262,7 +263,8 @@ export class VirtualLog implements Group {
   async *changes(): AsyncGenerator<GroupStatus, void, undefined> {
     // This runs until the group is closed.
     while (!this.#closing) {
-      const [current, changed] = [this.#current, this.#changed.wait()]
+      const current = this.#current
+      const changed = this.#changed.wait()
       yield* current.group.changes()
       if (current !== this.#current) continue
       if (!current.group.isEnded) return

@@ -7,7 +7,8 @@ import { MessageBatcher } from './message-batcher.ts'
 
 function link(maxMessageBytes?: number): readonly [MemoryTransport, MemoryTransport] {
   const network = createMemoryNetwork(maxMessageBytes === undefined ? {} : { maxMessageBytes })
-  const [here, there] = [network.transport('here'), network.transport('there')]
+  const here = network.transport('here')
+  const there = network.transport('there')
   onTestFinished(async () => {
     await here[Symbol.asyncDispose]()
     await there[Symbol.asyncDispose]()

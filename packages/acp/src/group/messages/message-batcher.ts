@@ -118,7 +118,8 @@ export class MessageBatcher {
   #receive(from: Principal, bytes: Uint8Array): void {
     const reader = wireReader(bytes)
     while (!reader.isAtEnd) {
-      const [address, letter] = [reader.text16(), reader.take(reader.u32())]
+      const address = reader.text16()
+      const letter = reader.take(reader.u32())
       // Messages for groups that this node does not belong to are ignored.
       this.#receivers.get(address)?.(from, letter)
     }

@@ -20,7 +20,8 @@ export async function readAsRaft(wal: WalLog, found: RecoveredLog, name: EpochNa
   const { mark } = await headOf(state)
   const signatures = new Signatures(name, configuration, cryptography)
   const batches = new Map([[signatures.ofBatch(EMPTY_BATCH), EMPTY_BATCH]])
-  const [accepted, decided] = [new Map<number, string>(), new Map<number, string>()]
+  const accepted = new Map<number, string>()
+  const decided = new Map<number, string>()
   for (const record of new PbftLog(wal, configuration).read(found).records) {
     if (record.kind === 'batch') batches.set(record.digest, record.batch)
     else if (record.kind === 'accepted') accepted.set(record.sequence, record.digest)

@@ -115,7 +115,8 @@ export class StateTransfer implements Disposable {
 
   #serve(to: NodeId, question: Uint8Array): void {
     const from = wireReader(question)
-    const [digest, first] = [readDigest(from), from.u32()]
+    const digest = readDigest(from)
+    const first = from.u32()
     const { stored } = this.#host.snapshots
     const manifest = stored && manifests.get(stored.state)
     if (!stored || manifest?.digest !== digest) return

@@ -123,7 +123,8 @@ export class DiskCheck implements Disposable {
   #allows(message: Message): boolean {
     if (message.kind !== 'vote' || this.#hasCaughtUp) return true
     const { electionTimeoutMs } = this.#host
-    const [isOld, nowMs] = [this.#isOld, this.#nowMs]
+    const isOld = this.#isOld
+    const nowMs = this.#nowMs
     if (!isOld && this.#restartedMs === undefined) return true
     if (this.#unheard().length > 0 && (isOld || nowMs < (this.#restartedMs ?? 0) + electionTimeoutMs)) return false
     return votersOf(this.#raft.configuration.voters).every((voter) => {

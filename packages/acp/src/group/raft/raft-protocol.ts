@@ -113,7 +113,8 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   status(): ProtocolStatus {
     const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
-    const [members, { problem }] = [stateOf(configuration), this.#disk]
+    const members = stateOf(configuration)
+    const { problem } = this.#disk
     return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members, newcomers, problem }
   }
 

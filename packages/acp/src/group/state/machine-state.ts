@@ -80,7 +80,9 @@ export async function* partOf(name: string, state: StoredState): AsyncGenerator<
 
 function readHead(bytes: Uint8Array): Omit<Shared, 'results'> & { readonly names: readonly string[] } {
   const from = wireReader(bytes)
-  const [mark, timeMs, forgottenIndex] = [readMark(from), from.u64(), from.u64()]
+  const mark = readMark(from)
+  const timeMs = from.u64()
+  const forgottenIndex = from.u64()
   const agreed = new Map<string, number>()
   for (let left = from.u32(); left > 0; left -= 1) agreed.set(from.text16(), from.u32())
   const names: string[] = []

@@ -46,6 +46,8 @@ export function withTimestamp(timeMs: number, proposal: Uint8Array): Uint8Array 
 /** @throws `ERR_ACP_MALFORMED` */
 export function decodeTimestamped(bytes: Uint8Array): Proposal & { readonly timeMs: number } {
   const from = wireReader(bytes)
-  const [timeMs, partition, id] = [from.u64(), from.text16(), from.text16()]
+  const timeMs = from.u64()
+  const partition = from.text16()
+  const id = from.text16()
   return { timeMs, partition, id, version: from.u32(), sinceIndex: from.u64(), command: from.rest() }
 }

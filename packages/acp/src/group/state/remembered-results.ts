@@ -39,7 +39,8 @@ export class RememberedResults {
   }
 
   get(id: CommandId): Uint8Array | undefined {
-    const [records, hash] = [this.#records, hashOf(id)]
+    const records = this.#records
+    const hash = hashOf(id)
     const { fields } = records
     for (let at = this.#buckets[hash % this.#buckets.length] ?? NONE; at >= this.#start; at = fields.getInt32(at + FIELD.earlier))
       if (fields.getInt32(at + FIELD.hash) === hash && records.idAt(at) === id) return new Uint8Array(records.resultAt(at))
@@ -50,7 +51,8 @@ export class RememberedResults {
   add(id: CommandId, index: number, result: Uint8Array): void {
     // A character takes at most three bytes.
     this.#reserve(FIELD.id + 3 * id.length + result.length)
-    const [records, at] = [this.#records, this.#end]
+    const records = this.#records
+    const at = this.#end
     const { bytes, fields } = records
     const idBytes = bytes.write(id, at + FIELD.id)
     bytes.set(result, at + FIELD.id + idBytes)

@@ -38,7 +38,8 @@ test('a command that may have been applied and forgotten is not applied again', 
 })
 
 test('what is remembered goes with the state, and to machines that are mounted later', async () => {
-  const [former, next] = [new StateMachines(), new StateMachines()]
+  const former = new StateMachines()
+  const next = new StateMachines()
   await former.mount('journal', new Journal())
   for (const id of ['a', 'b']) former.apply(entry(1, id, 0), 1)
   const mark = { index: 2, term: 1, configuration: NO_MEMBERS }

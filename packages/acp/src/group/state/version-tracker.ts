@@ -24,7 +24,8 @@ export class VersionTracker {
 
   /** The highest version that all members can apply, learners included. Undefined if there is none, or a member has not reported. */
   commonVersion(machine: string, configuration: Configuration, nowMs: number): number | undefined {
-    let [lowest, highest] = [0, Number.POSITIVE_INFINITY]
+    let lowest = 0
+    let highest = Number.POSITIVE_INFINITY
     for (const member of membersOf(configuration)) {
       const report = this.#reports.get(member)
       const range = report && nowMs < report.expiresAtMs ? report.versions.get(machine) : undefined

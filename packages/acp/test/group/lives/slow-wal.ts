@@ -41,7 +41,8 @@ export function createSlowWal(disk: SlowDisk, clock: TurnClock, random: SeededRa
     if (nowMs >= fullUntilMs && random.chance(options.fullRatio)) fullUntilMs = nowMs + random.below(LONGEST_FULL_MS)
     if (nowMs < fullUntilMs) throw walError('ERR_ACP_WAL_FULL', 'no space')
   }
-  let [given, refused] = [0, 0]
+  let given = 0
+  let refused = 0
   /** If one write finds no space, all waiting ones are refused, too, because they may depend on it. */
   const write = (work: () => Promise<void>): Promise<void> => {
     given += 1

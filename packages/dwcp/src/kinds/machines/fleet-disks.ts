@@ -203,7 +203,8 @@ export class FleetDisks {
     if (stopping !== undefined) await unlessAborted(signal, Promise.allSettled([stopping]))
     await this.local.rest(workload)
     if (table.has(workload) || this.local.moving.has(workload) || (await this.local.read(workload)) === undefined) return move(false)
-    const [home, needs] = [await this.findOff(workload), this.local.needsOf(workload)]
+    const home = await this.findOff(workload)
+    const needs = this.local.needsOf(workload)
     if (home === undefined || needs === undefined || this.local.moving.has(workload)) return move(false)
     if (home.node !== this.#self) throw refusal(workload, `${workload} is off, and its newest disks are on ${home.node}`, home.node)
     this.local.moving.add(workload)

@@ -100,7 +100,8 @@ const Head = v.pipe(
 
 /** Adds the numbers of a range's pages to a list. @returns false, and adds none, unless it has whole pages that a pipe can number */
 export function addPages(pages: number[], { lengthBytes, offsetBytes }: DiskRange): boolean {
-  const [firstPage, endPage] = [offsetBytes / PAGE_BYTES, (offsetBytes + lengthBytes) / PAGE_BYTES]
+  const firstPage = offsetBytes / PAGE_BYTES
+  const endPage = (offsetBytes + lengthBytes) / PAGE_BYTES
   if (!Number.isInteger(firstPage) || !Number.isInteger(endPage) || endPage === firstPage || endPage >= 2 ** 32) return false
   for (let page = firstPage; page < endPage; page++) pages.push(page)
   return true
@@ -212,7 +213,8 @@ export class ArchiveReader implements AsyncDisposable {
   async *#between(first: number, last: number, carry?: Carry): AsyncGenerator<{ readonly index: number; readonly piece: Piece }> {
     const entries = [...this.head.files, ...this.head.disks]
     const file = this.#input instanceof FileInput ? this.#input : undefined
-    const [extents, pages]: [FileExtent[], number[]] = [[], []]
+    const extents: FileExtent[] = []
+    const pages: number[] = []
     let gatheredEntry = 0
     const flush = async (): Promise<void> => {
       if (file === undefined || pages.length === 0) return
@@ -222,7 +224,8 @@ export class ArchiveReader implements AsyncDisposable {
     // It ends with the archive at the latest.
     for (;;) {
       const record = this.#next ?? Buffer.from(await this.#input.read(RECORD_BYTES))
-      const [kind, entry] = [record.readUInt8(), record.readUInt16BE(1)]
+      const kind = record.readUInt8()
+      const entry = record.readUInt16BE(1)
       this.#next = kind === RECORD.end || entry > last ? record : undefined
       if (this.#next !== undefined) return await flush()
       const range = { offsetBytes: Number(record.readBigUInt64BE(3)), lengthBytes: record.readUInt32BE(11) }

@@ -29,7 +29,8 @@ interface PassOptions {
 }
 
 /** The bitmaps of the writes since the last pass began, and of those that the present pass reads. */
-const [LIVE, PASS] = [`${OWN_PREFIX}backup-live`, `${OWN_PREFIX}backup-pass`]
+const LIVE = `${OWN_PREFIX}backup-live`
+const PASS = `${OWN_PREFIX}backup-pass`
 /** So much is read in a few milliseconds. A guest that keeps writing more is stopped after the last of `MAX_PASSES` all the same. */
 const STOP_BYTES = 2 << 20
 const MAX_PASSES = 6

@@ -42,7 +42,8 @@ export class MachineArchives implements ArchiveStore {
     const { definition } = await files.readRecord()
     const paths = files.disksOf(definition)
     const look = async (): Promise<unknown> => {
-      const [mark, missing] = [await files.readMark(), await files.missingDisks()]
+      const mark = await files.readMark()
+      const missing = await files.missingDisks()
       if (mark !== undefined || livingPid(files) !== undefined) throw machineError('ERR_MACHINE_STATE', 'it is starting or moving')
       if (missing.length > 0) throw machineError('ERR_MACHINE_DISKS', `it has lost ${missing.join(' and ')}`)
       return Promise.all(paths.map(stampOf))

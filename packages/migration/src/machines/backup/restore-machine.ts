@@ -141,7 +141,8 @@ async function writeDisks(
 ): Promise<ArchiveHead> {
   const { isTrial, signal } = options
   const images: ServedImage[] = []
-  const [found, zeros] = [Buffer.allocUnsafeSlow(PIECE_BYTES), Buffer.alloc(PIECE_BYTES)]
+  const found = Buffer.allocUnsafeSlow(PIECE_BYTES)
+  const zeros = Buffer.alloc(PIECE_BYTES)
   const isPiped = !isTrial && hasFileHashes()
   const writePiped = (disk: number, pieces: PipedPieces): Promise<void> =>
     copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)

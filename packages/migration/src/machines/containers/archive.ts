@@ -49,7 +49,9 @@ export async function filesOfTar(path: string): Promise<ImageFiles> {
     if (header.every((byte) => byte === 0)) break
     if (numberAt(header, 148, 8) !== checksumOf(header))
       throw badImage(offset === 0 ? 'it is no tar file' : `its tar file is damaged or cut off at byte ${offset}`)
-    const [type, start, lengthBytes] = [textAt(header, 156, 1), offset + BLOCK_BYTES, Number(extended['size'] ?? numberAt(header, 124, 12))]
+    const type = textAt(header, 156, 1)
+    const start = offset + BLOCK_BYTES
+    const lengthBytes = Number(extended['size'] ?? numberAt(header, 124, 12))
     if (!Number.isSafeInteger(lengthBytes) || lengthBytes < 0 || start + lengthBytes > fileBytes) throw badImage('its tar file is cut off')
     offset = start + Math.ceil(lengthBytes / BLOCK_BYTES) * BLOCK_BYTES
     if (['x', 'L', 'K'].includes(type)) {

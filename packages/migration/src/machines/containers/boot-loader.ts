@@ -20,10 +20,16 @@ const CODE = [
   'bc00e0 ea00002010', //              mov sp,0xe000; jmp 0x1020:0
 ].join('')
 /** Where the sector has the BIOS's disk address packet, the descriptors of its copy, the table, and the first partition. */
-const [PACKET, DESCRIPTORS, TABLE, PARTITION] = [0x100, 0x110, 0x140, 0x1be]
+const PACKET = 0x100
+const DESCRIPTORS = 0x110
+const TABLE = 0x140
+const PARTITION = 0x1be
 const CHUNK_BYTES = 32 << 10
 /** The addresses in memory. The initrd lies above the room in which the kernel unpacks itself. */
-const [SETUP, BUFFER, KERNEL, INITRD] = [0x1_0000, 0x3_0000, 1 << 20, 96 << 20]
+const SETUP = 0x1_0000
+const BUFFER = 0x3_0000
+const KERNEL = 1 << 20
+const INITRD = 96 << 20
 /** The setup's heap ends here, and the command line begins. */
 const HEAP_END = 0xe000
 
@@ -74,7 +80,8 @@ export function prepareBoot(
 
 /** Adds an executable `/init` to an initrd, as a further archive of cpio. */
 export function withInit(initrd: Buffer, script: string): Buffer {
-  const [name, bytes] = ['init\0', Buffer.from(script)]
+  const name = 'init\0'
+  const bytes = Buffer.from(script)
   const fields = [1, 0o100755, 0, 0, 1, 0, bytes.length, 0, 0, 0, 0, name.length, 0]
   const header = `070701${fields.map((field) => field.toString(16).padStart(8, '0')).join('')}${name}`
   return Buffer.concat([initrd, Buffer.from(header), bytes].map((part) => padded(part, 4)))

@@ -74,7 +74,8 @@ const changed = (folder: string, name: string, bytes: Uint8Array | string): stri
 
 /** Takes an image the whole way from its path to the first content of a disk. */
 async function diskOf(source: string, sizeBytes = 1 << 30): Promise<Buffer> {
-  const [archive, disk] = [join(root, 'sent.tar'), join(root, 'disk.raw')]
+  const archive = join(root, 'sent.tar')
+  const disk = join(root, 'disk.raw')
   await writeFile(archive, decompressed(await openImage(source), 'its file'))
   const image = await readImage(await filesOfTar(archive))
   const settings = { id: image.id, hostname: 'app', config: image.config, settings: {}, secrets: {} }

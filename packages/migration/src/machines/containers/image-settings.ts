@@ -81,7 +81,8 @@ export function withChange(former: ImageSettings, { replace, secrets = {}, setti
 
 /** What has to be written to the disk for these settings, in this order. */
 export function writesOf(settings: ImageSettings, formerSlot?: number): readonly (readonly [offset: number, bytes: Buffer])[] {
-  const [script, slot] = [Buffer.from(scriptOf(settings)), formerSlot === SLOTS[0] ? SLOTS[1] : SLOTS[0]]
+  const script = Buffer.from(scriptOf(settings))
+  const slot = formerSlot === SLOTS[0] ? SLOTS[1] : SLOTS[0]
   if (script.length > SLOT_BYTES) throw new RangeError(`the command and its environment may take ${SLOT_BYTES >> 20} MiB at most`)
   return [
     [slot, padded(script, SECTOR_BYTES)],

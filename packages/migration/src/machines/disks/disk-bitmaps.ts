@@ -73,7 +73,8 @@ function ownBitmaps(all: readonly v.InferOutput<typeof Bitmap>[]): typeof all {
 export function requireDefinedDisks(all: readonly DiskStatus[], files: MachineFiles, { disks, file }: MachineDefinition): void {
   const describe = (size: number, base: string | undefined): string => `${sizeText(size)} ${base ? `over ${base}` : 'and no base'}`
   for (const [index, { base, sizeBytes }] of all.entries()) {
-    const [found, defined] = [describe(sizeBytes, base), describe(disks[index]?.size ?? 0, disks[index]?.base)]
+    const found = describe(sizeBytes, base)
+    const defined = describe(disks[index]?.size ?? 0, disks[index]?.base)
     if (found === defined) continue
     const advice = 'change the definition back, or change the disk with qemu-img resize or rebase'
     throw machineError('ERR_MACHINE_DISKS', `${files.disk(index, disks[index]?.role)} has ${found}, and ${file} says ${defined}: ${advice}`)

@@ -10,7 +10,8 @@ import { PAGE_BYTES } from '../stream/stream-format.js'
 /** Makes a disk larger, which tells the guest at once. The image is the only record of its size. @returns the size in whole pages */
 export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: number, wantedBytes: number): Promise<number> {
   const disks = (await readDisks(qmp, definition)).filter((_, at) => definition.disks[at]?.role === undefined)
-  const [disk, size] = [disks[index], Math.ceil(wantedBytes / PAGE_BYTES) * PAGE_BYTES]
+  const disk = disks[index]
+  const size = Math.ceil(wantedBytes / PAGE_BYTES) * PAGE_BYTES
   const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${index} cannot grow to ${sizeText(size)}: ${why}`)
   if (definition.durable && isImageName(definition.name)) throw refuse('the machine is durable: stop it, and start it with a larger --disk')
   if (definition.durable)

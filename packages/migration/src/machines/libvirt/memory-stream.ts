@@ -44,7 +44,8 @@ export async function sendMemory(
   const { pages } = reader.head
   const encoder = codec.encoder({ workload: baselineName(domain), regions: [regionOf(pages * PAGE_BYTES)], link: to, have })
   const acked = new Notifier()
-  let [sentBytes, ackedBytes] = [0, 0]
+  let sentBytes = 0
+  let ackedBytes = 0
   let value: Digest | undefined
   async function* chunks(): AsyncGenerator<StateChunk, void, undefined> {
     for await (const chunk of chunksOf(reader, socket)) {

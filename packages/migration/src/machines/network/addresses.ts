@@ -58,7 +58,8 @@ export function addressIn({ count, first }: Range, name: string): number {
 export function parsePort(text: string): PublishedPort | undefined {
   const [, six, four = '127.0.0.1', outer, inner] = PORT.exec(text) ?? []
   const host = six ?? (four.toLowerCase() === 'localhost' ? '127.0.0.1' : four)
-  const [port, guestPort] = [Number(outer ?? inner), Number(inner)]
+  const port = Number(outer ?? inner)
+  const guestPort = Number(inner)
   const isRight = (six === undefined ? isIPv4(host) : isIPv6(host)) && port <= MAX_PORT && guestPort > 0 && guestPort <= MAX_PORT
   return isRight ? { host, port, guestPort } : undefined
 }

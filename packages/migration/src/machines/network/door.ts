@@ -99,7 +99,9 @@ export class Door {
   /** Says whether the guest accepts connections on a port. It resets the handshake, so the guest's server sees no client. */
   async probe(guestPort: number, signal: AbortSignal): Promise<boolean> {
     const { send } = this.#parts
-    const [flow, seq, answer] = [this.#freeFlow(guestPort), randomInt(2 ** 32 - 1), new Deferred<Segment>()]
+    const flow = this.#freeFlow(guestPort)
+    const seq = randomInt(2 ** 32 - 1)
+    const answer = new Deferred<Segment>()
     this.#probes.set(
       keyOf(flow),
       (segment) => segment.flags & (SYN | RST) && segment.flags & ACK && segment.ack === seq + 1 && answer.resolve(segment),

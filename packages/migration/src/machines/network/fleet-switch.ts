@@ -125,7 +125,8 @@ export class FleetSwitch implements GuestNetwork {
 
   fromGuest(guest: LocalGuest, frames: readonly Buffer[]): void {
     const { id, since } = guest
-    const [origin, tenant] = [this.#self, tenantOf(id)]
+    const origin = this.#self
+    const tenant = tenantOf(id)
     const { answers, toMachines, toNodes } = guest.sort(frames, {
       self: origin,
       nowMs: this.#site.clock.monotonicMs(),
@@ -180,7 +181,8 @@ export class FleetSwitch implements GuestNetwork {
 
   /** The node with the highest epoch. One that is gone counts only if there is no other. */
   #ownerOf(id: WorkloadId): NodeId | undefined {
-    const [since, placed] = [this.#guests.get(id)?.since, this.#placed.get(id)]
+    const since = this.#guests.get(id)?.since
+    const placed = this.#placed.get(id)
     let best: Place | undefined = since && { node: this.#self, epoch: since.epoch }
     for (const place of [this.#hints.get(id), placed?.isGone ? undefined : placed])
       if (place && place.epoch > (best?.epoch ?? -1)) best = place
@@ -193,7 +195,8 @@ export class FleetSwitch implements GuestNetwork {
 
   /** A guest in a new place is asked at once, so that nobody waits for a timer, and a guest that has booted again resets its connections. */
   #followOwner(id: WorkloadId): void {
-    const [entry, owner] = [this.#entries.get(id), this.#ownerOf(id)]
+    const entry = this.#entries.get(id)
+    const owner = this.#ownerOf(id)
     if (entry === undefined || owner === undefined || entry.owner === owner) return
     entry.owner = owner
     entry.door.poke()

@@ -85,7 +85,8 @@ export class FrameLink {
       const [first] = queue.runs
       if (first === undefined || this.#sentBytes >= this.#windowBytes) return
       const limitBytes = Math.min(MAX_MESSAGE_BYTES, this.#windowBytes / 4)
-      let [count, bytes] = [0, 0]
+      let count = 0
+      let bytes = 0
       for (; count < first.frames.length && bytes < limitBytes; count++) bytes += first.frames[count]?.length ?? 0
       const frames = first.frames.splice(0, count)
       if (first.frames.length === 0) queue.runs.shift()

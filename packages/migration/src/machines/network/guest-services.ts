@@ -5,7 +5,8 @@ import { frameOf, NODE_HARDWARE, PAYLOAD, type Packet, typeOf, UDP, udpFrame } f
 const ARP = 0x0806
 const ARP_BYTES = 28
 const ARP_REQUEST = Buffer.from('0001080006040001', 'hex')
-const [DNS_PORT, DHCP_PORT] = [53, 67]
+const DNS_PORT = 53
+const DHCP_PORT = 67
 /** Where the options of a DHCP message begin. */
 const DHCP_OPTIONS = 240
 const DHCP = { discover: 1, offer: 2, request: 3, ack: 5, nak: 6 }
@@ -30,7 +31,9 @@ export function answerArp(frame: Buffer): Buffer | undefined {
 export function answerUdp(packet: Packet, resolve: (name: string) => number | undefined): Buffer | undefined {
   const { body, destination, fragment, protocol } = packet
   if (protocol !== UDP || fragment !== undefined || body.length < 8) return undefined
-  const [guestPort, port, message] = [body.readUInt16BE(0), body.readUInt16BE(2), body.subarray(8)]
+  const guestPort = body.readUInt16BE(0)
+  const port = body.readUInt16BE(2)
+  const message = body.subarray(8)
   if (port === DHCP_PORT && (destination === BROADCAST || destination === GATEWAY)) {
     const lease = answerDhcp(message)
     return lease && udpFrame({ address: GATEWAY, port, guestPort }, lease, BROADCAST)

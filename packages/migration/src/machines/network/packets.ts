@@ -76,7 +76,9 @@ export function frameOf(type: number, payloadBytes: number): Buffer {
 export function readPacket(frame: Buffer): Packet | undefined {
   if (typeOf(frame) !== IPV4 || frame.length < PAYLOAD + IP_BYTES) return undefined
   const ip = frame.subarray(PAYLOAD)
-  const [headBytes, totalBytes, place] = [(ip.readUInt8(0) - 0x40) * 4, ip.readUInt16BE(2), ip.readUInt16BE(6)]
+  const headBytes = (ip.readUInt8(0) - 0x40) * 4
+  const totalBytes = ip.readUInt16BE(2)
+  const place = ip.readUInt16BE(6)
   if (headBytes < IP_BYTES || headBytes > Math.min(60, totalBytes) || totalBytes > ip.length) return undefined
   if (checksum(ip.subarray(0, headBytes)) !== 0) return undefined
   const fragment = (place & 0x1fff) !== 0 ? 'later' : (place & 0x2000) !== 0 ? 'first' : undefined
@@ -87,7 +89,8 @@ export function readPacket(frame: Buffer): Packet | undefined {
 /** The connection of a TCP packet to or from a guest. */
 export function flowOf({ body, destination, fragment, protocol, source }: Packet): Flow | undefined {
   if (protocol !== TCP || fragment !== undefined || body.length < 20) return undefined
-  const [from, to] = [body.readUInt16BE(0), body.readUInt16BE(2)]
+  const from = body.readUInt16BE(0)
+  const to = body.readUInt16BE(2)
   return source === GUEST ? { address: destination, port: to, guestPort: from } : { address: source, port: from, guestPort: to }
 }
 
@@ -153,7 +156,8 @@ export function translate(frame: Buffer, { body, destination, fragment, protocol
 
 function ipFrame({ destination, protocol, source }: Omit<Packet, 'body' | 'fragment'>, head: Buffer, data: Buffer): Buffer {
   const frame = frameOf(IPV4, IP_BYTES + head.length + data.length)
-  const [ip, body] = [frame.subarray(PAYLOAD, PAYLOAD + IP_BYTES), frame.subarray(PAYLOAD + IP_BYTES)]
+  const ip = frame.subarray(PAYLOAD, PAYLOAD + IP_BYTES)
+  const body = frame.subarray(PAYLOAD + IP_BYTES)
   ip.writeUInt32BE(0x45000000 + IP_BYTES + body.length, 0)
   ip.writeUInt32BE(0x4000, 4)
   ip.writeUInt32BE(0x40000000 + (protocol << 16), 8)
@@ -173,7 +177,8 @@ function checksumOffset(protocol: number): number | undefined {
 /** The checksum of RFC 1071. It is 0 over bytes that hold their right one. Words of any even width add up to the same. */
 function checksum(bytes: Buffer, start = 0): number {
   const view = new DataView(bytes.buffer, bytes.byteOffset, bytes.length)
-  let [sum, at] = [start, 0]
+  let sum = start
+  let at = 0
   for (; at + 4 <= bytes.length; at += 4) sum += view.getUint32(at)
   for (; at < bytes.length; at++) sum += view.getUint8(at) * (at % 2 === 0 ? 256 : 1)
   return complement(sum)

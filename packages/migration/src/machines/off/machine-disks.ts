@@ -39,7 +39,8 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   async open(id: WorkloadId): Promise<HostedWorkload> {
-    const [files, lineage] = [this.#site.filesOf(id), await this.#require(id)]
+    const files = this.#site.filesOf(id)
+    const lineage = await this.#require(id)
     if ((await files.readMark()) !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks of ${id} on this node are not its own`)
     // Disks of 3.0.0 keep their identity when their record is written anew.
     await writeLineage(files, lineage)

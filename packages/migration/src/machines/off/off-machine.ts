@@ -94,7 +94,8 @@ export class OffMachine implements HostedWorkload {
     let roomBytes = 0
     // A disk that was added to the definition is made at the next boot.
     for (const [name, path] of [...carried].filter(([, each]) => existsSync(each))) {
-      const [stamp, { blocks, size }] = [await stampOf(path), await stat(path)]
+      const stamp = await stampOf(path)
+      const { blocks, size } = await stat(path)
       files.push({ name, path, lengthBytes: size, stamp })
       roomBytes += Math.min(size, blocks * 512)
     }

@@ -190,7 +190,9 @@ export class OffTarget implements HostingTarget {
   }
 
   async #putInPlace(): Promise<void> {
-    const [files, definition, { id }] = [this.#files, this.#definition, this.#lineage]
+    const files = this.#files
+    const definition = this.#definition
+    const { id } = this.#lineage
     if (definition === undefined || this.#nextPage !== this.#parts.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0))
       throw invalid('its pages are not those of its files')
     for (const [index, { base, role }] of definition.disks.entries()) {
@@ -233,7 +235,8 @@ export class OffTarget implements HostingTarget {
 
 /** Writes the variables of UEFI into the file that the definition names, as QEMU does. It keeps its owner, its mode and its links. */
 async function overwrite(path: string, staged: string): Promise<void> {
-  const [{ size }, file] = [await stat(staged), await open(path, 'r+')]
+  const { size } = await stat(staged)
+  const file = await open(path, 'r+')
   try {
     await writeFile(file, createReadStream(staged))
     await file.truncate(size)

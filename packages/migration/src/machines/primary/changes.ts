@@ -23,7 +23,10 @@ export const MAX_BATCH_BYTES: number = 8 << 20
 /** The most bytes that one write carries. */
 export const MAX_WRITE_BYTES: number = 1 << 20
 
-const [BYTES, ZEROS, MARK, POSITION] = [0, 1, 2, 3]
+const BYTES = 0
+const ZEROS = 1
+const MARK = 2
+const POSITION = 3
 
 /** Changes that are put one after the other form a batch. */
 export function encodeChange(change: Change): Uint8Array {

@@ -83,7 +83,8 @@ export class KeeperFeed {
   }
 
   async #sendBatch(): Promise<void> {
-    let [count, lengthBytes] = [0, 0]
+    let count = 0
+    let lengthBytes = 0
     while (count < this.#queue.length && lengthBytes < MAX_BATCH_BYTES - 2 * MAX_WRITE_BYTES)
       lengthBytes += this.#queue[count++]?.bytes.length ?? 0
     const batch = this.#queue.splice(0, count)

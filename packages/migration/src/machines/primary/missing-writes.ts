@@ -71,7 +71,8 @@ async function* written({ qemu, signal, since }: MissingParts, disk: number, { n
 }
 
 async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingParts, disk: number, { node, sizeBytes }: DiskStatus): Reads {
-  const [name, hash] = [`${CATCH_UP_PREFIX}${randomUUID()}`, await loadHash()]
+  const name = `${CATCH_UP_PREFIX}${randomUUID()}`
+  const hash = await loadHash()
   await using _export = await exportDisk(qemu, { id: name, node })
   const connect = (): Promise<Socket> => qemu.connect(DISK_SOCKET, signal)
   using client = await NbdClient.open(await connect(), name)

@@ -265,7 +265,8 @@ export class ReplicatedDisks implements Replica {
   #tapped(): { readonly signal: AbortSignal; readonly ready: Promise<void> } {
     if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
     const { qemu } = this.#parts
-    const [ending, former] = [new LinkedAbort(this.#closing.signal), this.#tap?.ready]
+    const ending = new LinkedAbort(this.#closing.signal)
+    const former = this.#tap?.ready
     const start = async (): Promise<void> => {
       await former?.catch(() => undefined)
       const left = [...((await readDisks(qemu.qmp, this.#definition))[0]?.writtenBytes.keys() ?? [])]
@@ -315,7 +316,8 @@ export class ReplicatedDisks implements Replica {
       return feed.drain().flatMap(framed)
     }
     const disks = await readDisks(qemu.qmp, definition)
-    const [since, token] = [knownStates(disks).find((state) => state === theirMark), randomUUID()]
+    const since = knownStates(disks).find((state) => state === theirMark)
+    const token = randomUUID()
     const requires = {
       definition: definition.name,
       run: record.run,

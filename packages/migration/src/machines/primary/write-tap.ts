@@ -38,7 +38,8 @@ const sinkNode = (index: number): string => `dwcp-sink-${index}`
 export async function tapWrites(qemu: QemuProcess, { disks }: MachineDefinition, onWrite: OnWrite, ending: LinkedAbort): Promise<void> {
   const { qmp } = qemu
   const { signal } = ending
-  const [jobs, sinks] = [disks.map((_, index) => tapNode(index)), disks.map((_, index) => sinkNode(index))]
+  const jobs = disks.map((_, index) => tapNode(index))
+  const sinks = disks.map((_, index) => sinkNode(index))
   const fail = (error: unknown): void => ending.abort(error)
   await removeTaps(qmp, jobs, sinks)
   const follow = ({ id, status }: Readonly<Record<string, unknown>>): void => {
@@ -94,7 +95,9 @@ async function serve(socket: Socket, disk: number, sizeBytes: number, onWrite: O
     // Ends with the connection.
     for (;;) {
       const head = await input.read(28)
-      const [type, offsetBytes, lengthBytes] = [head.readUInt16BE(6), Number(head.readBigUInt64BE(16)), head.readUInt32BE(24)]
+      const type = head.readUInt16BE(6)
+      const offsetBytes = Number(head.readBigUInt64BE(16))
+      const lengthBytes = head.readUInt32BE(24)
       if (type === COMMAND.writeZeroes) await onWrite({ disk, offsetBytes, lengthBytes })
       else if (type === COMMAND.write) {
         for (let at = 0; at < lengthBytes; at += MAX_WRITE_BYTES) {

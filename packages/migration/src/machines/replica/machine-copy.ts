@@ -204,7 +204,8 @@ export class KeptCopy implements StateDisk {
 
   /** Checks that this node could boot the machine, and makes disks of the right sizes. */
   async #prepare({ fileBytes, requires, since, token }: v.InferOutput<typeof Head>): Promise<OpenCopy> {
-    const [id, kept] = [this.#id, this.#kept]
+    const id = this.#id
+    const kept = this.#kept
     const { definition } = await this.#site.plan(requires['definition'], requires)
     const { durable: settings } = definition
     if (settings === undefined) throw protocolError('the machine is not durable')

@@ -47,7 +47,8 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   }
 
   const [isHeld] = await Promise.all([configure(qemu), pause.look()])
-  let [passes, passesSeen] = [0, 1]
+  let passes = 0
+  let passesSeen = 1
   let phase: 'running' | 'stopping' | 'ending' = 'running'
   /** Ends a run of the pipe, so that the loop below decides how to go on. */
   let attention = new AbortController()

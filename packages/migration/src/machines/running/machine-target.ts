@@ -134,7 +134,8 @@ export class MachineTarget implements HostingTarget {
   async discard(): Promise<void> {
     this.#connections.abort()
     this.#cable?.unplug('detached')
-    const [qemu, files] = [this.#qemu, this.#files]
+    const qemu = this.#qemu
+    const files = this.#files
     this.#qemu = undefined
     this.#files = undefined
     try {

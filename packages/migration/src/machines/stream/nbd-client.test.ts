@@ -16,7 +16,8 @@ const WRITTEN = [0, ...[1, 64].flatMap((steps) => [-CLUSTER_BYTES, CLUSTER_BYTES
 
 test.skipIf(spawnSync('qemu-nbd', ['--version']).status !== 0)('finds all data of a thin disk of 8 TiB with few round trips', async () => {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-nbd-'))
-  const [image, path] = [join(folder, 'disk.qcow2'), join(folder, 'nbd.sock')]
+  const image = join(folder, 'disk.qcow2')
+  const path = join(folder, 'nbd.sock')
   execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', image, String(DISK_BYTES)])
   const server = spawn('qemu-nbd', ['--socket', path, '--export-name', 'disk', '--cache', 'unsafe', image], { stdio: 'ignore' })
   onTestFinished(() => {

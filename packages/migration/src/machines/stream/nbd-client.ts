@@ -83,7 +83,8 @@ export class NbdClient implements Disposable {
     for (let isDone = false; !isDone; ) {
       const reply = await input.read(20)
       const data = await input.read(reply.readUInt32BE(16))
-      const [asked, answer] = [reply.readUInt32BE(8), reply.readInt32BE(12)]
+      const asked = reply.readUInt32BE(8)
+      const answer = reply.readInt32BE(12)
       if (asked === OPTION.extendedHeaders) client.#isExtended = answer === OPTION_ACKNOWLEDGED
       // Each server refuses one of the first two options, and the context needs one of them.
       if (asked === OPTION.extendedHeaders || asked === OPTION.structuredReply) continue

@@ -6,7 +6,8 @@ const SMALL_PAGES = 256
 /** Later batches have this size. Larger ones save hardly any bytes, and leave the link idle between their frames. */
 const LARGE_PAGES = 512
 const SPARE_BUFFERS = 2
-const [NEVER_SENT, SENT] = [0, -1]
+const NEVER_SENT = 0
+const SENT = -1
 const ZEROS = new Uint8Array(PAGE_BYTES)
 
 /**

@@ -69,7 +69,9 @@ async function byRuns(stream: Buffer, pieceBytes: number): ReturnType<typeof byS
     for (const socket of [near.pause(), far]) sockets.push(socket.on('error', () => undefined))
     return [near, far]
   }
-  const [[input, source], [output, target], ...lanes] = [await pair(), await pair(), await pair(), await pair()]
+  const [input, source] = await pair()
+  const [output, target] = await pair()
+  const lanes = [await pair(), await pair()]
   const open = (end: 0 | 1): Pipe => {
     const each = lanes.map((lane) => ({ descriptor: Reflect.get(lane[end], '_handle').fd }))
     return openPipe({ each, isLocal: true, [Symbol.dispose]() {} })

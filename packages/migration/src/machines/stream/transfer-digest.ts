@@ -13,7 +13,8 @@ export interface TransferDigest {
 
 /** Creates the digest of an empty transfer. */
 export function createTransferDigest(hash: Hash): TransferDigest {
-  const [places, contents] = [hash.stream(), hash.stream()]
+  const places = hash.stream()
+  const contents = hash.stream()
   return {
     add(chunk) {
       if (chunk.kind === 'opaque') {

@@ -84,7 +84,8 @@ const State = v.object({
  * `;source=` and the hash of the user's code.
  */
 export function programDigest(module: Uint8Array): string {
-  const [abi, { source }] = [abiOf(module), moduleTraits(module)]
+  const abi = abiOf(module)
+  const { source } = moduleTraits(module)
   return `sha-256:${createHash('sha256').update(module).digest('hex')}${abi === '1' ? '' : `;abi=${abi}`}${source ? `;source=${source}` : ''}`
 }
 

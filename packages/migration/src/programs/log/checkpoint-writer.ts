@@ -26,7 +26,8 @@ const LENGTH_BYTES = 4
  */
 export async function* writeCheckpoint(path: string, parts: AsyncIterable<CheckpointPart>): AsyncGenerator<number> {
   await using file = await open(path, 'r+')
-  let [finalBytes, nextPage] = [0, 0]
+  let finalBytes = 0
+  let nextPage = 0
   // A part from another node is repeated for each of its runs, and stays open until the last.
   let opened: { readonly firstPage: number; readonly endPage: number } | undefined
   for await (const part of parts) {

@@ -157,7 +157,8 @@ export class DiskTarget implements DurableTarget {
     prepared: Prepared & { readonly disk: LocalDisk; readonly check: (term: number) => void },
   ): AsyncGenerator<StateChunk> {
     const { limits } = this.#runtime
-    const [received, digest] = [this.#received, this.#digest]
+    const received = this.#received
+    const digest = this.#digest
     const logParts = new PartJoiner('log', 2 * maxHostStateBytes(limits) + BATCH_BYTES)
     const takeModule = async (): Promise<void> => {
       if (received.instance !== undefined || this.#loaded === undefined) return

@@ -70,7 +70,8 @@ export class Sleeper implements WorkloadSleep {
       (most, each) => Math.max(most, ('sleptMs' in each && each.sleptMs) || 0),
       known.sinceMs ?? sinceMs,
     )
-    const [requestsWaiting, unused] = [mailbox.held?.requests.length ?? 0, { busyMs: 0, longestSliceMs: 0, dirtyTracking: undefined }]
+    const requestsWaiting = mailbox.held?.requests.length ?? 0
+    const unused = { busyMs: 0, longestSliceMs: 0, dirtyTracking: undefined }
     this.#stats = { running: true, finished: false, slices, memoryBytes, budget, requestsWaiting, nowMs, ...unused }
   }
 

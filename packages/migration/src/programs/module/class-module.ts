@@ -38,7 +38,8 @@ export function moduleTraits(module: Uint8Array): ModuleTraits {
   checkBytes('module', module)
   try {
     const section = new TextDecoder().decode(customSection(module, CLASS_SECTION))
-    const [imports, source] = [importsOf(module), /"source":\s*"([\da-f]{64})"/.exec(section)?.[1]]
+    const imports = importsOf(module)
+    const source = /"source":\s*"([\da-f]{64})"/.exec(section)?.[1]
     return {
       hasLaterImports: imports.some((name) => !FIRST_FUNCTIONS.has(name)),
       source,
@@ -91,9 +92,13 @@ export function abiOf(module: Uint8Array): '1' | '2' | '3' {
 }
 
 function importsOf(module: Uint8Array): string[] {
-  const [[imports], names] = [sectionsOf(module, SECTION.import), new Array<string>()]
+  const [imports] = sectionsOf(module, SECTION.import)
+  const names = new Array<string>()
   for (let left = imports?.count() ?? 0; imports && left > 0; left--) {
-    const [, name] = [imports.name(), imports.name(), imports.u8(), imports.index()]
+    imports.name()
+    const name = imports.name()
+    imports.u8()
+    imports.index()
     names.push(name)
   }
   return names

@@ -95,7 +95,8 @@ export class KeptWorkload implements DurableWorkload {
     this.finished = this.#finished.promise
     this.#replayedRecords = instance.replayedRecords
     this.#schedule = new CheckpointSchedule(this.settings)
-    const [exclusive, review] = [this.#exclusive.bind(this), this.#review.bind(this)]
+    const exclusive = this.#exclusive.bind(this)
+    const review = this.#review.bind(this)
     const shared = { ...options, ending: this.#ending.signal, files: this.#files, disks: () => this.#disks, exclusive }
     this.#checkpointer = new Checkpointer({ ...shared, schedule: this.#schedule, instance: () => this.#instance, review })
     this.#cycle = new SleepCycle(instance, {
@@ -223,7 +224,9 @@ export class KeptWorkload implements DurableWorkload {
     unlessStopped(this.#instance)
     this.#checkSettled()
     this.#move = 'copying'
-    const [exclusive, lend, onStop] = [this.#exclusive.bind(this), this.#checkpointer.lend, () => (this.#move = 'stopped')]
+    const exclusive = this.#exclusive.bind(this)
+    const lend = this.#checkpointer.lend
+    const onStop = () => (this.#move = 'stopped')
     const options = { ending: this.#ending.signal, exclusive, lend, onStop, resume: () => this.resume() }
     return new Shipping(this.#cycle.awake(), this.#disks, options)
   }

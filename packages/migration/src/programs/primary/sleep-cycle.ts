@@ -180,7 +180,8 @@ export class SleepCycle {
       instance === this.current && !instance.isRetired && uses === this.#uses && !isMoving() && !ending.aborted
     if (!isUnused()) return
     const { hasTimeOfDay, isBusy, sinceMs, waitMs } = await instance.thread.call('idleness', undefined)
-    const [askedMs, { index }] = [performance.now(), disks()]
+    const askedMs = performance.now()
+    const { index } = disks()
     // The result of an effect may come at any time, so a program that waits for one is given as long as for a call.
     const isIdle = waitMs >= runtime.sleepAfterMs && sinceMs >= (isBusy ? runtime.sleepAfterMs : this.#restMs)
     const isStopped = instance.profile.stoppedBy !== undefined && instance.failure === null

@@ -108,8 +108,10 @@ function divisor(left: number, right: number): number {
 
 /** The modular inverse of `stride`, by the extended Euclidean algorithm. */
 function inverseOf(stride: number, changing: number): bigint {
-  let [a, b] = [BigInt(stride), BigInt(Math.max(1, changing))]
-  let [x, y] = [1n, 0n]
+  let a = BigInt(stride)
+  let b = BigInt(Math.max(1, changing))
+  let x = 1n
+  let y = 0n
   while (b > 0n) {
     const quotient = a / b
     ;[a, b] = [b, a - quotient * b]

@@ -21,7 +21,8 @@ const MAX_AWAKE_BYTES = 192 << 20
  * An object is saved when its turns weigh as much as its heap: each with its request, its steps and a fixed part. Saving then takes about
  * a tenth of a busy object's time, and running the turns again about ten times as long as a save.
  */
-const [TURN_WEIGHT_BYTES, STEP_WEIGHT_BYTES] = [256, 0.5]
+const TURN_WEIGHT_BYTES = 256
+const STEP_WEIGHT_BYTES = 0.5
 /** A larger instance is kept only for the object that it had last, and only one such. */
 const LARGE_BYTES = 16 << 20
 /** A difference has at most five bytes for four, and a node of the tree is at least half full. */
@@ -193,7 +194,8 @@ export class AwakeObjects {
   }
 
   #save({ sleeper, heap }: Awake): void {
-    const [isFirst, isLearnt] = [sleeper.ground === 'new', this.#versions.isLearnt(sleeper.base)]
+    const isFirst = sleeper.ground === 'new'
+    const isLearnt = this.#versions.isLearnt(sleeper.base)
     sleeper.ground = isLearnt ? 'base' : 'snapshot'
     heap.owner = sleeper.id
     sleeper.diff = this.release(heap, this.groundOf(sleeper))

@@ -52,8 +52,11 @@ export class Effects {
   flush(): void {
     const { state } = this.#store
     if (state.poll === undefined || state.openEffects === 0 || state.lastEffect <= state.poll.after) return
-    const [heads, bodies, prefix] = [new Array<unknown>(), new Array<Buffer>(), keyOf(TABLE.effect, [])]
-    let [lengthBytes, lastId] = [0, 0]
+    const heads = new Array<unknown>()
+    const bodies = new Array<Buffer>()
+    const prefix = keyOf(TABLE.effect, [])
+    let lengthBytes = 0
+    let lastId = 0
     this.#store.tree.scan(keyOf(TABLE.effect, [state.poll.after + 1]), (key) => {
       if (!hasPrefix(key, prefix)) return false
       if (numberIn(key) === lastId) return true

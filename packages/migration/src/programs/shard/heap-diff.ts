@@ -27,7 +27,10 @@ export function pagesOf(diff: Uint8Array): number {
 
 /** How the first `pages` of a memory differ from `base`, which counts as zeros behind its end. */
 export function diffOf(memory: ArrayBuffer, pages: number, base: ArrayBuffer): Uint8Array {
-  const [bytes, words, baseBytes, baseWords] = [Buffer.from(memory), new Int32Array(memory), Buffer.from(base), new Int32Array(base)]
+  const bytes = Buffer.from(memory)
+  const words = new Int32Array(memory)
+  const baseBytes = Buffer.from(base)
+  const baseWords = new Int32Array(base)
   const cursor = { end: writeVarint(pages, 0), word: 0 }
   const scan = (from: number, to: number): void => {
     const shift = from < base.byteLength ? 0 : from - (from % WASM_PAGE_BYTES)
@@ -75,7 +78,8 @@ export function imageOf(diffs: readonly Uint8Array[]): ArrayBuffer {
 /** The part in which two differences from one heap agree. */
 export function commonDiff(one: Uint8Array, other: Uint8Array): Uint8Array {
   const image = imageOf([one])
-  const [words, others] = [new Int32Array(image), new Int32Array(imageOf([other]))]
+  const words = new Int32Array(image)
+  const others = new Int32Array(imageOf([other]))
   for (let at = 0; at < words.length; at++) if (words[at] !== 0 && words[at] !== others[at]) words[at] = 0
   return diffOf(image, Math.min(pagesOf(one), pagesOf(other)), new ArrayBuffer(0))
 }
@@ -108,7 +112,8 @@ function writeWords(words: Int32Array, others: Int32Array, first: number, cursor
 }
 
 function writeVarint(number: number, from: number): number {
-  let [at, rest] = [from, number]
+  let at = from
+  let rest = number
   for (; rest > 127; rest >>>= 7) output[at++] = (rest & 127) | 128
   output[at] = rest
   return at + 1

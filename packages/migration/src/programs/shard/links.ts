@@ -12,7 +12,8 @@ const MAX_ANSWER_BYTES = 300_000
 const MAX_NOTICE_BYTES = 16 << 20
 const SILENT_TICKS = 3
 /** Each heap numbers the watches of a link from another multiple of this, so that no two are equal. */
-const [WATCH_BLOCK, WATCH_BLOCKS] = [2 ** 24, 2 ** 28]
+const WATCH_BLOCK = 2 ** 24
+const WATCH_BLOCKS = 2 ** 28
 
 /**
  * The links of gateways to a shard. The sessions lie in the heaps of their objects. This knows which object has which socket, and keeps
@@ -33,7 +34,8 @@ export class Links {
 
   /** Takes `find`, `send` or `poll`. */
   serve(name: string, [kind, id, number, orders]: readonly unknown[]): void {
-    const [host, { state }] = [this.#host, this.#store]
+    const host = this.#host
+    const { state } = this.#store
     if (kind === 'find') {
       const object = this.#objectOf(id)
       return host.answer(-1, object !== undefined && object === this.#objects.records.idOf(name) ? `J"${state.incarnation}"` : 'Jnull')

@@ -39,7 +39,9 @@ export interface Hooks {
 const FULL =
   'the shard of this object is full, so the call was not carried out; delete objects, or give the workload more memory and upgrade it'
 const NODE_BYTE = 0x21
-const [MAX_TRAPS, TRAP_WINDOW_MS, MAX_TRAPPED_NAMES] = [3, 60_000, 256]
+const MAX_TRAPS = 3
+const TRAP_WINDOW_MS = 60_000
+const MAX_TRAPPED_NAMES = 256
 const FULL_RETRY_MS = 10_000
 const NO_BYTES = Buffer.alloc(0)
 
@@ -90,7 +92,8 @@ export class Objects {
   /** Makes a record. It leaves nothing behind unless its heap makes the object. */
   add(name: string, state?: Uint8Array): Sleeper {
     const { state: shard } = this.#store
-    const [offered, id] = [state === undefined ? shard.version : 0, ++shard.lastNumber]
+    const offered = state === undefined ? shard.version : 0
+    const id = ++shard.lastNumber
     const base = state === undefined ? this.joinBase(name, offered, 'made') : 0
     this.#versions.countOffered(offered, 1)
     const idle = { presence: PRESENCE.gone, isBusy: false, wakeMs: Number.POSITIVE_INFINITY }

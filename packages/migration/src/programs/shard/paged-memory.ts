@@ -135,7 +135,8 @@ export class PagedMemory implements ProgramMemory {
     const startBytes = place === PLACE.image ? (this.#options.image?.startBytes ?? 0) : 0
     const { check } = this.#options
     const isWhole = readSync(file, into, 0, into.length, startBytes + atBytes) === into.length
-    const [found, from] = [check?.hash.hashPages(into, PAGE_BYTES), (atBytes / PAGE_BYTES) * HASH_BYTES]
+    const found = check?.hash.hashPages(into, PAGE_BYTES)
+    const from = (atBytes / PAGE_BYTES) * HASH_BYTES
     if (isWhole && (found === undefined || (this.#hashes?.subarray(from, from + found.length).equals(found) ?? true))) return
     const error = new Error('the file with its objects is damaged')
     check?.onDamage(error)

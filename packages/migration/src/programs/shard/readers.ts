@@ -30,7 +30,8 @@ export class Readers {
 
   /** Takes the request `W`. */
   wait([id, hasEarlier, reads]: readonly unknown[], requestBytes: number): void {
-    const [host, { state }] = [this.#host, this.#store]
+    const host = this.#host
+    const { state } = this.#store
     if (typeof id !== 'string' || id.length > MAX_ID_LENGTH || !Array.isArray(reads) || !reads.every(isRead))
       return host.answer(-1, badRequest('this is no list of reads'))
     const known = state.readers.get(id)

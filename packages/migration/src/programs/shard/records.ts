@@ -79,7 +79,8 @@ export class Records {
   }
 
   write({ id, name, presence, ground, isBusy, wakeMs, base, offered, envChanges, rewinds, diff }: Sleeper): void {
-    const [hasTimer, key] = [Number.isFinite(wakeMs), keyOf(TABLE.name, [], name)]
+    const hasTimer = Number.isFinite(wakeMs)
+    const key = keyOf(TABLE.name, [], name)
     const writer = new ByteWriter().u8(presence | (GROUNDS.indexOf(ground) << 2) | (isBusy ? 16 : 0) | (hasTimer ? 32 : 0))
     if (hasTimer) writer.float64(wakeMs)
     writer.varint(base).varint(offered).varint(envChanges).varint(rewinds).varint(key.length).raw(key).raw(diff)
@@ -94,7 +95,8 @@ export class Records {
   setPresence(sleeper: Sleeper, presence: number): void {
     if (presence === sleeper.presence) return
     const { tree, state } = this.#store
-    const [key, value] = [keyOf(TABLE.name, [], sleeper.name), Buffer.alloc(7, presence)]
+    const key = keyOf(TABLE.name, [], sleeper.name)
+    const value = Buffer.alloc(7, presence)
     state.objects += Number(presence === PRESENCE.kept) - Number(sleeper.presence === PRESENCE.kept)
     sleeper.presence = presence
     value.writeUIntBE(sleeper.id, 1, 6)
@@ -113,7 +115,8 @@ export class Records {
 
   /** Notes why an upgrade could not carry an object, or that this is over. */
   setNotUpgraded({ name }: Sleeper, reason: string | undefined): void {
-    const [key, { state, tree }] = [keyOf(TABLE.notUpgraded, [], name), this.#store]
+    const key = keyOf(TABLE.notUpgraded, [], name)
+    const { state, tree } = this.#store
     state.notUpgraded += Number(reason !== undefined) - Number(tree.get(key) !== undefined)
     if (reason === undefined) tree.delete(key)
     else tree.set(key, Buffer.from(reason.slice(0, MAX_REASON_LENGTH)))
@@ -123,9 +126,12 @@ export class Records {
   list([prefix, after, limit, isNotUpgradedOnly]: readonly unknown[]): string {
     const { tree } = this.#store
     const table = isNotUpgradedOnly === true ? TABLE.notUpgraded : TABLE.name
-    const [start, behind] = [keyOf(table, [], String(prefix)), keyOf(table, [], `${String(after)}\0`)]
-    const [names, notUpgraded] = [new Array<string>(), new Array<[string, string]>()]
-    let [count, length] = [0, 0]
+    const start = keyOf(table, [], String(prefix))
+    const behind = keyOf(table, [], `${String(after)}\0`)
+    const names = new Array<string>()
+    const notUpgraded = new Array<[string, string]>()
+    let count = 0
+    let length = 0
     tree.scan(Buffer.compare(start, behind) > 0 ? start : behind, (key, value) => {
       if (!hasPrefix(key, start)) return false
       if (table === TABLE.name && value[0] !== PRESENCE.kept) return true

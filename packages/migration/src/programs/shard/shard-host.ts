@@ -36,13 +36,11 @@ export const tooMany = (message: string): string => failureAnswer('ERR_PROGRAM_B
 /** Calls the imports of a program, with `memory` for the bytes that they take and give. */
 export function hostOver(imports: Imports, memory: EngineMemory): ShardHost {
   const imported = (name: string, from = 'dwcp'): ((...values: number[]) => number) => Object(imports[from]?.[name])
-  const [receive, reply, answer, note, log] = [
-    imported('receive'),
-    imported('reply'),
-    imported('answer'),
-    imported('note'),
-    imported('log'),
-  ]
+  const receive = imported('receive')
+  const reply = imported('reply')
+  const answer = imported('answer')
+  const note = imported('note')
+  const log = imported('log')
   let bytes = Buffer.from(memory.buffer)
   const reach = (lengthBytes: number): void => {
     if (lengthBytes <= bytes.length) return

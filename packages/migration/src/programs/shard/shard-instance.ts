@@ -65,7 +65,8 @@ export function instantiateSleepers(
   const instance = instantiateShard(checkModule(module, MAX_BYTES, { skipsCode: true }), imports)
   const upgrade = (next: Uint8Array): UpgradeReport => {
     if (!moduleTraits(next).sleeps) throw new Error(NO_WAY_BACK)
-    const [shard, build] = [instance.shard(), { module: next, maxMemoryBytes: MAX_BYTES, firstPart: undefined }]
+    const shard = instance.shard()
+    const build = { module: next, maxMemoryBytes: MAX_BYTES, firstPart: undefined }
     shard.save()
     const { report, commit } = shard.prepareUpgrade(build, { objects: 1000, ms: Number.POSITIVE_INFINITY })
     commit()

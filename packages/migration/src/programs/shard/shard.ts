@@ -25,7 +25,8 @@ const NO_CALL = 'this workload is a class, and the request is no call; use clien
 const SOCKETS_METHOD = '_dwcp.sockets'
 const TICK_MS = 10_000
 const STUCK = 'it did not return in time (stopTimeoutMs), as in an endless loop'
-const [QUOTE, BACKSLASH] = [0x22, 0x5c]
+const QUOTE = 0x22
+const BACKSLASH = 0x5c
 const SOCKETS_TAIL = Buffer.from(`","${SOCKETS_METHOD}"`)
 
 /**
@@ -142,7 +143,8 @@ export class Shard {
     next: NextBuild,
     limits: Parameters<Upgrades['rehearse']>[2],
   ): { readonly report: UpgradeReport; readonly commit: () => void } {
-    const [{ state }, memory] = [this.#store, this.#memory]
+    const { state } = this.#store
+    const memory = this.#memory
     const neededBytes = 2 * this.#versions.current.module.length
     if (next.maxMemoryBytes < memory.lengthBytes || this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes)
       throw new Error('the shard has no room for one more version of the class; delete objects, or give the workload more memory')
@@ -165,7 +167,8 @@ export class Shard {
 
   /** @returns whether it was the notice of a trap. */
   #serve(request: Buffer): boolean {
-    const [host, kind] = [this.#host, String.fromCharCode(request[0] ?? 0)]
+    const host = this.#host
+    const kind = String.fromCharCode(request[0] ?? 0)
     this.#objects.blame()
     let name = 'PJHOF'.includes(kind) ? plainNameIn(request) : undefined
     if (name === undefined) {
@@ -225,7 +228,8 @@ export class Shard {
 
   /** Does one piece of each kind of work that no request has asked for. @returns false if there was none. */
   #work(): boolean {
-    const [{ state }, nowMs] = [this.#store, this.#host.now()]
+    const { state } = this.#store
+    const nowMs = this.#host.now()
     const { atMs, id } = this.#objects.records.firstTimer
     if (atMs <= nowMs) {
       const sleeper = this.#objects.byId(id)
@@ -240,7 +244,8 @@ export class Shard {
     }
     const isSweepDue = state.sweep !== undefined && state.sweep.atMs <= nowMs
     if (isSweepDue) this.#upgrades.sweep()
-    const [hasRead, hasUnlinked] = [this.#readers.work(), this.#links.work()]
+    const hasRead = this.#readers.work()
+    const hasUnlinked = this.#links.work()
     return atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
   }
 }

@@ -36,7 +36,9 @@ export function enterSharedState(host: ShardHost, code: Code, { store, objects, 
   const answers = run('enter')
   const entered: { report: UpgradeReport } = JSON.parse(String(answers.at(-1)?.[1]))
   const { state } = store
-  let [pieces, lastId, warning]: [Uint8Array[], number, string?] = [[], 0]
+  let pieces: Uint8Array[] = []
+  let lastId = 0
+  let warning: string | undefined
   const listeners: Readonly<Record<string, (values: never, body: Buffer) => unknown>> = {
     shard: ([incarnation, lastEffect, feedStart, firstPosition]: unknown[]) =>
       Object.assign(state, { incarnation, lastEffect, feedStart, firstPosition }),

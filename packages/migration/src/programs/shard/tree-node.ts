@@ -46,7 +46,8 @@ export function compareAt(node: Buffer, index: number, key: Uint8Array): number 
 /** In a leaf, the first entry that does not come before `key`. In an inner node, the child that has it; its first key does not count. */
 export function search(node: Buffer, key: Uint8Array): number {
   const inner = isInner(node) ? 1 : 0
-  let [low, high] = [inner, countOf(node)]
+  let low = inner
+  let high = countOf(node)
   while (low < high) {
     const middle = (low + high) >>> 1
     if (compareAt(node, middle, key) < inner) low = middle + 1
@@ -57,7 +58,9 @@ export function search(node: Buffer, key: Uint8Array): number {
 
 /** The entry must fit. */
 export function insertAt(node: Buffer, index: number, [key, value]: Entry): void {
-  const [count, start, length] = [countOf(node), startOf(node, index), 2 + key.length + value.length]
+  const count = countOf(node)
+  const start = startOf(node, index)
+  const length = 2 + key.length + value.length
   node.copyWithin(start + length, start, startOf(node, count))
   for (let at = count; at >= index; at--) node.writeUInt16LE(startOf(node, at) + length, BLOCK_BYTES - 2 * (at + 1))
   node.writeUInt16LE(key.length, start)
@@ -68,8 +71,11 @@ export function insertAt(node: Buffer, index: number, [key, value]: Entry): void
 
 /** Leaves zeros where the entry was. */
 export function removeAt(node: Buffer, index: number): void {
-  const [count, start, next] = [countOf(node), startOf(node, index), startOf(node, index + 1)]
-  const [end, length] = [startOf(node, count), next - start]
+  const count = countOf(node)
+  const start = startOf(node, index)
+  const next = startOf(node, index + 1)
+  const end = startOf(node, count)
+  const length = next - start
   node.copyWithin(start, next, end).fill(0, end - length, end)
   for (let at = index + 1; at < count; at++) node.writeUInt16LE(startOf(node, at + 1) - length, BLOCK_BYTES - 2 * at)
   node.writeUInt16LE(0, BLOCK_BYTES - 2 * count)

@@ -29,14 +29,16 @@ test('a store equals a map through random changes, whatever its cache holds, and
   }
   const wholeStore = new ShardStore(whole)
   change([wholeStore], 600)
-  const [path, image] = [join(directory, 'image'), Buffer.concat([bytesOf(whole)], 8 << 20)]
+  const path = join(directory, 'image')
+  const image = Buffer.concat([bytesOf(whole)], 8 << 20)
   writeFileSync(path, Buffer.concat([Buffer.alloc(100), bytesOf(whole)]))
   const paged = new PagedMemory(64 << 20, {
     directory,
     cacheBytes: 3 * BLOCK_BYTES,
     image: { path, startBytes: 100, memoryBytes: whole.lengthBytes },
   })
-  const [store, tracker] = [new ShardStore(paged), paged.track()]
+  const store = new ShardStore(paged)
+  const tracker = paged.track()
   change([wholeStore, store], 1500)
   for (const [name, value] of model) expect(value.equals(store.getBlob(keyOf(9, [], name)) ?? Buffer.alloc(0)), name).toBe(true)
   const names = store.keys(keyOf(9, []), Infinity).map((key) => textIn(key.subarray(0, -4)))

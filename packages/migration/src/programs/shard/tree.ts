@@ -114,7 +114,8 @@ export class Tree {
       insertAt(node, index, entry)
       return undefined
     }
-    const [inner, entries] = [isInner(node), entriesOf(node).toSpliced(index, 0, entry)]
+    const inner = isInner(node)
+    const entries = entriesOf(node).toSpliced(index, 0, entry)
     // Keys that ascend leave full nodes behind them.
     const wantedBytes = index === entries.length - 1 ? NODE_ROOM_BYTES : (usedBytes(node) + bytesOfEntry(entry)) / 2
     let bytes = 0
@@ -127,10 +128,12 @@ export class Tree {
 
   /** Joins a leaf that has little with its neighbour, if that leaves room. @returns the parent's entry that is no longer needed. */
   #merge(block: number, [parent, index]: Step): number | undefined {
-    const [node, above] = [this.#memory.block(block), this.#memory.block(parent)]
+    const node = this.#memory.block(block)
+    const above = this.#memory.block(parent)
     if (isInner(node) || usedBytes(node) > NODE_ROOM_BYTES / 4 || countOf(above) < 2) return undefined
     const later = Math.max(1, index)
-    const [left, right] = [childAt(above, later - 1), childAt(above, later)]
+    const left = childAt(above, later - 1)
+    const right = childAt(above, later)
     if (usedBytes(this.#memory.block(left)) + usedBytes(this.#memory.block(right)) > (3 * NODE_ROOM_BYTES) / 4) return undefined
     const moved = entriesOf(this.#memory.block(right))
     const target = this.#memory.edit(left)

@@ -30,7 +30,8 @@ interface Carried {
 
 /** After the sweep has carried an object, it rests this many times as long, so that the shard has most of its time for calls. */
 const REST_RATIO = 3
-const [MIN_REST_MS, MAX_REST_MS] = [15, 5000]
+const MIN_REST_MS = 15
+const MAX_REST_MS = 5000
 /** How many objects that need nothing the sweep passes at a time. */
 const SWEEP_BATCH = 256
 /** So long an upgrade waits for the work under way of an object, as for that of a shared heap. */
@@ -77,7 +78,8 @@ export class Upgrades {
 
   /** Begins to carry the objects to a build, which becomes the present one. */
   begin(code: Code): void {
-    const [{ versions }, { state }] = [this.#parts, this.#parts.store]
+    const { versions } = this.#parts
+    const { state } = this.#parts.store
     const answer = this.#askNew(code, nodeRequest('rules')).at(-1)
     const { converts, interruptible }: Pick<typeof state, 'converts' | 'interruptible'> = JSON.parse(String(answer).slice(1))
     if (code !== versions.current) versions.upgrade(code, converts)
@@ -118,8 +120,10 @@ export class Upgrades {
    */
   rehearse(code: Code, env: string | undefined, limits: { readonly objects: number; readonly ms: number }): UpgradeReport {
     const { objects, store } = this.#parts
-    const [target, untilMs] = [{ code, ground: groundOf(code), env }, performance.now() + limits.ms]
-    const [reports, failures] = [new Array<UpgradeReport>(), new Array<string>()]
+    const target = { code, ground: groundOf(code), env }
+    const untilMs = performance.now() + limits.ms
+    const reports = new Array<UpgradeReport>()
+    const failures = new Array<string>()
     const attempt = (sleeper: Sleeper | undefined): void => {
       if (sleeper?.presence !== PRESENCE.kept || sleeper.offered < store.state.version) return
       if (sleeper.isBusy && sleeper.name !== '') return
@@ -225,7 +229,8 @@ export class Upgrades {
   }
 
   #offer(sleeper: Sleeper): void {
-    const [{ versions }, former] = [this.#parts, sleeper.offered]
+    const { versions } = this.#parts
+    const former = sleeper.offered
     sleeper.offered = versions.after(former)
     versions.countOffered(sleeper.offered, 1)
     versions.countOffered(former, -1)

@@ -138,7 +138,8 @@ export class Versions {
 
   /** Lets a base that is not learnt yet keep only what it shares with this difference from the snapshot. */
   learn(number: number, diff: Uint8Array): void {
-    const [base, key] = [this.#store.state.bases.get(number), keyOf(TABLE.base, [number])]
+    const base = this.#store.state.bases.get(number)
+    const key = keyOf(TABLE.base, [number])
     if (base === undefined) return
     const former = this.#store.getBlob(key)
     this.#store.setBlob(key, former === undefined ? diff : commonDiff(former, diff))
@@ -156,7 +157,8 @@ export class Versions {
 
   #collect(): void {
     const { state } = this.#store
-    const [used, oldest] = [new Set([...state.bases.values()].map(({ version }) => version)), Math.min(...state.offered.keys())]
+    const used = new Set([...state.bases.values()].map(({ version }) => version))
+    const oldest = Math.min(...state.offered.keys())
     state.stops = state.stops.filter((version) => version > oldest)
     const isNeeded = (version: number): boolean => used.has(version) || state.stops.includes(version)
     for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))

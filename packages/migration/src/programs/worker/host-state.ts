@@ -113,7 +113,8 @@ function readHeld(fields: Fields, limits: MailboxLimits): HeldRequests {
   const nextTicket = fields.integer(TICKETS - 1)
   const requests = fields.list(maxHeld(limits)).map((item) => {
     const held = new Fields(item, 'held request')
-    const [ticket, client] = [held.integer(TICKETS - 1), held.text(MAX_CLIENT_NAME_BYTES)]
+    const ticket = held.integer(TICKETS - 1)
+    const client = held.text(MAX_CLIENT_NAME_BYTES)
     return [ticket, { client, sequence: held.integer(Number.MAX_SAFE_INTEGER), payload: new Uint8Array(0) }] as const
   })
   if (new Map(requests).size !== requests.length) throw invalidState('two held requests with one ticket')

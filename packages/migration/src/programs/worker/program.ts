@@ -183,7 +183,8 @@ export class Program {
   /** Tells, once, of a request that blocks all others for good. A program that offers no room at all only asks for the length. */
   takeBlockage(): DwcpError | undefined {
     if (this.#blocked === undefined || this.#blocked.slices < MAX_BLOCKED_SLICES || this.#blocked.capacityBytes === 0) return undefined
-    const [{ capacityBytes }, neededBytes] = [this.#blocked, this.#clientRequests.peek()]
+    const { capacityBytes } = this.#blocked
+    const neededBytes = this.#clientRequests.peek()
     if (neededBytes === undefined || neededBytes <= capacityBytes) return undefined
     this.#blocked.slices = Number.NEGATIVE_INFINITY
     return wasmError(

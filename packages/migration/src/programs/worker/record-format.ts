@@ -95,7 +95,8 @@ export function decodeRecord(data: Uint8Array): RecordContent {
 function readInput(reader: ByteReader): RecordedInput {
   const ticks = reader.varint()
   const packed = reader.varint()
-  const [budget, few] = [Math.floor(packed / (MANY + 1)), packed % (MANY + 1)]
+  const budget = Math.floor(packed / (MANY + 1))
+  const few = packed % (MANY + 1)
   const requests = []
   for (let left = few < MANY ? few : reader.varint(); left > 0; left--) {
     requests.push({ client: reader.utf8(reader.varint()), sequence: reader.varint(), payload: reader.take(reader.varint()) })

@@ -13,7 +13,8 @@ import type { Program } from './program.js'
 export function stateDigest(program: Program, hash: Hash): Digest {
   const { lengthBytes } = program.pages
   const tree = createPageTree(hash, [{ pageBytes: PAGE_BYTES, lengthBytes, maxLengthBytes: lengthBytes }])
-  const [count, spare] = [lengthBytes / PAGE_BYTES, new ArrayBuffer(BATCH_PAGES * PAGE_BYTES)]
+  const count = lengthBytes / PAGE_BYTES
+  const spare = new ArrayBuffer(BATCH_PAGES * PAGE_BYTES)
   for (let first = 0; first < count; first += BATCH_PAGES) {
     const pages = pageRange(first, Math.min(BATCH_PAGES, count - first))
     tree.update(0, pages, program.pages.read(pages, spare))

@@ -36,7 +36,9 @@ function draw(program: Program): string {
 
 test('random_get goes on where it was after a move, and differs between two runs with one seed', () => {
   const module = calling('random_get', 8, 21)
-  const [first, second, moved] = [load(module), load(module), load(module)]
+  const first = load(module)
+  const second = load(module)
+  const moved = load(module)
   const drawn = [draw(first), draw(second)]
   moved.restore(decodeHostState(encodeHostState(first.state(0, 1)), LIMITS))
   const next = draw(first)

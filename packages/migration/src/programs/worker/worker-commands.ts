@@ -249,7 +249,8 @@ export class WorkerWorkload {
     revive: (): void => this.#require(this.#recorder).revive(),
     /** Tells for how long the program has had no slice, and in how long it needs the next one unless a request comes. */
     idleness: (): { sinceMs: number; waitMs: number; isBusy: boolean; hasTimeOfDay: boolean } => {
-      const [program, loop] = [this.#require(this.#program), this.#require(this.#loop)]
+      const program = this.#require(this.#program)
+      const loop = this.#require(this.#loop)
       const { clientRequests, hasTimeOfDay, isClass, more, wakeMs = 0 } = program
       const isIdle = loop.isIdle && !more && !clientRequests.hasArrivals && clientRequests.unreceived === 0 && !clientRequests.open
       if (isIdle) this.#recorder?.flush()

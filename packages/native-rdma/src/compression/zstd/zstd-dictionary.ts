@@ -28,7 +28,9 @@ export function readZstdDictionary(bytes: Uint8Array): ZstdDictionary {
     at = end
     return valueTable(table, codes)
   }
-  const [offsets, matchLengths, literalLengths] = [next(OFFSETS), next(MATCH_LENGTHS), next(LITERAL_LENGTHS)]
+  const offsets = next(OFFSETS)
+  const matchLengths = next(MATCH_LENGTHS)
+  const literalLengths = next(LITERAL_LENGTHS)
   if (at + RECENT_BYTES > bytes.length) throw corrupt('a zstd dictionary', 'it ends early')
   const recent = [view.getUint32(at, true), view.getUint32(at + 4, true), view.getUint32(at + 8, true)] as const
   const content = bytes.subarray(at + RECENT_BYTES)

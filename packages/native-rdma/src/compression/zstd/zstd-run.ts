@@ -40,7 +40,9 @@ export function runSequences(
   overflow: () => Error,
 ): void {
   const { words, bytes, prefix, literals, recent } = run
-  const [literalCells, offsetCells, matchCells] = [literalLengths.cells, offsets.cells, matchLengths.cells]
+  const literalCells = literalLengths.cells
+  const offsetCells = offsets.cells
+  const matchCells = matchLengths.cells
   const base = start - 3
   let left = streamBits(words, start, end)
   let literalState = bitsAt(words, base, left, literalLengths.accuracyLog) << 2

@@ -119,7 +119,8 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
 
 /** Turns a machine of this node off. */
 export async function stopMachine(order: MachineStop, context: OperationContext): Promise<Outcome> {
-  const [{ workload }, { local }] = [order, context.fleet.disks]
+  const { workload } = order
+  const { local } = context.fleet.disks
   if (local.stopping.has(workload))
     throw new DwcpError('ERR_CORE_DISKS', `${workload} is being stopped already: wait for that, or end it`, { retryable: true })
   const stopping = stop(order, context)

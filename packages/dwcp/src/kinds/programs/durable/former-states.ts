@@ -80,7 +80,8 @@ export class FormerStates implements Disposable {
   /** Deletes what is too old or no longer fits, and sends the owner what it should have. A failure is tried again at the next sweep. */
   review(id: WorkloadId, signal: AbortSignal): void {
     const { clock, logger, ownership, self, settled } = this.#parts
-    const [grant, here] = [ownership.known(id), settled(id)]
+    const grant = ownership.known(id)
+    const here = settled(id)
     for (const [path, { untilMs }] of this.#statesOf(id)) {
       const isUseless = clock.nowMs() >= untilMs || grant?.ended !== undefined || (here !== undefined && this.#find(here)?.path !== path)
       const work = isUseless ? this.#remove(path) : grant && grant.owner !== self ? this.#send(path, grant.owner, signal) : undefined
@@ -113,7 +114,8 @@ export class FormerStates implements Disposable {
     const earlier = this.#statesOf(id)
     const path = this.#newPath()
     const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {
-      const [life, savedMs] = [workload.position?.life ?? '', clock.nowMs()]
+      const life = workload.position?.life ?? ''
+      const savedMs = clock.nowMs()
       const state = { workload: id, life, index, formerProgram, program: programDigest(module), savedMs, untilMs: savedMs + KEEP_MS }
       await this.#write(path, state, checkpoint).catch((error: unknown) =>
         logger.warn({ workload: id, error }, 'the state from before this upgrade could not be kept, so it cannot be reverted'),

@@ -48,7 +48,8 @@ export class Holds {
   /** Lets a stopped workload go on as soon as it is not held. */
   keep(workload: DurableWorkload, shipping: LogShipping): void {
     const { clock, onChange, table } = this.#parts
-    const [{ id }, held] = [workload, { workload, shipping }]
+    const { id } = workload
+    const held = { workload, shipping }
     const follow = async (): Promise<void> => {
       while (this.#held.get(id) === held && table.find(id) === workload && !this.#closing.aborted) {
         await sleepUntilAborted(clock, LOOK_MS, this.#closing)

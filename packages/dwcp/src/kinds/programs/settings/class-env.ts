@@ -56,7 +56,8 @@ export const RunningEnvSchema: v.GenericSchema<RunningEnv> = v.intersect([
   v.object({ isImported: v.boolean(), needsReboot: v.optional(v.boolean()) }),
 ])
 
-const [FIRST_RETRY_MS, LAST_RETRY_MS] = [250, 10_000]
+const FIRST_RETRY_MS = 250
+const LAST_RETRY_MS = 10_000
 /** How long an order waits for the class, and an upgrade for the store. */
 const TIMEOUT_MS = 8000
 
@@ -85,7 +86,8 @@ export class ClassEnv {
 
   /** Call this when a workload has changed. An upgrade or a revert may have given it a heap that lacks something. */
   review(workload: WorkloadId): void {
-    const [attended, module] = [this.#classes.get(workload), outlineOf(this.#parts.table.find(workload))]
+    const attended = this.#classes.get(workload)
+    const module = outlineOf(this.#parts.table.find(workload))
     if (attended === undefined || attended.module === module) return
     if (attended.module !== undefined) attended.given = undefined
     attended.module = module
@@ -104,7 +106,8 @@ export class ClassEnv {
   /** Carries out an order for a class of this node. @throws `ERR_WORKLOAD_MOVED` if it is not loaded here at this moment. */
   async change(workload: WorkloadId, change: EnvChange, cancel: AbortSignal): Promise<RunningEnv> {
     const { clock, table } = this.#parts
-    const [found, attended] = [table.find(workload), this.#classes.get(workload)]
+    const found = table.find(workload)
+    const attended = this.#classes.get(workload)
     requireNotStopped(found)
     const order = found?.orders?.['env']
     if (order !== undefined) {

@@ -15,7 +15,8 @@ const SETTINGS_SECTION = 'dwcp.settings'
 /** Undefined if the module is no class, or was built before there was `env`. */
 export function envOfModule(module: Uint8Array | undefined): { readonly isImported: boolean; readonly settings?: Settings } | undefined {
   if (module === undefined || traitsOf({ module }).source === undefined) return undefined
-  const [marks, given] = [jsonOf(module, ENV_SECTION), jsonOf(module, SETTINGS_SECTION)]
+  const marks = jsonOf(module, ENV_SECTION)
+  const given = jsonOf(module, SETTINGS_SECTION)
   const settings = given && Object.fromEntries(Object.entries(given).map(([name, value]) => [name, String(value)]))
   return marks && { isImported: marks['isImported'] === true, ...withoutUndefined({ settings }) }
 }

@@ -51,7 +51,8 @@ export async function storedSecrets(
 ): Promise<{ readonly entries: readonly KvEntry[]; readonly revision: number }> {
   const prefix = SECRETS_PREFIX + under
   let page = await kv.range({ prefix }, options)
-  const [{ revision }, entries] = [page, [...page.entries]]
+  const { revision } = page
+  const entries = [...page.entries]
   while (page.isMore) {
     // The prefix ends with a slash, which a zero follows.
     page = await kv.range({ from: `${entries.at(-1)?.key}\0`, to: `${prefix.slice(0, -1)}0` }, { ...options, revision })
@@ -75,7 +76,8 @@ export function storeShelf(store: Promise<Kv>): Shelf {
     read: async (workload, signal) =>
       parseSealed((await (await asAdministrator(store, signal)).get(SECRETS_PREFIX + workload, { signal }))?.value),
     async change(workload, change, signal) {
-      const [kv, key] = [await asAdministrator(store, signal), SECRETS_PREFIX + workload]
+      const kv = await asAdministrator(store, signal)
+      const key = SECRETS_PREFIX + workload
       const tenant = workload.slice(0, workload.indexOf('/') + 1)
       // Repeats while somebody else changes the same secrets.
       for (let isDone = false; !isDone; ) {

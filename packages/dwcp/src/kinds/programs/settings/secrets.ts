@@ -20,7 +20,8 @@ export interface SecretParts {
 
 export type PlainSecrets = Readonly<Record<string, EnvSecret>>
 
-const [NONCE_BYTES, TAG_BYTES] = [12, 16]
+const NONCE_BYTES = 12
+const TAG_BYTES = 16
 
 /**
  * Encrypts secrets with AES-256-GCM, and opens them for the class that they belong to. The workload's name and the secret's are

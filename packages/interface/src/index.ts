@@ -14,7 +14,30 @@ export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'
 export { decodeText } from './decode-text.js'
 export type { BootOrder, DiskStore, WorkloadDisks } from './disks.js'
-export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogRecord, StoppedBy, StoredWorkload } from './durability.js'
+export type {
+  DriverCapabilities,
+  Durability,
+  DurabilitySite,
+  DurableStart,
+  HostingDriver,
+  HostingTarget,
+  ReplicaStore,
+  WorkloadImage,
+  WorkloadSpec,
+} from './driver.js'
+export type {
+  AddDiskOptions,
+  DiskContent,
+  DurableSettings,
+  LogPosition,
+  LogRecord,
+  OutputGate,
+  PrimaryReplica,
+  ReplicaDisk,
+  ReplicaStats,
+  StoppedBy,
+  StoredWorkload,
+} from './durability.js'
 export { decodeEnding, type EndCause, type Ending, encodeEnding, LOST_WITH_PROCESS } from './ending.js'
 export { DwcpError, type DwcpErrorOptions, isDwcpError } from './errors.js'
 export type {
@@ -77,23 +100,18 @@ export {
 } from './transport.js'
 export type { UpgradeReport, UpgradeWork } from './upgrade-report.js'
 export type {
-  DriverCapabilities,
   ExportControl,
   ExportSteering,
   HostedEnd,
   HostedWorkload,
-  HostingDriver,
-  HostingTarget,
   LentMemory,
   PageCopy,
   Region,
   StateChunk,
   Workload,
   WorkloadDriver,
-  WorkloadImage,
   WorkloadManifest,
   WorkloadSleep,
-  WorkloadSpec,
   WorkloadTarget,
   WorkloadTiming,
 } from './workload.js'

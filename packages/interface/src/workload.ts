@@ -1,7 +1,7 @@
-import type { ArchiveOptions, ArchiveSink, ArchiveStore } from './archives.js'
-import type { DiskStore } from './disks.js'
+import type { ArchiveOptions, ArchiveSink } from './archives.js'
+import type { PrimaryReplica, StoppedBy } from './durability.js'
 import type { DwcpError } from './errors.js'
-import type { GuestNetwork, GuestNetworkSite, GuestPorts } from './guest-network.js'
+import type { GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
 import type { Grant, WorkloadId } from './ownership.js'
 import type { LeftMemory, PagePipe, PageSink } from './page-pipe.js'
@@ -268,6 +268,14 @@ export interface HostedWorkload extends Workload {
    * sections of DWCP. It is the same object while the workload sleeps and wakes, and has other bytes for another module.
    */
   readonly outline?: Uint8Array
+  /** Present if it is durable. Its manifest then has the entry `durable` in `requires`. */
+  readonly replica?: PrimaryReplica | undefined
+  /** Present while it is stopped in place. */
+  readonly stoppedBy?: StoppedBy | undefined
+  /** Stops it in place, or with `undefined` lets it go on. That is part of its state. Resolves when all required disks have it. */
+  setStopped?(stoppedBy: StoppedBy | undefined): Promise<void>
+  /** Lets a durable workload go on whose replica says that it has `failed`. */
+  revive?(): Promise<void>
   /** Present while it sleeps, and so takes no thread and no memory. A request wakes it. */
   readonly sleep?: WorkloadSleep | undefined
   /**
@@ -285,63 +293,4 @@ export interface WorkloadSleep {
   readonly note: string | undefined
   /** Resolves when the workload has woken, or has left this node. */
   readonly ended: Promise<void>
-}
-
-/** The target of a driver that can host what arrives. */
-export interface HostingTarget extends WorkloadTarget {
-  start(grant: Grant): Promise<HostedWorkload>
-}
-
-/** The bytes from which a workload is made. They can be read any number of times until `run` has settled. */
-export interface WorkloadImage {
-  readonly lengthBytes: number
-  /** A file on this host with the same bytes, which a reader may use in place of the stream. */
-  readonly path?: string
-  /** A piece is valid only until the next one is asked for, so a reader copies what it keeps. */
-  stream(): AsyncIterable<Uint8Array>
-}
-
-/** What to run. The other fields belong to the kind. They may come from another node, so the driver checks them. */
-export interface WorkloadSpec {
-  readonly id: WorkloadId
-  readonly image?: WorkloadImage
-  readonly [field: string]: unknown
-}
-
-/** What a node may do with the workloads of one kind. */
-export interface DriverCapabilities {
-  /** Whether they answer the requests of clients. */
-  readonly requests: boolean
-  /** Whether their state can be logged, so that they go on after a crash. Only WebAssembly programs can. */
-  readonly durable: boolean
-  /** Whether the program of a durable one can be replaced. */
-  readonly upgrade: boolean
-  /** Whether only nodes of the trusted domain may send or start them. @defaultValue false */
-  readonly trustedOnly?: boolean
-}
-
-/** A driver with which a node runs workloads of its kind (`NodeOptions.drivers`). */
-export interface HostingDriver extends WorkloadDriver {
-  readonly capabilities: DriverCapabilities
-  /** The length of the largest image that another node may send for `run`. @defaultValue 0: the kind has no images */
-  readonly maxImageBytes?: number
-  /** Makes a workload, which does not run before its `start`. */
-  run(spec: WorkloadSpec): Promise<HostedWorkload>
-  target(): HostingTarget
-  /**
-   * Says how much memory the workload of a spec would take, which becomes its demand. The spec has no image yet. If this node cannot
-   * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node.
-   */
-  inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
-  /** Present if its workloads exist while they are off. The fleet then starts one only where its newest disks are. */
-  readonly disks?: DiskStore<HostedWorkload>
-  /** Present if the driver carries the frames of its workloads between nodes. The node calls it once, and closes the result. */
-  openNetwork?(site: GuestNetworkSite): GuestNetwork
-  /** Present if backups can hold its workloads. Today they take only machines. */
-  readonly archives?: ArchiveStore
-  /**
-   * Returns the workloads that have outlived an earlier process of this node, untouched. The node then calls `resume` on those that
-   * it still owns, which also cancels what is left of a migration. It calls `release` on those that have moved, and `close` on the others.
-   */
-  recover?(): Promise<readonly HostedWorkload[]>
 }

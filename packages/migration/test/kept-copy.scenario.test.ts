@@ -17,7 +17,7 @@ import { MachineSite } from '../src/machines/machine-site.ts'
 import { readCopyRecord } from '../src/machines/primary/copy-record.ts'
 import type { ReplicatedDisks } from '../src/machines/primary/replicated-disks.ts'
 import { Qmp } from '../src/machines/qmp.ts'
-import { KeptCopy } from '../src/machines/replica/machine-copy.ts'
+import { MachineCopy } from '../src/machines/replica/machine-copy.ts'
 import type { Machine } from '../src/machines/running/machine.ts'
 import type { StateDisk } from '../src/replication/state-disk.ts'
 
@@ -32,7 +32,7 @@ async function openOwner(keys: object = {}) {
   const driver = createQemuDriver({ definitions: root, directory: join(root, 'owner') })
   const machine = (await driver.run({ id: 'vm', machine: 'vm', durable: {} })) as Machine
   const replica = machine.replica as ReplicatedDisks
-  const copies = new Map<string, KeptCopy>()
+  const copies = new Map<string, MachineCopy>()
   const socket = connect(join(root, 'user.sock')).on('error', () => undefined)
   onTestFinished(async () => {
     await machine.close()
@@ -42,12 +42,12 @@ async function openOwner(keys: object = {}) {
   await once(socket, 'connect')
   const qmp = new Qmp(socket, () => new Error('QEMU has ended'))
   await qmp.call('qmp_capabilities')
-  await replica.begin(1, (name, { disk, fromBytes }) => (copies.get(name) as KeptCopy).hashes(disk, fromBytes))
+  await replica.begin(1, (name, { disk, fromBytes }) => (copies.get(name) as MachineCopy).hashes(disk, fromBytes))
   replica.open()
   const filesOf = (name: string) => new MachineSite(root, join(root, name)).filesOf('vm')
-  const keeper = (name: string): KeptCopy => {
-    copies.set(name, copies.get(name) ?? new KeptCopy(new MachineSite(root, join(root, name)), 'vm'))
-    return copies.get(name) as KeptCopy
+  const keeper = (name: string): MachineCopy => {
+    copies.set(name, copies.get(name) ?? new MachineCopy(new MachineSite(root, join(root, name)), 'vm'))
+    return copies.get(name) as MachineCopy
   }
   /** Does to a disk what a guest's driver would, by a command of qemu-io. */
   const io = async (command: string, device = DISK): Promise<void> =>

@@ -22,7 +22,7 @@ export interface Part {
   readonly storedBytes: number
   /** The backup that has the whole file against which this one is a delta. */
   readonly base?: string | undefined
-  /** `qemu` for a machine, whose content is an archive. */
+  /** Absent for a program. The content of a machine (`qemu`) is an archive, and that of any other kind is its driver's. */
   readonly kind?: string | undefined
   /** For a machine: whether it was off, and the name by which a later backup asks for its changes. */
   readonly isOff?: boolean | undefined

@@ -188,6 +188,8 @@ function whyNotRestored(
       return 'what has that name now is no machine; delete that first, or restore a copy with --as'
     return whyNoHome(parts, part)
   }
+  if (part.kind !== undefined)
+    return `it is of the kind ${part.kind}; end it and restore it without --in-place, or restore a copy with --as`
   const isProgram = declared === undefined || (declared.isDurable && declared.spec.program !== undefined)
   if (!isProgram || (running.includes(name) && node.ownership.known(name)?.keepers === undefined))
     return 'what has that name now is no durable program; delete that first, or restore a copy with --as'

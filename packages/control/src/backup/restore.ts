@@ -18,6 +18,7 @@ import { digestOfStore, type LoneNode, lastingEntries, startLoneNode } from './s
 /** A workload of a backup that is verified, and can be started. */
 interface Ready extends Pick<CheckpointReport, 'options'> {
   readonly id: string
+  readonly kind: string
   readonly file: string
   readonly lengthBytes: number
   /** The nodes that are tried, in this order. */
@@ -197,7 +198,7 @@ async function requireEmpty({ node, store }: Parts, kv: Kv, id: string, signal: 
 async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string, specs: Kv): Promise<Ready> {
   const { node } = parts
   const file = await backup.file(part.name)
-  const { jurisdictions, options = {} } = part
+  const { jurisdictions, kind = 'wasm', options = {} } = part
   const labels = Object.entries(options.nodeLabels ?? {})
   const { incoming, learners } = node.group.status().members
   const stored = (await specs.range({ prefix: NODE_SPECS })).entries.map(({ value }) => parseJson(value))
@@ -205,7 +206,7 @@ async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string,
   if (part.kind === MACHINE) {
     const why = whyNotHome(parts, jurisdictions, rules.node(node.id)?.jurisdiction)
     if (why !== undefined) throw backupError(`${id} ${why}`)
-    return { id, file, lengthBytes: part.bytes, options, nodes: [], machine: { part, archives: await archivesOf(backup, part) } }
+    return { id, kind, file, lengthBytes: part.bytes, options, nodes: [], machine: { part, archives: await archivesOf(backup, part) } }
   }
   const fit: string[] = []
   for (const member of node.fleet.nodes().toSorted((one, other) => (other.free?.memoryBytes ?? 0) - (one.free?.memoryBytes ?? 0))) {
@@ -219,16 +220,16 @@ async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string,
     ...labels.map((label) => `has the label ${label.join('=')}`),
   ]
   if (fit.length === 0) throw backupError(`${id} needs a member that ${needs.join(' and ') || 'is alive'}, and there is none`)
-  return { id, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
+  return { id, kind, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
 }
 
 /** @param goesOn - Whether a machine of that name comes from an earlier attempt. @returns what the user has to know */
 async function start(parts: Parts, ready: Ready, signal: AbortSignal, goesOn: boolean): Promise<readonly string[]> {
   const { node } = parts
-  const { file, id, lengthBytes, machine, nodes, options } = ready
+  const { file, id, kind, lengthBytes, machine, nodes, options } = ready
   if (machine !== undefined)
     return restoreMachine(parts, { ...machine, id, isThere: goesOn && node.backups.machines.list().some((one) => one.id === id) }, signal)
-  const spec = { kind: 'wasm', isCheckpoint: true, image: { lengthBytes, path: file, stream: () => lendPieces(file) } }
+  const spec = { kind, isCheckpoint: true, image: { lengthBytes, path: file, stream: () => lendPieces(file) } }
   for (const on of nodes) {
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {
       if (on === nodes.at(-1) || !isDwcpError(error, 'ERR_CORE_NO_ROOM')) throw error
@@ -263,6 +264,10 @@ export async function drill(
     if (part.kind === MACHINE) {
       if (!(await drillMachine(control, backup, part, signal)))
         note = `the machines were verified but not restored, since ${control.node.id} has no QEMU`
+      continue
+    }
+    if (part.kind !== undefined) {
+      note ??= `the workloads of the kind ${part.kind} were verified but not restored, since a drill has no driver of yours`
       continue
     }
     const { memoryDigest, program } = await lone.node.backups

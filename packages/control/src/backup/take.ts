@@ -299,19 +299,21 @@ class Taking {
   async #copy(workload: string): Promise<void> {
     const { contents, node } = this.#control
     let part: Part | undefined
+    const { kind } = node.fleet.workloads().find(({ id }) => id === workload) ?? {}
     this.#options.onPart(workload)
     const isThere = await node.backups.copy(
       workload,
       async (bytes) => {
         let found = {}
         const written = await this.#draft.add(workloadPart(workload), bytes, async (passing) => {
+          if (kind !== undefined) return void (found = { kind, options: await node.backups.inspectOfKind?.(kind, passing) })
           const { memoryDigest, options, program } = await node.backups.inspect(passing)
           found = { memoryDigest, options, program }
         })
         part = { ...written, ...found, jurisdictions: contents.rules.jurisdictionsOf(workload) }
       },
       this.#options.signal,
-      { isForFile: this.#isFirstTry(workload) },
+      { isForFile: kind === undefined && this.#isFirstTry(workload) },
     )
     if (isThere && part !== undefined) this.parts.push(part)
     else this.leftOut.push(`the workload ${workload}, which has ended`)

@@ -1,13 +1,13 @@
 import { sleep, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, type Workload, type WorkloadTarget } from '@dwcp/interface'
+import { DwcpError, type Grant, type HostedWorkload, type HostingTarget } from '@dwcp/interface'
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import type { DurableParts } from './durable-parts.js'
 
-interface ArrivalParts<Arrived extends Workload> extends DurableParts {
-  readonly target: Omit<WorkloadTarget, 'start'> & { start(grant: Grant): Promise<Arrived> }
+interface ArrivalParts extends DurableParts {
+  readonly target: HostingTarget
   /** Whether this node, as a keeper, has waited long enough for the source. */
   readonly isOwnerOverdue: () => boolean
-  readonly run: (workload: Arrived, grant: Grant) => Promise<void>
+  readonly run: (workload: HostedWorkload, grant: Grant) => Promise<void>
   /** Called when the workload runs, or when this migration no longer touches its files. */
   readonly onOver: () => void
 }
@@ -18,7 +18,7 @@ const CHECK_MS = 100
  * Receives a durable workload from the owner of `source`. Meanwhile this node can neither take the workload over nor keep it for another
  * owner, so the migration is abandoned as soon as one of these may be needed.
  */
-export function durableArrival<Arrived extends Workload>(parts: ArrivalParts<Arrived>, source: Grant): DurableArrivalTarget {
+export function durableArrival(parts: ArrivalParts, source: Grant): DurableArrivalTarget {
   const { clock, group, isOwnerOverdue, onOver, run, self, target } = parts
   const { workload: id, owner: from } = source
   const over = new AbortController()

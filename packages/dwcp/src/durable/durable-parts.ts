@@ -1,6 +1,6 @@
 import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
 import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, Principal, WorkloadId } from '@dwcp/interface'
-import type { Journal, WasmDriverOptions } from '@dwcp/migration'
+import type { Journal } from '@dwcp/migration'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
@@ -13,7 +13,6 @@ export interface DurableParts {
   readonly self: NodeId
   readonly dataDirectory: string
   readonly journal: Journal
-  readonly wasm: WasmDriverOptions | undefined
   readonly ownership: OwnershipLedger & Pick<DurableOwnership, 'create'>
   readonly group:
     | { readonly group: Group; readonly ownership: GroupOwnership; readonly recovered: Promise<void>; readonly kv: Promise<Kv> }

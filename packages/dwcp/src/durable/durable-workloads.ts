@@ -1,107 +1,101 @@
-import { randomUUID } from 'node:crypto'
 import { availableParallelism } from 'node:os'
-import { join } from 'node:path'
-import { openWal } from '@dwcp/acp'
-import { Deferred, disposable, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, encodeEnding, type Grant, isDwcpError, type UpgradeReport, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
-import type { DurableArrivalTarget, WasmRunOptions } from '@dwcp/migration'
+import { Deferred, disposable, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, sleep, unlessAborted, unlessLate } from '@dwcp/base'
 import {
-  type CheckpointSummary,
   type DiskContent,
-  type DurableStore,
-  type DurableWorkload,
-  Keepers,
-  openDurableStore,
-  programDigest,
+  type DurableSettings,
+  DwcpError,
+  encodeEnding,
+  type Grant,
+  type HostedWorkload,
+  isDwcpError,
   type StoppedBy,
-  type StoredWorkload,
-} from '@dwcp/migration/durable'
-import { logUpgrade } from '../kinds/programs/calls/upgrade-reports.js'
-import { RollBack } from '../kinds/programs/durable/downgrade-repair.js'
-import { type FormerState, FormerStates } from '../kinds/programs/durable/former-states.js'
-import { Holds } from '../kinds/programs/durable/holds.js'
+  type StoredBytes,
+  type WorkloadId,
+  type WorkloadSpec,
+} from '@dwcp/interface'
+import type { DurableArrivalTarget } from '@dwcp/migration'
+import { Keepers } from '@dwcp/migration/durable'
+import { withKind } from '../fleet/room.js'
 import { RETRY_MS } from '../limits.js'
-import type { DurableOptions } from '../workloads/durable-types.js'
-import type { ForeignArrival } from '../workloads/handed-over.js'
 import { requireNotStopped } from '../workloads/stopped.js'
+import { withBackupHead, withoutBackupHead } from './backup-head.js'
+import { DowngradeRepair } from './downgrade-repair.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
 import { endOwned } from './end-owned.js'
 import { keeperOptions } from './keeper-options.js'
-import { keepingOf } from './keeping.js'
-import { KeptWorkloads } from './kept-workloads.js'
-import { LoadedWorkloads } from './loaded-workloads.js'
-import { needsIn, settingsFor } from './settings.js'
-import { storeCluster } from './stored-cluster.js'
+import { LoadedWorkloads, type Primary, waitsForKeeper } from './loaded-workloads.js'
+import { ReplicaStores } from './replica-stores.js'
+import { needsIn } from './settings.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
-interface Origin {
+/** What hand-overs between clusters and upgrades add to the life cycle. */
+export interface LifeCycleHooks {
+  /** Throws if a new workload may not have the name of this spec. */
+  requireName(spec: WorkloadSpec): Promise<void>
+  /** Whether a workload stays paused until somebody else starts it. */
+  isHeld(workload: HostedWorkload): boolean
+  /** Called when a workload may have moved or ended. */
+  review(id: WorkloadId): void
+}
+
+interface Run {
+  readonly kind: string
+  readonly grant: Grant
   /** What the disk had, if the workload was loaded from it. */
   readonly found?: DiskContent | undefined
-  /** A workload that is new or has migrated is never held. */
-  readonly mayBeHeld?: boolean
+  /** Lets the workload run. One that has arrived runs already. */
+  readonly start?: () => Promise<void>
 }
 
-/** Opens the store in `durable` of the data directory. Nothing runs before `start`. */
-export async function openDurable(parts: DurableParts): Promise<DurableWorkloads> {
-  const { dataDirectory, logger, rules, wasm } = parts
-  const directory = join(dataDirectory, 'durable')
-  const wal = await openWal(join(directory, 'wal'), { shortRecords: true })
-  const store = await openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal })
-  try {
-    await storeCluster(dataDirectory, parts.groupNames)
-    const workloads = new DurableWorkloads(parts, store)
-    await workloads.kept.open()
-    await workloads.repairRollBack()
-    await workloads.formerStates.open()
-    return workloads
-  } catch (error) {
-    await store.close()
-    throw error
-  }
-}
+/** How long a start that has failed waits until its name is free again. */
+const GIVE_UP_MS = 2_000
+
+const isPrimary = (workload: HostedWorkload): workload is Primary => workload.replica !== undefined
 
 /**
- * Keeps the durable workloads of a node in line with ownership: what the node owns runs, and files that nobody needs are deleted. In a
- * group, the keepers decide both. Without one, the journal does.
+ * The life cycle of the durable workloads of a node, whatever their kind. It keeps them in line with ownership: what the node owns runs, and
+ * copies that nobody needs are given up. In a group, the keepers decide both. Without one, the journal does.
  */
 export class DurableWorkloads implements AsyncDisposable {
+  readonly stores: ReplicaStores
   readonly loaded: LoadedWorkloads
-  readonly kept: KeptWorkloads
-  readonly holds: Holds
-  readonly formerStates: FormerStates
   /** After a restart, workloads are read a few at a time, and first those for which a client asks. */
   readonly loads: LoadQueue<WorkloadId> = new LoadQueue(availableParallelism())
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
-  readonly #store: DurableStore
+  readonly #hooks: LifeCycleHooks
   /** Absent in a group, whose records an older version cannot change. */
-  readonly #rollBack: RollBack | undefined
+  readonly #repair: DowngradeRepair | undefined
   readonly #marks: WorkloadMarks
-  /** Whatever loads a workload or changes its files takes a turn here. */
   readonly #queue = new KeyedSerialQueue<WorkloadId>()
   readonly #busy = new Map<WorkloadId, Promise<void>>()
   readonly #closing = new SharedAbort()
   #started: Promise<void> = Promise.resolve()
 
-  constructor(parts: DurableParts, store: DurableStore) {
+  constructor(parts: DurableParts, hooks: LifeCycleHooks) {
     this.#parts = parts
-    this.#store = store
-    this.#rollBack = parts.group ? undefined : new RollBack(parts)
+    this.#hooks = hooks
+    this.#repair = parts.group ? undefined : new DowngradeRepair(parts)
     this.#marks = new WorkloadMarks(parts)
-    this.holds = new Holds(parts, this.#closing.signal)
-    this.loaded = new LoadedWorkloads(parts, store, { isHeld: (id) => this.holds.has(id), replicaOf: (id) => this.kept.replica(id) })
-    const shared = { programs: store, failures: this.loaded.failures, closing: this.#closing.signal, inTurn: this.#inTurn.bind(this) }
-    this.kept = new KeptWorkloads(parts, { ...shared, keepers: () => this.keepers })
-    const loaded = (id: WorkloadId): DurableWorkload | undefined => this.loaded.get(id)
-    this.formerStates = new FormerStates({ ...parts, loaded, settled: (id) => (this.#busy.has(id) ? undefined : loaded(id)) })
+    this.stores = new ReplicaStores(parts)
+    this.loaded = new LoadedWorkloads(parts, {
+      stores: this.stores,
+      isHeld: (workload) => hooks.isHeld(workload),
+      later: (id, task) => this.#inBackground(id, this.inTurn(id, task)),
+      end: (id, reason) => this.end(id, reason),
+    })
+  }
+
+  get closing(): AbortSignal {
+    return this.#closing.signal
   }
 
   /** Takes back what an older version has given up on this directory. Call this before `start`. */
-  async repairRollBack(): Promise<void> {
-    for (const stored of this.#store.list()) {
-      const reason = await this.#rollBack?.repair(stored)
+  async repairDowngrade(): Promise<void> {
+    for (const stored of this.stores.list()) {
+      const reason = await this.#repair?.repair(stored)
       if (reason !== undefined) this.loaded.failures.set(stored.id, reason)
     }
   }
@@ -110,21 +104,17 @@ export class DurableWorkloads implements AsyncDisposable {
   start(): void {
     const { group, ownership, room } = this.#parts
     const owned = ownership.allKnown().flatMap((grant) => (this.#isOwn(grant) ? [grant.workload] : []))
-    for (const id of owned) room.restore(id, needsIn(this.stored(id)?.settings))
-    for (const id of new Set([...owned, ...this.#store.list().map((each) => each.id)])) this.review(id)
-    if (group !== undefined) this.#started = this.#startKeepers(group)
-    if (group !== undefined) void this.#marks.follow(() => this.loaded.all(), this.#closing.signal)
+    for (const id of owned) room.restore(id, needsIn(this.stores.get(id)?.settings))
+    for (const id of new Set([...owned, ...this.stores.list().map((each) => each.id)])) this.review(id)
+    if (group === undefined) return
+    this.#started = this.#startKeepers(group)
     this.#inBackground(undefined, this.#started)
-    void this.formerStates.run(this.#closing.signal)
+    void this.#marks.follow(() => this.loaded.all().map(({ replica }) => replica), this.closing)
   }
 
-  stored(id: WorkloadId): StoredWorkload | undefined {
-    return this.kept.store.list(id).find((each) => each.id === id)
-  }
-
-  /** The digest of a workload's module, if this node has a readable copy. */
+  /** The digest of a workload's code, if it has any and this node has a readable copy. */
   program(id: WorkloadId): string | undefined {
-    return (this.loaded.get(id) ?? this.stored(id))?.program
+    return (this.loaded.get(id)?.replica ?? this.stores.get(id))?.program
   }
 
   /** The grant of a durable workload that this node owns, whether it is loaded or not. */
@@ -141,81 +131,69 @@ export class DurableWorkloads implements AsyncDisposable {
   /** The mark that goes out with the answers of a workload. */
   markOf(id: WorkloadId): string | undefined {
     const workload = this.loaded.get(id)
-    return workload && this.#marks.markOf(workload)
+    return workload && this.#marks.markOf(workload.replica)
   }
 
   /** Takes the mark of a client's last answer. If the workload has gone on from before it, no request reaches it after this call. */
   showMark(id: WorkloadId, mark: string): void {
-    const workload = this.loaded.get(id)
-    if (workload === undefined) return this.#marks.remember(id, this.stored(id)?.content?.life, mark)
-    const error = this.#marks.show(workload, mark)
+    const replica = this.loaded.get(id)?.replica
+    if (replica === undefined) return this.#marks.remember(id, this.stores.get(id)?.content?.life, mark)
+    const error = this.#marks.show(replica, mark)
     if (error === undefined) return
     this.loaded.failures.set(id, error)
     this.#parts.logger.error({ workload: id, error }, 'the workload cannot go on from the disk of this node')
     const released = this.loaded.release(id)
     this.#inBackground(
       id,
-      this.#inTurn(id, async () => void (await Promise.all([this.#marks.keepFailed(workload), released]))),
+      this.inTurn(id, async () => void (await Promise.all([this.#marks.keepFailed(replica), released]))),
     )
   }
 
-  /** Starts a new workload. The name is taken first, since the new files would replace a keeper's copy of another workload. */
-  async begin(
-    options: WasmRunOptions | { readonly id: WorkloadId; readonly checkpoint: WorkloadImage },
-    durable: DurableOptions,
-    arrival?: ForeignArrival,
-  ): Promise<void> {
-    const { ownership, room } = this.#parts
-    const { id } = options
-    const settings = settingsFor(durable, room.needsOf(id))
+  /** Starts a workload that is new or off, and resolves when its copies are made. If that fails, its name is free again. */
+  async begin(kind: string, spec: WorkloadSpec, settings: DurableSettings): Promise<void> {
+    const { clock, ownership } = this.#parts
+    const { id } = spec
+    let givenUp: Promise<void> | undefined
     await this.#started
-    if (arrival === undefined && (await this.holds.read(id)) !== undefined)
-      throw new DwcpError('ERR_CORE_HANDED_OVER', `${id} is handed over between clusters; dwcp delete ${id} frees its name here`)
-    await this.#inTurn(id, async () => {
+    await this.#hooks.requireName(spec)
+    const start = async (): Promise<void> => {
       // The copy of an ended workload must not be taken for the state of this one.
-      if (this.stored(id) && (await ownership.current(id))?.ended !== undefined) await this.kept.store.remove(id)
-      let workload: DurableWorkload | undefined
+      if ((await this.stores.find(id)) && (await ownership.current(id))?.ended !== undefined) await this.stores.remove(id)
+      let creating: Promise<Grant> | undefined
+      const claim = (): Promise<Grant> => (creating ??= ownership.create(id, { durable: true }))
+      let workload: HostedWorkload | undefined
       try {
-        const created = await ownership.create(id, { durable: true })
-        await arrival?.hold()
-        const first = { id, settings, epoch: created.epoch, ...(arrival && { life: arrival.life }) }
-        workload = await ('checkpoint' in options
-          ? this.#store.restore(options.checkpoint.stream(), { ...first, path: options.checkpoint.path })
-          : this.#store.create({ ...options, ...first }))
-        await this.#run(workload, await this.#untilKnown(() => ownership.activate(created)), { mayBeHeld: arrival !== undefined })
+        const made = await this.stores
+          .of(kind)
+          .create(withoutBackupHead(kind, spec), { settings, claim: async () => (await claim()).epoch })
+        workload = made
+        const created = await claim()
+        // An active workload of which no node has a copy could be neither resumed nor given up, so this comes second.
+        const grant = await this.#untilKnown(() => ownership.activate(created))
+        await this.#run(made, { kind, grant, start: () => made.start(grant) })
       } catch (error) {
         await workload?.close()
-        // This is not awaited, since it may take long to reach a group.
-        if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH'))
-          this.#inBackground(
-            id,
-            this.#inTurn(id, () => this.#giveUp(id, messageOf(error))),
-          )
+        if (creating !== undefined && !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) {
+          const { epoch } = (await creating.catch(() => undefined)) ?? {}
+          // It takes the next turn, so that the keepers do not resume the workload in between.
+          givenUp = this.inTurn(id, () => this.#giveUp(id, messageOf(error), epoch))
+          this.#inBackground(id, givenUp)
+        }
         this.review(id)
         throw error
       }
-    })
+    }
+    await this.inTurn(id, start).finally(() => givenUp && unlessLate(clock, GIVE_UP_MS, givenUp))
     await this.keepers?.copied(id)
-  }
-
-  /** Starts a machine that is durable. */
-  beginKept(...start: Parameters<KeptWorkloads['begin']>): Promise<void> {
-    return this.#started.then(() => this.kept.begin(...start))
-  }
-
-  /** Restores a checkpoint without an owner and without running it. The turn keeps the keepers from deleting its files meanwhile. */
-  rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointSummary> {
-    const id = randomUUID()
-    return this.#inTurn(id, () => this.#store.rehearse(checkpoint, id))
   }
 
   /** Call this when a migration is over, whatever its result. */
   review(id: WorkloadId): void {
-    this.formerStates.review(id, this.#closing.signal)
-    if (this.#parts.group === undefined && (this.stored(id) || this.owned(id)))
+    this.#hooks.review(id)
+    if (this.#parts.group === undefined && (this.stores.get(id) || this.owned(id)))
       this.#inBackground(
         id,
-        this.#untilKnown(() => this.#inTurn(id, () => this.#followJournal(id))),
+        this.#untilKnown(() => this.inTurn(id, () => this.#followJournal(id))),
       )
   }
 
@@ -223,92 +201,66 @@ export class DurableWorkloads implements AsyncDisposable {
   async target(source: Grant, kind: string): Promise<DurableArrivalTarget> {
     const { workload: id } = source
     await this.#started
-    const turn = new Deferred()
+    const turn = new Deferred<DurableArrivalTarget>()
     const over = new Deferred()
-    this.#inTurn(id, async () => {
-      await this.#rollBack?.beforeArrival(id)
-      turn.resolve()
+    const run = (workload: HostedWorkload, grant: Grant): Promise<void> =>
+      this.#run(workload, { kind, grant }).catch((error: unknown) => workload.release(grant).then(() => Promise.reject(error)))
+    const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false
+    this.inTurn(id, async () => {
+      await this.#repair?.beforeArrival(id)
+      const target = await this.stores.of(kind).target(id)
+      turn.resolve(durableArrival({ ...this.#parts, target, isOwnerOverdue, run, onOver: () => over.resolve() }, source))
       await over.promise
     }).then(
       () => this.review(id),
       (error: unknown) => turn.reject(error),
     )
-    await turn.promise
-    if (keepingOf(this.#parts.kinds.find(kind))) return this.kept.target(source, kind, () => over.resolve())
-    const target = this.#store.target({ isKeeper: this.#parts.group?.ownership.known(id)?.keepers?.includes(this.#parts.self) === true })
-    const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false
-    return durableArrival(
-      { ...this.#parts, target, isOwnerOverdue, run: (workload, grant) => this.#run(workload, grant), onOver: () => over.resolve() },
-      source,
-    )
+    return turn.promise
   }
 
-  /** Lets a workload go on after a trap or from an old copy, or tries again to read it from the disk. */
+  /** Lets a workload go on after a trap or from an old copy, or tries again to load it. */
   async revive(id: WorkloadId): Promise<void> {
+    const { failures } = this.loaded
     requireNotStopped(this.loaded.get(id))
-    if (this.kept.has(id)) return this.keepers?.retry(id)
-    if (isOldCopy(this.loaded.failures.get(id))) {
-      await this.#inTurn(id, () => this.#marks.accept(id, this.#closing.signal))
-      await this.keepers?.retry(id)
-      if (this.keepers !== undefined) return void this.loaded.require(id)
-    }
-    return this.#inTurn(id, async () => {
-      await this.#rollBack?.forget(id)
-      if (this.#parts.group === undefined && this.loaded.failures.delete(id)) await this.#followJournal(id)
-      else await this.loaded.require(id).revive()
-      this.loaded.require(id)
-    })
+    if (isOldCopy(failures.get(id))) await this.inTurn(id, () => this.#marks.accept(id, this.closing))
+    if (this.keepers !== undefined && failures.has(id) && !waitsForKeeper(failures.get(id))) await this.keepers.retry(id)
+    else
+      await this.inTurn(id, async () => {
+        await this.#repair?.forget(id)
+        if (this.#parts.group === undefined && failures.delete(id)) await this.#followJournal(id)
+        else await this.loaded.require(id).revive?.()
+      })
+    this.loaded.require(id)
   }
 
-  /** Does nothing if the program is declared and runs already. That is decided in the turn, since the same order may be under way. */
-  upgrade(
-    id: WorkloadId,
-    module: Uint8Array,
-    isDeclared: boolean,
-  ): Promise<{ report?: UpgradeReport | undefined; note?: string | undefined }> {
-    const { logger, rules, table } = this.#parts
-    return this.#inTurn(id, async () => {
-      const workload = this.loaded.require(id)
-      const program = programDigest(module)
-      if (isDeclared && workload.program === program) return {}
-      requireNotStopped(workload)
-      const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
-      const report = await this.formerStates.upgrade(this.loaded.require(id), module, rules.declaredOf(id)?.healthMethod)
-      table.changed(id)
-      logUpgrade(logger, id, report)
-      return { report, note }
-    })
-  }
-
-  /** Stops or starts a program. `decide` is asked in the turn, since another order may be under way. */
+  /** Stops a workload in place, or lets it go on. `decide` is asked in the turn, since another order may be under way. */
   setStopped(id: WorkloadId, decide: (now: StoppedBy | undefined) => StoppedBy | undefined): Promise<void> {
-    return this.#inTurn(id, () => this.loaded.setStopped(id, decide(this.loaded.require(id).stoppedBy)))
-  }
-
-  /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */
-  formerState(id: WorkloadId): FormerState & { readonly path: string } {
-    return this.formerStates.require(this.loaded.require(id))
-  }
-
-  async revert(id: WorkloadId): Promise<void> {
-    const { logger, rules, table } = this.#parts
-    await this.#inTurn(id, async () => {
-      requireNotStopped(this.loaded.get(id))
-      const state = this.formerState(id)
-      await rules.haltUpgrades(id, `${id} was reverted to its state from before this program`)
-      await this.formerStates.revert(this.loaded.require(id), state)
-      logger.warn(
-        { workload: id, to: new Date(state.savedMs).toISOString() },
-        'the workload was reverted to its state from before an upgrade',
-      )
+    const { logger, table } = this.#parts
+    return this.inTurn(id, async () => {
+      const workload = this.loaded.require(id)
+      const former = workload.stoppedBy
+      if (workload.setStopped === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of ${id} cannot stop it in place`)
+      const stoppedBy = decide(former)
+      await workload.setStopped(stoppedBy).finally(() => table.changed(id))
+      if (former !== stoppedBy) logger.info({ workload: id, stoppedBy }, `the workload was ${stoppedBy ? 'stopped' : 'started'}`)
     })
-    table.changed(id)
   }
 
-  /** Ends a workload, and then deletes its files. @param only - Another workload of that name is left alone. */
-  end(id: WorkloadId, reason: string, only?: DurableWorkload): Promise<void> {
+  /** Gives the state of a workload to `sink`, for a backup. @returns false if it has finished */
+  async copy(id: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<boolean> {
+    const { settings } = this.loaded.require(id).replica
+    const kind = this.loaded.kindOf(id) ?? ''
+    const store = this.stores.of(kind)
+    if (store.copy === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of ${id} takes no checkpoints for backups`)
+    if (this.#parts.table.status(id).state === 'ended') return false
+    await store.copy(id, (bytes) => sink(withBackupHead(kind, settings, bytes)), signal)
+    return true
+  }
+
+  /** Ends a workload, and then gives up its copy. @param only - Another workload of that name is left alone. */
+  end(id: WorkloadId, reason: string, only?: HostedWorkload): Promise<void> {
     const { ownership } = this.#parts
-    return this.#inTurn(id, async () => {
+    return this.inTurn(id, async () => {
       const grant = this.owned(id)
       if (grant === undefined || (only !== undefined && only !== this.loaded.get(id)))
         throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${id} has just moved or ended`, { details: { workload: id } })
@@ -316,102 +268,124 @@ export class DurableWorkloads implements AsyncDisposable {
       using _ending = disposable(() => void this.loaded.ending.delete(id))
       await this.loaded.release(id)
       await this.#untilKnown(() => endOwned(ownership, grant, reason))
-      this.loaded.failures.delete(id)
-      await this.kept.store.remove(id)
-      await this.formerStates.forget(id)
-      await this.#rollBack?.forget(id)
-      await this.#marks.forget(id, this.#closing.signal)
+      await this.#remove(id)
+      await this.#repair?.forget(id)
     }).finally(() => this.review(id))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
-    this.formerStates[Symbol.dispose]()
     // A turn may wait for a workload whose answers are held back, so the workloads are closed first.
-    const loaded = this.loaded.all()
+    const replicas = this.loaded.all().map(({ replica }) => replica)
     await this.loaded.close()
-    await this.#marks.storeLast(loaded)
+    await this.#marks.storeLast(replicas)
     await this.#queue.idle()
+    // A turn may have started another one.
+    await this.loaded.close()
     await this.keepers?.close()
-    await this.kept[Symbol.asyncDispose]()
-    await this.#store.close()
+    await this.stores[Symbol.asyncDispose]()
   }
 
   async #startKeepers(group: NonNullable<DurableParts['group']>): Promise<void> {
-    const { signal } = this.#closing
-    await unlessAborted(signal, group.recovered)
-    await this.#parts.rules.refresh('', signal)
-    signal.throwIfAborted()
-    this.kept.follow()
+    const { closing, stores } = this
+    await unlessAborted(closing, group.recovered)
+    await this.#parts.rules.refresh('', closing)
+    closing.throwIfAborted()
+    this.loaded.follow()
+    void stores.inspect(closing)
     this.keepers = new Keepers({
       ...keeperOptions(this.#parts, group, this.loaded),
-      store: this.kept.store,
-      isHere: (id) => signal.aborted || this.#busy.has(id) || (this.loaded.get(id) ?? this.kept.replica(id)) !== undefined,
-      resume: (grant) =>
-        this.#inTurn(grant.workload, () => (this.kept.has(grant.workload) ? this.kept.resume(grant) : this.#recover(grant))),
+      store: {
+        list: (only) => stores.list(only),
+        find: (id) => stores.find(id),
+        disk: (id) => stores.disk(id),
+        remove: (id) => this.#remove(id),
+      },
+      isHere: (id) => closing.aborted || this.#busy.has(id) || this.loaded.get(id) !== undefined,
+      resume: (grant) => this.inTurn(grant.workload, () => this.#resume(grant)),
     })
   }
 
   /** @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` while the workload is offered to a node that does not answer. */
   async #followJournal(id: WorkloadId): Promise<void> {
     const { ownership } = this.#parts
-    if (this.owned(id) ? this.loaded.get(id) : !this.stored(id)) return
-    const grant = await unlessAborted(this.#closing.signal, ownership.current(id))
+    if (this.owned(id) ? this.loaded.get(id) : !this.stores.get(id)) return
+    const grant = await unlessAborted(this.closing, ownership.current(id))
     if (!this.#isOwn(grant)) {
       await this.loaded.release(id)
-      await this.#store.remove(id)
-    } else if (grant.epoch === 1 && !grant.active && !this.stored(id)) await this.#giveUp(id, 'its process ended')
-    else if (!this.loaded.failures.has(id)) await this.#recover(grant.active ? grant : await ownership.activate(grant))
+      await this.#remove(id)
+    } else if (grant.epoch === 1 && !grant.active && !this.stores.get(id)) await this.#giveUp(id, 'its process ended')
+    else if (!this.loaded.failures.has(id)) await this.#resume(grant.active ? grant : await ownership.activate(grant))
   }
 
-  async #recover(grant: Grant): Promise<void> {
+  /** Goes on with the workload that has outlived an earlier process, or else from this node's copy. */
+  async #resume(grant: Grant): Promise<void> {
+    const { kinds, onChange, room, table } = this.#parts
     const { workload: id, epoch } = grant
-    this.#parts.onChange(id)
+    const survivor = table.find(id)
+    let workload = survivor
+    onChange(id)
     try {
-      const found = (await this.#store.find(id))?.content
-      await this.#marks.check(id, found, this.#closing.signal)
-      const workload = await this.loads.run(id, () => this.#store.recover(id, epoch), this.#closing.signal)
-      await this.#run(workload, grant, { found, mayBeHeld: true })
+      const stored = await this.stores.find(id)
+      // Without a copy, the store of the kind that this node expects says what is missing.
+      const kind = this.stores.kindOf(id) ?? kinds.require(room.needsOf(id).kind).kind
+      if (survivor !== undefined) return await this.#run(survivor, { kind, grant, start: () => survivor.resume() })
+      await this.#marks.check(id, stored?.content, this.closing)
+      room.restore(id, withKind(needsIn(stored?.settings), kind))
+      const booted = await this.loads.run(id, () => this.stores.of(kind).boot(id, epoch), this.closing)
+      workload = booted
+      await this.#run(booted, { kind, grant, found: stored?.content, start: () => booted.start(grant) })
     } catch (error) {
-      this.#closing.signal.throwIfAborted()
+      if (workload?.detach === undefined) await workload?.release(grant)
+      else await (this.closing.aborted ? workload.detach() : workload.close())
+      this.closing.throwIfAborted()
       this.loaded.failures.set(id, error)
       throw error
     }
   }
 
-  async #run(workload: DurableWorkload, grant: Grant, { found, mayBeHeld }: Origin = {}): Promise<void> {
-    try {
-      const held = mayBeHeld ? await this.holds.stopIfHeld(workload) : undefined
-      this.#closing.signal.throwIfAborted()
-      const oldCopy = this.#marks.begin(workload, grant, found)
-      if (oldCopy !== undefined) {
-        await this.#marks.keepFailed(workload)
-        throw oldCopy
-      }
-      this.keepers?.lead(workload, grant)
-      this.loaded.add(workload, grant)
-      if (held === undefined) await workload.start(grant)
-      else this.holds.keep(workload, held)
-    } catch (error) {
-      await Promise.all([this.loaded.release(workload.id), workload.release(grant)])
-      throw error
+  /** Each durable workload begins to run here, however it has come. Its gate opens last, when its keepers are required. */
+  async #run(workload: HostedWorkload, { found, grant, kind, start }: Run): Promise<void> {
+    if (!isPrimary(workload)) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${workload.id} cannot have keepers on this node`)
+    const { replica } = workload
+    await this.stores.of(kind).own?.(workload, grant.epoch)
+    this.closing.throwIfAborted()
+    if (!this.#hooks.isHeld(workload)) await start?.()
+    const oldCopy = this.#marks.begin(replica, grant, found)
+    if (oldCopy !== undefined) {
+      await this.#marks.keepFailed(replica)
+      throw oldCopy
     }
+    this.keepers?.lead(replica, grant)
+    this.loaded.add(workload, grant, kind)
+    replica.open()
+    this.loaded.releaseIfLost(workload.id)
   }
 
-  /** Frees the name of a workload that was created and has never run. */
-  #giveUp(id: WorkloadId, why: string): Promise<void> {
+  /** Frees the name of a workload that has never answered. @param epoch - That of its start, if this process has made that. */
+  #giveUp(id: WorkloadId, why: string, epoch?: number): Promise<void> {
     const { ownership } = this.#parts
     return this.#untilKnown(async () => {
       const grant = await ownership.current(id)
-      if (this.#isOwn(grant) && !grant.active && !this.stored(id)) await ownership.end(grant, encodeEnding('not-started', why))
+      if (this.#isOwn(grant) && (grant.epoch === epoch || (!grant.active && !this.stores.get(id))))
+        await ownership.end(grant, encodeEnding('not-started', why))
     })
+  }
+
+  /** Gives up this node's copy, and all that is noted about a workload that has ended here. */
+  async #remove(id: WorkloadId): Promise<void> {
+    const { ended, owner } = this.#parts.ownership.known(id) ?? {}
+    if (ended !== undefined) this.loaded.failures.delete(id)
+    await this.stores.remove(id)
+    if (ended !== undefined && owner === this.#parts.self) await this.#marks.forget(id, this.closing)
   }
 
   #isOwn(grant: Grant | undefined): grant is Grant {
     return grant?.owner === this.#parts.self && grant.ended === undefined && grant.keepers !== undefined
   }
 
-  #inTurn<T>(id: WorkloadId, task: () => Promise<T>): Promise<T> {
+  /** Whatever loads a workload or changes its files takes a turn. */
+  inTurn<T>(id: WorkloadId, task: () => Promise<T>): Promise<T> {
     const done = this.#queue.run(id, () => {
       this.#closing.signal.throwIfAborted()
       return task()

@@ -1,10 +1,12 @@
 import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import type { DurableStats, DurableStore, DurableWorkload, Replica, StoppedBy } from '@dwcp/migration/durable'
+import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
+import { withKind } from '../fleet/room.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
+import { reasonFor } from '../workloads/end-reason.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableParts } from './durable-parts.js'
+import type { ReplicaStores } from './replica-stores.js'
 import { needsIn } from './settings.js'
 import { isOldCopy } from './workload-marks.js'
 
@@ -13,92 +15,129 @@ const WAITS_FOR = {
   group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
 } as const
 
-interface Neighbours {
-  readonly isHeld: (id: WorkloadId) => boolean
-  readonly replicaOf: (id: WorkloadId) => Replica | undefined
+/** A durable workload on its owner. */
+export type Primary = HostedWorkload & { readonly replica: PrimaryReplica }
+
+interface Entry {
+  readonly workload: Primary
+  readonly grant: Grant
+  readonly kind: string
 }
 
-/** The durable workloads that are in this node's memory, and why others that it owns are not. */
+/** What the loaded workloads need of their life cycle. */
+interface LifeCycle {
+  readonly stores: ReplicaStores
+  isHeld(workload: HostedWorkload): boolean
+  /** Runs a task in the workload's turn, and logs its failure. */
+  later(id: WorkloadId, task: () => Promise<void>): void
+  end(id: WorkloadId, reason: string): Promise<void>
+}
+
+/** Whether a workload has failed only because another keeper may have a newer copy. It then goes on by itself. */
+export const waitsForKeeper = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
+
+const outlivesNode = (workload: HostedWorkload): boolean => workload.detach !== undefined
+
+/**
+ * The durable workloads that run on this node, and why others that it owns do not. One that outlives its node is there before and after
+ * this object, so the node's table lists it, records its end and detaches it. The others are hosted here.
+ */
 export class LoadedWorkloads {
   /** The errors that keep workloads from being loaded. A trap is none of them, since a trapped workload stays loaded. */
   readonly failures: Map<WorkloadId, unknown> = new Map()
   /** The workloads that were released to be ended, until their end is recorded. */
   readonly ending: Set<WorkloadId> = new Set()
   readonly #parts: DurableParts
-  readonly #store: DurableStore
-  readonly #isHeld: (id: WorkloadId) => boolean
-  readonly #replicaOf: (id: WorkloadId) => Replica | undefined
-  readonly #workloads = new Map<WorkloadId, { readonly workload: DurableWorkload; readonly grant: Grant }>()
-  readonly #watch: Disposable | undefined
+  readonly #life: LifeCycle
+  readonly #entries = new Map<WorkloadId, Entry>()
+  #watch: Disposable | undefined
 
-  constructor(parts: DurableParts, store: DurableStore, { isHeld, replicaOf }: Neighbours) {
-    this.#replicaOf = replicaOf
-    this.#isHeld = isHeld
+  constructor(parts: DurableParts, life: LifeCycle) {
     this.#parts = parts
-    this.#store = store
-    this.#watch = parts.group?.ownership.watchDurable((id) => this.releaseIfLost(id))
+    this.#life = life
   }
 
-  get(id: WorkloadId): DurableWorkload | undefined {
-    return this.#workloads.get(id)?.workload
+  /** Call this when the group has answered. From then on, a workload that belongs to another node is stopped. */
+  follow(): void {
+    this.#watch = this.#parts.group?.ownership.watchDurable((id) => this.releaseIfLost(id))
+    for (const id of this.#parts.table.names()) this.releaseIfLost(id)
   }
 
-  all(): readonly DurableWorkload[] {
-    return [...this.#workloads.values()].map(({ workload }) => workload)
+  get(id: WorkloadId): Primary | undefined {
+    return this.#entries.get(id)?.workload
+  }
+
+  kindOf(id: WorkloadId): string | undefined {
+    return this.#entries.get(id)?.kind ?? this.#life.stores.kindOf(id)
+  }
+
+  all(): readonly Primary[] {
+    return [...this.#entries.values()].map(({ workload }) => workload)
+  }
+
+  /** The workload, unless the node's table lists it by itself. */
+  hosted(id: WorkloadId): Primary | undefined {
+    const workload = this.get(id)
+    return workload && !outlivesNode(workload) ? workload : undefined
+  }
+
+  allHosted(): readonly Primary[] {
+    return this.all().filter((workload) => !outlivesNode(workload))
   }
 
   /** @throws why the workload is not loaded */
-  require(id: WorkloadId): DurableWorkload {
+  require(id: WorkloadId): Primary {
     const workload = this.get(id)
     if (workload !== undefined) return workload
-    if (this.#replicaOf(id) !== undefined)
-      throw new DwcpError('ERR_CORE_UNSUPPORTED', `this is for programs, and ${id} is a machine`, { details: { workload: id } })
     throw this.failures.get(id) ?? new DwcpError('ERR_WORKLOAD_STATE', `${id} is recovering; try again when it runs`, { retryable: true })
   }
 
-  /** Stops a program, or starts it. Call this in its turn. */
-  async setStopped(id: WorkloadId, stoppedBy: StoppedBy | undefined): Promise<void> {
-    const { logger, table } = this.#parts
-    const workload = this.require(id)
-    const former = workload.stoppedBy
-    await workload.setStopped?.(stoppedBy).finally(() => table.changed(id))
-    if (former !== stoppedBy) logger.info({ workload: id, stoppedBy }, `the program was ${stoppedBy ? 'stopped' : 'started'}`)
-  }
-
-  /** Lets requests reach a workload. */
-  add(workload: DurableWorkload, grant: Grant): void {
+  /** Lets requests and orders reach a workload. */
+  add(workload: Primary, grant: Grant, kind: string): void {
     const { onChange, room, table } = this.#parts
-    const { id } = workload
+    const { id, replica } = workload
     this.failures.delete(id)
-    this.#workloads.set(id, { workload, grant })
-    room.restore(id, needsIn(workload.settings))
-    table.addDurable(workload)
-    workload.onChange(() => onChange(id))
+    this.#entries.set(id, { workload, grant, kind })
+    room.restore(id, withKind(needsIn(replica.settings), kind))
+    if (!outlivesNode(workload)) table.addDurable(workload)
+    else if (table.find(id) !== workload) table.add(workload, grant)
+    else onChange(id)
+    replica.onChange?.(() => onChange(id))
     void workload.finished.then((end) => {
       if (end.kind === 'finished' || this.get(id) !== workload) return
+      const isHosted = !outlivesNode(workload)
       if (end.kind === 'failed') this.failures.set(id, isDwcpError(end.error.cause) ? end.error.cause : end.error)
-      if (end.kind === 'closed')
+      if (end.kind === 'closed' && isHosted)
         this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it goes on at the next start of its node`))
+      if (end.kind === 'exited' && isHosted) this.#life.end(id, reasonFor(end)).catch((error: unknown) => this.#report(id, error))
       this.#remove(id)
     })
-    this.releaseIfLost(id)
   }
 
-  /** Stops a workload without a checkpoint. Its files stay. */
+  /** Stops a workload without a checkpoint. Its copy stays. */
   async release(id: WorkloadId): Promise<void> {
-    const loaded = this.#workloads.get(id)
-    if (loaded === undefined) return
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return
     this.#remove(id)
-    await loaded.workload.release(loaded.grant)
+    await entry.workload.release(entry.grant)
   }
 
-  /** Stops a workload that has another owner now, or has ended. No request reaches it after this call. */
+  /** Stops a workload that has another owner now, or has ended. No request reaches a hosted one after this call. */
   releaseIfLost(id: WorkloadId): void {
-    const { logger, ownership } = this.#parts
-    const held = this.#workloads.get(id)?.grant
+    const { ownership, self, table } = this.#parts
     const now = ownership.known(id)
-    if (held && now && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined)))
-      this.release(id).catch((error: unknown) => logger.error({ workload: id, error }, 'a workload that has left could not be freed'))
+    if (now?.ended === undefined && now?.owner !== self) this.failures.delete(id)
+    const { grant: held, workload = this.#watch && table.find(id) } = this.#entries.get(id) ?? {}
+    if (workload?.replica === undefined) return
+    // One that has outlived an earlier process has no grant yet. It stays while the workload is active on this node.
+    const isLost =
+      held === undefined
+        ? !(now?.owner === self && now.active && now.ended === undefined && now.keepers !== undefined)
+        : now !== undefined && (now.epoch > held.epoch || (now.epoch === held.epoch && now.ended !== undefined))
+    if (!isLost) return
+    // The turn keeps an arrival away from files that a process still has open. A hosted workload may hold that turn itself, at its gate.
+    if (!outlivesNode(workload)) this.release(id).catch((error: unknown) => this.#report(id, error))
+    else this.#life.later(id, () => (now === undefined || now.ended !== undefined ? workload.close() : workload.release(now)))
   }
 
   /** Describes a durable workload that this node owns. */
@@ -107,12 +146,12 @@ export class LoadedWorkloads {
     keepers = [],
     waitsFor,
   }: Grant & { readonly waitsFor?: keyof typeof WAITS_FOR }): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
-    const workload = this.get(id) ?? this.#replicaOf(id)
-    const stats: Partial<DurableStats> | undefined = workload?.durableStats()
+    const workload = this.get(id)
+    const stats = workload?.replica.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
-    const { settings } = workload ?? this.#store.list(id).find((each) => each.id === id) ?? {}
+    const { settings } = workload?.replica ?? this.#life.stores.get(id) ?? {}
     const wanted = 1 + (this.#parts.rules.declaredOf(id)?.replicas ?? settings?.replicas ?? 0)
-    const stoppedBy = this.get(id)?.stoppedBy
+    const stoppedBy = workload?.stoppedBy
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
       if (stats.state === 'disk full') return 'held up'
@@ -130,9 +169,10 @@ export class LoadedWorkloads {
       ...withoutUndefined({ lastTrap: stats?.lastTrap, isAsleep: stats?.isAsleep || undefined, stoppedBy }),
     }
     if (this.ending.has(id)) return { durable, reason: 'it is being ended' }
-    if (workload && this.#isHeld(id)) return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
+    if (workload && this.#life.isHeld(workload))
+      return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
-    const waits = this.#parts.group !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
+    const waits = this.#parts.group !== undefined && waitsForKeeper(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,
       ...withoutUndefined({ reason: error === undefined ? undefined : messageOf(error) }),
@@ -144,7 +184,7 @@ export class LoadedWorkloads {
     const { table } = this.#parts
     const unsaved = this.all().flatMap((workload) => {
       const { id } = workload
-      const { checkpointError, state } = workload.durableStats()
+      const { checkpointError, state } = workload.replica.durableStats()
       if (checkpointError === undefined || state === 'disk full') return []
       return [
         { kind: 'workload', workload: id, message: `${id} cannot write a checkpoint, so its log grows: ${messageOf(checkpointError)}` },
@@ -153,23 +193,27 @@ export class LoadedWorkloads {
     const down = [...this.failures]
       .filter(([id]) => table.isDurable(id) && table.find(id) === undefined && !this.ending.has(id))
       .map(([id, error]) => ({ kind: 'workload', workload: id, message: `${id} is down: ${messageOf(error)}` }))
-    return [...down, ...unsaved]
+    return [...down, ...unsaved, ...this.#life.stores.problems]
   }
 
-  /** Stops all workloads with a last checkpoint. If one cannot be written, the next start replays the log. */
+  /** Stops the hosted workloads with a last checkpoint. If one cannot be written, the next start replays the log. */
   async close(): Promise<void> {
     this.#watch?.[Symbol.dispose]()
-    const closing = [...this.#workloads].map(async ([id, { workload }]) => {
-      this.#remove(id)
+    const closing = this.allHosted().map(async (workload) => {
+      this.#remove(workload.id)
       await workload
         .close()
-        .catch((error: unknown) => this.#parts.logger.warn({ workload: id, error }, 'the last checkpoint could not be written'))
+        .catch((error: unknown) => this.#parts.logger.warn({ workload: workload.id, error }, 'the last checkpoint could not be written'))
     })
     await Promise.all(closing)
   }
 
   #remove(id: WorkloadId): void {
-    this.#workloads.delete(id)
+    this.#entries.delete(id)
     this.#parts.table.changed(id)
+  }
+
+  #report(workload: WorkloadId, error: unknown): void {
+    this.#parts.logger.error({ workload, error }, 'a workload that has left could not be freed')
   }
 }

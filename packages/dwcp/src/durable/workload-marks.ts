@@ -1,8 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { Kv } from '@dwcp/acp'
 import { LinkedAbort, sleepUntilAborted } from '@dwcp/base'
-import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
-import type { DiskContent, DurableWorkload } from '@dwcp/migration/durable'
+import { type DiskContent, DwcpError, type Grant, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
 import { asAdministrator, membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
@@ -35,7 +34,7 @@ const LAST_STORE_MS = 1_000
 export class WorkloadMarks {
   readonly #parts: DurableParts
   readonly #notes: WorkloadNotes
-  readonly #runs = new WeakMap<DurableWorkload, Run>()
+  readonly #runs = new WeakMap<PrimaryReplica, Run>()
   /** The highest marks that clients have shown for workloads that were not loaded. */
   readonly #shown = new Map<WorkloadId, Mark & { readonly life: string }>()
   /** The operator has accepted the loss. Clients may still show marks from before. */
@@ -55,8 +54,10 @@ export class WorkloadMarks {
     const [life, epoch, index] = Buffer.from(entry?.value ?? [])
       .toString()
       .split(' ')
-    // Epochs also grow from one workload to the next with the same name.
-    if (life === content.life ? Number(index) > end.index : Number(epoch) > end.term) throw oldCopy(id, 'the group')
+    const isBehind = Number(index) > end.index
+    // Epochs also grow from one workload to the next with the same name. Without a life, the index begins anew in each.
+    const isOfEarlierEpoch = Number(epoch) > end.term || (life === content.life && Number(epoch) === end.term && isBehind)
+    if (life === content.life && life !== '' ? isBehind : isOfEarlierEpoch) throw oldCopy(id, 'the group')
   }
 
   /**
@@ -65,7 +66,7 @@ export class WorkloadMarks {
    * @param found - What the disk had, if the workload was loaded from it.
    * @returns the error if a client has shown meanwhile that it is an old copy
    */
-  begin(workload: DurableWorkload, { epoch }: Grant, found: DiskContent | undefined): DwcpError | undefined {
+  begin(workload: PrimaryReplica, { epoch }: Grant, found: DiskContent | undefined): DwcpError | undefined {
     const { id } = workload
     const foundIndex = (this.#accepted.has(id) ? undefined : found?.ends.at(-1)?.index) ?? Number.POSITIVE_INFINITY
     const shown = this.#shown.get(id)
@@ -75,16 +76,16 @@ export class WorkloadMarks {
   }
 
   /** The mark that goes out with answers. It is signed with the workload's life, which no client knows, so none can make one up. */
-  markOf(workload: DurableWorkload): string | undefined {
+  markOf(workload: PrimaryReplica): string | undefined {
     const run = this.#runs.get(workload)
     const position = workload.position
-    if (run === undefined || position === undefined || position.index < 0) return undefined
+    if (run === undefined || position === undefined || position.life === '' || position.index < 0) return undefined
     const text = `${run.name} ${run.epoch} ${position.index}`
     return `${text} ${signatureOf(position.life, text)}`
   }
 
   /** Takes the mark of a client for a loaded workload. @returns the error if that is an old copy */
-  show(workload: DurableWorkload, text: string): DwcpError | undefined {
+  show(workload: PrimaryReplica, text: string): DwcpError | undefined {
     const run = this.#runs.get(workload)
     const mark = run === undefined || text.startsWith(run.name) ? undefined : readMark(workload.position?.life, text)
     return mark && this.#judge(workload, mark)
@@ -99,7 +100,7 @@ export class WorkloadMarks {
   }
 
   /** Notes on the disk what a client has shown, since that client may be gone after the next start. */
-  async keepFailed({ id, position }: DurableWorkload): Promise<void> {
+  async keepFailed({ id, position }: PrimaryReplica): Promise<void> {
     await this.#notes.write(id, position?.life ?? '')
   }
 
@@ -122,7 +123,7 @@ export class WorkloadMarks {
   }
 
   /** Stores the marks of the loaded workloads in the group from time to time, until `signal` aborts. */
-  async follow(loaded: () => readonly DurableWorkload[], signal: AbortSignal): Promise<void> {
+  async follow(loaded: () => readonly PrimaryReplica[], signal: AbortSignal): Promise<void> {
     while (!signal.aborted) {
       await this.#storeMarks(loaded(), STORE_MS, signal)
       await sleepUntilAborted(this.#parts.clock, LOOK_MS, signal)
@@ -130,7 +131,7 @@ export class WorkloadMarks {
   }
 
   /** Stores the last marks of workloads that were closed. */
-  async storeLast(workloads: readonly DurableWorkload[]): Promise<void> {
+  async storeLast(workloads: readonly PrimaryReplica[]): Promise<void> {
     if (this.#parts.group?.group.status().leader === undefined) return
     using limit = new LinkedAbort().abortAfter(this.#parts.clock, LAST_STORE_MS, () => undefined)
     await this.#storeMarks(workloads, 0, limit.signal)
@@ -141,7 +142,7 @@ export class WorkloadMarks {
     return this.#parts.group !== undefined && membersOf(this.#parts.group.group).length > 1
   }
 
-  #judge(workload: DurableWorkload, { epoch, index }: Mark): DwcpError | undefined {
+  #judge(workload: PrimaryReplica, { epoch, index }: Mark): DwcpError | undefined {
     const run = this.#runs.get(workload)
     if (run === undefined || index <= run.foundIndex) return undefined
     // The client may come from a successor of which this node has not heard yet.
@@ -149,7 +150,7 @@ export class WorkloadMarks {
     return oldCopy(workload.id, 'a client')
   }
 
-  async #storeMarks(workloads: readonly DurableWorkload[], pauseMs: number, signal: AbortSignal): Promise<void> {
+  async #storeMarks(workloads: readonly PrimaryReplica[], pauseMs: number, signal: AbortSignal): Promise<void> {
     const atMs = this.#parts.clock.monotonicMs()
     const due = workloads.flatMap((workload) => {
       const run = this.#runs.get(workload)
@@ -182,7 +183,7 @@ const signatureOf = (life: string, text: string): string => hash('sha256', `${li
 /** Undefined unless the mark was made for this life of the workload. */
 function readMark(life: string | undefined, text: string): Mark | undefined {
   const [run, epoch, index, signature] = text.split(' ')
-  const isSigned = life !== undefined && signature === signatureOf(life, `${run} ${epoch} ${index}`)
+  const isSigned = life !== undefined && life !== '' && signature === signatureOf(life, `${run} ${epoch} ${index}`)
   return isSigned ? { epoch: Number(epoch), index: Number(index) } : undefined
 }
 

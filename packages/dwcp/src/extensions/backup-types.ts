@@ -100,6 +100,12 @@ export interface BackupAccess {
   readonly sha256OfFile?: (descriptor: number, signal: AbortSignal) => Promise<FileHash | undefined>
   /** Verifies a checkpoint without loading it. @throws `ERR_MIGRATION_STATE_INVALID` */
   inspect(checkpoint: StoredBytes): Promise<CheckpointReport>
+  /**
+   * Reads the checkpoint of a workload whose driver an application has added. This node need not have that driver.
+   * @returns the options with which `run` starts it as it was kept
+   * @throws `ERR_MIGRATION_STATE_INVALID`
+   */
+  inspectOfKind?(kind: string, checkpoint: StoredBytes): Promise<CheckpointReport['options']>
   /** Restores a checkpoint to this node's disk and into a worker that never runs, reads it back from there, and deletes it. */
   rehearse(checkpoint: AsyncIterable<Uint8Array>): Promise<CheckpointReport>
   /** The keys that encrypt the secrets in the store. A backup may have them only under its passphrase. */

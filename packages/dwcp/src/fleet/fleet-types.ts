@@ -3,7 +3,7 @@ import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport
 import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { OffWorkload } from './disk-records.js'
 import type { Feature } from './features.js'
 

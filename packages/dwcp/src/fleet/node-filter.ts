@@ -1,5 +1,5 @@
 import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
-import { PROGRAM_KIND } from '../kinds/kind-names.js'
+import { kindOrDefault } from '../kinds/kind-names.js'
 
 /** What decides whether a node may get a workload, besides its room. */
 export interface FilteredNode {
@@ -42,8 +42,9 @@ export function whyForbidden({ isUntrusted, labels }: FilteredNode, { domain, no
 }
 
 /** Says why a node that announces these kinds cannot run a workload. Undefined if it can. */
-export function whyUnable(kinds: readonly string[] | undefined, { domain, kind = PROGRAM_KIND }: NodeRequirements): string | undefined {
-  if (!(kinds ?? [PROGRAM_KIND]).includes(kind)) return `it runs no workloads of the kind ${kind}`
+export function whyUnable(kinds: readonly string[] | undefined, { domain, kind: named }: NodeRequirements): string | undefined {
+  const kind = kindOrDefault(named)
+  if (!(kinds ?? [kindOrDefault(undefined)]).includes(kind)) return `it runs no workloads of the kind ${kind}`
   return domain === 'trusted' && kinds === undefined ? 'its version cannot keep a workload in the trusted domain' : undefined
 }
 

@@ -1,6 +1,6 @@
 import { type Clock, DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { PROGRAM_KIND } from '../kinds/kind-names.js'
+import { kindOnWire } from '../kinds/kind-names.js'
 import { setBounded } from '../links/bounded-map.js'
 import { type Labels, LabelsSchema, MAX_LABEL_BYTES, type Needs, type NodeMetadata } from './fleet-messages.js'
 import type { FleetMember, NodeResources } from './fleet-types.js'
@@ -113,9 +113,8 @@ export class Room {
   }
 }
 
-/** Needs name no kind for a program, so that they are the same as those of nodes that know no other. */
 export function withKind({ kind: _former, ...needs }: Needs, kind: string): Needs {
-  return kind === PROGRAM_KIND ? needs : { ...needs, kind }
+  return kindOnWire(kind) === undefined ? needs : { ...needs, kind }
 }
 
 /** Says why a member gets no workload at all. */

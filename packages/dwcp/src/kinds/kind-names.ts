@@ -1,3 +1,5 @@
+// What a node knows of the built-in kinds by their names, also if it lacks their drivers.
+
 /** The kind that every node runs, and the only one of nodes that announce no kinds. */
 export const PROGRAM_KIND = 'wasm'
 export const MACHINE_KIND = 'qemu'
@@ -5,3 +7,19 @@ export const MACHINE_KIND = 'qemu'
 /** Whether these fields of a spec start the machine of a container image, for the first time or again. */
 export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>>): boolean =>
   isImage === true || (typeof machine === 'string' && machine.startsWith('image:'))
+
+/** Messages name no kind for a program, so that they are the same as those of nodes that know no other. */
+export const kindOnWire = (kind: string): string | undefined => (kind === PROGRAM_KIND ? undefined : kind)
+
+/** The kind that a message means, also if it names none. */
+export const kindOrDefault = (kind: string | undefined): string => kind ?? PROGRAM_KIND
+
+export const isBuiltIn = (kind: string): boolean => kind === PROGRAM_KIND || kind === MACHINE_KIND
+
+/** Completes "a durable …". */
+export const kindInWords = (kind: string): string =>
+  kind === MACHINE_KIND ? 'machine' : kind === PROGRAM_KIND ? 'program' : `workload of the kind ${kind}`
+
+/** What a node has to announce that owns or keeps a durable workload of this kind, since earlier versions run the kind but keep none. */
+export const featureOfDurable = (kind: string | undefined): 'durable-machines' | undefined =>
+  kind === MACHINE_KIND ? 'durable-machines' : undefined

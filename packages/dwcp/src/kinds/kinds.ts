@@ -52,9 +52,19 @@ export class Kinds {
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `node ${this.#self} runs no workloads of the kind ${kind}${what}`, { details: { kind } })
   }
 
-  /** @throws `ERR_CORE_UNSUPPORTED` unless workloads of that kind have the capability. */
+  /** Whether workloads of a kind exist while they are off. Another node may have the driver that this one lacks. */
+  hasDisks(kind: string): boolean {
+    return kind === MACHINE_KIND || this.find(kind)?.disks !== undefined
+  }
+
+  /** Whether the next start of a workload of this kind is as durable as the last, unless it says otherwise. */
+  remembersSettings(kind: string): boolean {
+    return kind === MACHINE_KIND || this.find(kind)?.durability?.settingsOf !== undefined
+  }
+
+  /** @throws `ERR_CORE_UNSUPPORTED` if this node's driver of that kind lacks the capability. */
   requireCapability(kind: string | undefined, capability: 'durable' | 'upgrade'): void {
-    if (this.find(kind)?.capabilities[capability] || (capability === 'durable' && kind === MACHINE_KIND)) return
+    if (this.find(kind)?.capabilities[capability] ?? true) return
     const what = capability === 'durable' ? 'be durable' : 'be upgraded'
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `workloads of the kind ${kind} cannot ${what}`, { details: { kind } })
   }

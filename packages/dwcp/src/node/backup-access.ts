@@ -2,7 +2,7 @@ import { join } from 'node:path'
 import type { Kv } from '@dwcp/acp'
 import type { SystemState } from '@dwcp/ass'
 import { checkFunction, checkString, credentialsOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
+import { type DurableSettings, DwcpError, type Grant, type WorkloadId } from '@dwcp/interface'
 import type { CheckpointSummary } from '@dwcp/migration/durable'
 import type { BackupAccess, CheckpointReport } from '../extensions/backup-types.js'
 import type { Feature } from '../fleet/features.js'
@@ -53,7 +53,12 @@ export function backupAccess(
       void (await Promise.allSettled([durable.open(), context.group?.ownership.prepareDurable?.(signal)])),
     sha256OfFile: async (descriptor, signal) => (await import('@dwcp/migration/durable')).sha256OfFile(descriptor, signal),
     inspect: async (checkpoint) => reportOf(await (await import('@dwcp/migration/durable')).inspectCheckpoint(checkpoint)),
-    rehearse: async (checkpoint) => reportOf(await (await durable.open()).rehearse(checkpoint)),
+    async inspectOfKind(kind, checkpoint) {
+      const { rest, settings } = await (await import('../durable/backup-head.js')).readBackupHead(kind, checkpoint)
+      for await (const _ of rest) continue
+      return optionsOf(settings)
+    },
+    rehearse: async (checkpoint) => reportOf(await (await durable.programs()).rehearse(checkpoint)),
     secretKeys: (signal) => secrets.keysInUse(signal),
     addSecretKeys: (keys, signal) => secrets.addKeys(keys, signal),
     dumpState: (signal) => state.dump(signal),
@@ -70,7 +75,11 @@ export async function untilRestored({ clock, group }: NodeContext, signal: Abort
 }
 
 async function reportOf({ settings, ...digests }: CheckpointSummary): Promise<CheckpointReport> {
+  return { ...digests, options: await optionsOf(settings) }
+}
+
+async function optionsOf(settings: DurableSettings): Promise<CheckpointReport['options']> {
   const { demand, domain, nodeLabels } = (await import('../durable/settings.js')).needsIn(settings)
   const { note: _, ...durable } = settings
-  return { ...digests, options: { demand, nodeLabels, durable, ...withoutUndefined({ domain }) } }
+  return { demand, nodeLabels, durable, ...withoutUndefined({ domain }) }
 }

@@ -12,7 +12,7 @@ import { RETRY_MS } from '../limits.js'
 import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 export interface DurableRunParts

@@ -3,7 +3,6 @@ import { withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
-import { requireKeeping } from '../durable/keeping.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMigrationReport } from '../fleet/fleet-types.js'
 import type { FleetView } from '../fleet/fleet-view.js'
@@ -11,17 +10,16 @@ import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
-import { isOfImage, MACHINE_KIND } from '../kinds/kind-names.js'
+import { isOfImage } from '../kinds/kind-names.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseAddress } from '../links/peer-directory.js'
 import type { MigrationTargets } from '../scheduling/migration-targets.js'
-import { stoppedByOf } from '../workloads/stopped.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 import type { Starter } from './starter.js'
 
 interface MoverParts
-  extends Pick<NodeContext, 'closing' | 'counter' | 'domains' | 'group' | 'network' | 'room'>,
+  extends Pick<NodeContext, 'closing' | 'counter' | 'domains' | 'group' | 'kinds' | 'network' | 'room'>,
     Pick<Runtime, 'migrator' | 'ownership' | 'progress' | 'table'> {
   readonly scheduler: Scheduler
   readonly starter: Pick<Starter, 'open'>
@@ -105,7 +103,7 @@ export class Mover {
     return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#parts.starter.open(launch, signal), signal }, async (isOff) => {
       const here = this.localWorkload(workload)
       if (isOff) return move(here, { ...options, exceedDowntime: true })
-      const condition = stoppedByOf(here) ? 'stopped' : here.condition?.name
+      const condition = here.stoppedBy ? 'stopped' : here.condition?.name
       return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
     })
   }
@@ -135,7 +133,7 @@ export class Mover {
   async #requireTarget(workload: WorkloadId, target: NodeId): Promise<void> {
     const { group, network, reputation, room, table, view } = this.#parts
     group?.requireMember(target)
-    if (room.needsOf(workload).kind === MACHINE_KIND && table.isDurable(workload)) requireKeeping(view, target, workload)
+    if (table.isDurable(workload)) this.#parts.scheduler.requireDurable(workload, room.needsOf(workload).kind, target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
     if (this.#parts.disks.local.records().some(({ fields, id }) => id === workload && isOfImage(fields)))
       this.#parts.scheduler.requireImages(workload, target)
@@ -186,8 +184,8 @@ export class Mover {
         })
         .catch((error: unknown) => {
           if (isDwcpError(error, 'ERR_MIGRATION_UNANSWERED')) throw reworded(error, whyNoLink(view, this.#self, target))
-          // The driver of machines speaks of files and of "the target", and does not know the name of its node.
-          if (needs.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
+          // A driver with disks speaks of files and of "the target", and does not know the name of its node.
+          if (this.#parts.kinds.find(needs.kind)?.disks === undefined || !isDwcpError(error, 'ERR_MIGRATION_REFUSED')) throw error
           throw reworded(error, `the target ${target} refuses ${workload.id}: ${error.message}`)
         })
     })

@@ -24,7 +24,7 @@ import type { LocalDisks } from '../kinds/machines/local-disks.js'
 import { membersOf } from '../membership/group-members.js'
 import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import { handOverLead } from './hand-over-lead.js'
 import { Mover } from './mover.js'
 import type { NodeOptions } from './node-options.js'
@@ -163,12 +163,17 @@ export function openFleet(
     names,
     disks,
     flagExchange,
-    restores: new StateRestores({ self: transport.self, calls, launches, durable: runtime.durable }),
+    restores: new StateRestores({
+      self: transport.self,
+      calls,
+      launches,
+      durable: { restore: async (...order) => (await runtime.durable.programs()).restore(...order) },
+    }),
     checkpoints: own(
       new Checkpoints({
         transport,
         calls,
-        durable: runtime.durable,
+        durable: { copy: async (...order) => (await runtime.durable.open()).copy(...order) },
         disks: local,
         usesPipe: runtime.usesPipe,
         clock,

@@ -4,7 +4,7 @@ import { checkBoolean, checkBytes, checkInteger, checkObject, checkString } from
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
 import { checkMigrateOptions } from '@dwcp/migration'
 import type { Requester } from '../client/requester.js'
-import { PROGRAM_KIND } from '../kinds/kind-names.js'
+import { kindOrDefault } from '../kinds/kind-names.js'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
 import type { ShardRouter } from '../kinds/programs/calls/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../kinds/programs/calls/shards.js'
@@ -15,7 +15,7 @@ import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import { fleetOrders } from './fleet-orders.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
@@ -87,10 +87,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
   function workloadOf(workload: WorkloadId): NodeWorkload | undefined
-  function workloadOf(workload: WorkloadId, kind = PROGRAM_KIND): (HostedWorkload & Movable) | undefined {
+  function workloadOf(workload: WorkloadId, kind?: string): (HostedWorkload & Movable) | undefined {
     // A name that is missing finds nothing.
     checkString('id', workload ?? '')
-    const found = (room.needsOf(workload).kind ?? PROGRAM_KIND) === kind ? table.find(workload) : undefined
+    const found = kindOrDefault(room.needsOf(workload).kind) === kindOrDefault(kind) ? table.find(workload) : undefined
     const movable: Movable = { migrate: (to, options) => migrate(workload, to, options) }
     return found && Object.assign(found, movable)
   }
@@ -188,10 +188,14 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
-      const first = await durable.current?.upgrade(workload, count > 1 ? shardedModule(workload, bytes, count) : bytes, isDeclared)
+      const first = await (await durable.programs()).upgrade(
+        workload,
+        count > 1 ? shardedModule(workload, bytes, count) : bytes,
+        isDeclared,
+      )
       const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
-      const upgrade = joinReports([first?.report, ...later])
-      return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first?.note && { note: first.note }) }
+      const upgrade = joinReports([first.report, ...later])
+      return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first.note && { note: first.note }) }
     },
     async drain(options = {}) {
       checkDrainOptions(options)

@@ -32,6 +32,8 @@ function checkDriver(name: string, driver: HostingDriver): void {
   checkObject(`${name}.capabilities`, driver.capabilities)
   if (!KIND_NAME.test(driver.kind))
     throw new RangeError(`${name}.kind must be 1 to 24 small letters, digits or hyphens, and begin with a letter`)
-  if (driver.capabilities.durable || driver.capabilities.upgrade)
-    throw new RangeError(`${name} claims the capability durable or upgrade, which only WebAssembly programs have`)
+  const { durable, stop, upgrade } = driver.capabilities
+  if (upgrade) throw new RangeError(`${name} claims the capability upgrade, which only WebAssembly programs have`)
+  if (durable) checkObject(`${name}.durability`, driver.durability, 'open')
+  else if (stop === 'in-place') throw new RangeError(`${name} stops workloads in place, so it needs the capability durable`)
 }

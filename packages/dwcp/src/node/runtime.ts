@@ -25,7 +25,6 @@ import {
   type Migrator,
 } from '@dwcp/migration'
 import { Broadcast } from '../broadcast.js'
-import { isKept } from '../durable/keeping.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
 import type { Rights } from '../fleet/rights.js'
@@ -116,6 +115,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
     kind: (workload) => room.needsOf(workload).kind,
+    declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })
   const { codec, usesPipe } = await openCodec(context)
   const durable = own(
@@ -133,7 +133,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       rules,
     }),
   )
-  own(context.warnings.add(() => (durable.current ? [...durable.current.loaded.problems(), ...durable.current.kept.problems] : [])))
+  own(context.warnings.add(() => durable.current?.loaded.problems() ?? []))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))
@@ -274,7 +274,7 @@ function settleFormerRun(
     room.restore(workload.id, needs)
     table.add(workload)
     // Its keepers decide what becomes of it.
-    if (group !== undefined && isKept(workload)) continue
+    if (group !== undefined && workload.replica !== undefined) continue
     adopting.set(
       workload.id,
       migrator.recover(workload).catch((error: unknown) => report(workload.id, error)),

@@ -8,7 +8,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
-import { MACHINE_KIND } from '../kinds/kind-names.js'
+import { featureOfDurable, kindInWords } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
 import { chooseKeepers } from '../scheduling/choose-keepers.js'
@@ -17,7 +17,7 @@ import { programOfShard } from '../workloads/shard-count.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
 interface SchedulerParts
-  extends Pick<NodeContext, 'domains' | 'flags' | 'group' | 'network' | 'room' | 'rules'>,
+  extends Pick<NodeContext, 'domains' | 'flags' | 'group' | 'kinds' | 'network' | 'room' | 'rules'>,
     Pick<Runtime, 'ownership'> {
   readonly view: FleetView
   readonly calls: FleetCalls
@@ -72,12 +72,14 @@ export class Scheduler {
 
   /** The other members that could keep a copy of a workload and take it over, the best first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
-    const { domains, group, ownership, room, rules, view } = this.#parts
+    const { domains, group, kinds, ownership, room, rules, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)
     const needs = room.needsOf(workload)
+    const feature = featureOfDurable(needs.kind)
     const isAllowed = (node: NodeId): boolean =>
       members.includes(node) &&
-      (needs.kind === MACHINE_KIND ? view.supports(node, 'durable-machines') && !domains.isUntrusted(node) : true) &&
+      (feature === undefined || view.supports(node, feature)) &&
+      !(kinds.find(needs.kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) &&
       (needs.domain !== 'trusted' || domains.isTrusted(node))
     const nodes = view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined)
     return chooseKeepers(nodes, needs, ownership.allKnown(), ownership.known(workload)?.keepers)
@@ -98,6 +100,14 @@ export class Scheduler {
   requireImages(workload: WorkloadId, node: NodeId): void {
     const { view } = this.#parts
     if (view.isAlive(node) && !view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
+  }
+
+  /** @throws `ERR_CORE_NO_ROOM` if the node is known to have a version that cannot run a durable workload of that kind. */
+  requireDurable(workload: WorkloadId, kind: string | undefined, node: NodeId): void {
+    const { view } = this.#parts
+    const feature = featureOfDurable(kind)
+    if (feature !== undefined && view.isMember(node) && !view.supports(node, feature))
+      throw noRoom(workload, { [node]: `its version has no durable ${kindInWords(kind ?? '')}s` })
   }
 
   /** Asks a node whether it can take a workload. Nothing has been sent to it yet, so its silence counts as a refusal. */

@@ -2,20 +2,20 @@ import { randomUUID } from 'node:crypto'
 import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { keepingOf, keptSettings, requireKeeping } from '../durable/keeping.js'
+import { settingsOfStart } from '../durable/durable-start.js'
 import { Epoch, type RunRequest } from '../fleet/fleet-messages.js'
 import type { FleetView } from '../fleet/fleet-view.js'
-import { type Launch, type Launches, specOf } from '../fleet/launches.js'
+import { type Launch, type Launches } from '../fleet/launches.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind } from '../fleet/room.js'
-import { isOfImage, MACHINE_KIND } from '../kinds/kind-names.js'
+import { isOfImage } from '../kinds/kind-names.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { setBounded } from '../links/bounded-map.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableRunParts } from './durable-run.js'
 import type { NodeContext } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
@@ -58,9 +58,13 @@ export class Starter {
     const given: Launch = {
       workload: id ?? `w-${randomUUID()}`,
       needs: withKind(needs, kind),
-      fields: { ...fields, ...withoutUndefined({ seed }), ...(kind === MACHINE_KIND && options.durable === false && { isDurable: false }) },
+      fields: {
+        ...fields,
+        ...withoutUndefined({ seed }),
+        ...(options.durable === false && kinds.remembersSettings(kind) && { isDurable: false }),
+      },
       ...withoutUndefined({ image, onBehalfOf }),
-      ...((kind === MACHINE_KIND || kinds.find(kind)?.disks) && { hasDisks: true }),
+      ...(kinds.hasDisks(kind) && { hasDisks: true }),
     }
     if (durable !== false) kinds.requireCapability(kind, 'durable')
     // Another node may have what this one lacks.
@@ -151,14 +155,20 @@ export class Starter {
     return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
       signal?.throwIfAborted()
       const driver = kinds.require(needs.kind)
-      const kept = await keptSettings(launch, driver, group !== undefined)
-      const make = await disks.maker(keepingOf(driver) ? { ...launch, fields: { ...launch.fields, durable: kept } } : launch, driver)
+      const settings = await settingsOfStart(launch, driver, group !== undefined)
+      // Only this node says whether the workload is durable.
+      const spec = { ...(await disks.prepareBoot(launch, driver)), ...(driver.durability && { durable: settings }) }
       if (launch.isOff) room.restore(workload, needs)
       else room.reserve(workload, needs)
       if (survivors.outlivesNode(workload)) await survivors.save()
-      if (kept !== undefined) await (await durable.open()).beginKept(workload, make)
-      else if (launch.durable === undefined) await table.begin(make)
-      else await durable.begin(specOf(launch), launch.durable)
+      try {
+        if (settings !== undefined) await (await durable.open()).begin(driver.kind, spec, settings)
+        else await table.begin(() => (launch.isOff && driver.disks ? driver.disks.open(workload) : driver.run(spec)))
+      } catch (error) {
+        // The driver may have a problem to report now. The error of the start matters more than one of this read.
+        if (driver.disks) await disks.local.read(workload).catch(() => undefined)
+        throw error
+      }
       return table.status(workload)
     })
   }
@@ -167,7 +177,7 @@ export class Starter {
     const { calls, launches, network, view } = this.#parts
     const { workload, needs } = launch
     if (isOfImage(launch.fields)) this.#parts.scheduler.requireImages(workload, node)
-    if (needs.kind === MACHINE_KIND && launch.durable !== undefined) requireKeeping(view, node, workload)
+    if (launch.durable !== undefined) this.#parts.scheduler.requireDurable(workload, needs.kind, node)
     await this.#parts.scheduler.ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
       calls.call(node, request, signal).catch((error: unknown) => {

@@ -7,7 +7,6 @@ import { startMachine, stopMachine } from '../kinds/machines/operations/off-oper
 import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
-import { stoppedByOf } from '../workloads/stopped.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Flag, Text } from './entry/schemas.js'
 
@@ -50,7 +49,7 @@ export const STOP_OPERATIONS: Operations = {
       const node = context.node.id
       if (isDeclared && !(await isDeclaredStopped(context.context.rules, workload, context.signal)))
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
-      if (!isProgram(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
+      if (!stopsInPlace(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
       const own = async (): Promise<boolean> => !(await setStopped(workload, (now) => (isDeclared ? (now ?? 'spec') : 'order'), context))
       const { hasChanged, workloads } = await orderAll('stop', args, own, context)
       return { node, outcome: hasChanged ? ('stopped' as const) : ('was stopped' as const), ...withoutUndefined({ workloads }) }
@@ -73,7 +72,7 @@ export const STOP_OPERATIONS: Operations = {
     },
     async handle(args, context) {
       const { isDeclared, workload } = args
-      const isBySpec = stoppedByOf(context.runtime.table.find(workload)) === 'spec'
+      const isBySpec = context.runtime.table.find(workload)?.stoppedBy === 'spec'
       await requireNotDeclaredStopped(context.context.rules, workload, context.signal, isBySpec)
       // Only the node that was asked knows the caller's role, with which a machine is started.
       if (context.principal === undefined && !isDeclared && isIdleName(workload, context)) {
@@ -81,7 +80,8 @@ export const STOP_OPERATIONS: Operations = {
         return { node: owner, outcome: isNew ? ('started' as const) : ('was running' as const) }
       }
       const own = async (): Promise<boolean> => {
-        if (isProgram(workload, context)) return setStopped(workload, (now) => (isDeclared && now === 'order' ? now : undefined), context)
+        if (stopsInPlace(workload, context))
+          return setStopped(workload, (now) => (isDeclared && now === 'order' ? now : undefined), context)
         context.fleet.mover.localWorkload(workload)
         return false
       }
@@ -95,9 +95,7 @@ export const STOP_OPERATIONS: Operations = {
   }),
 }
 
-function isProgram(workload: WorkloadId, { runtime: { durable, table } }: OperationContext): boolean {
-  return table.isDurable(workload) && durable.current?.kept.has(workload) !== true
-}
+const stopsInPlace = (workload: WorkloadId, { runtime }: OperationContext): boolean => runtime.table.stopOf(workload) === 'in-place'
 
 function hasOwner(workload: WorkloadId, { fleet, runtime }: OperationContext): boolean {
   return runtime.table.has(workload) || runtime.table.location(workload) !== undefined || fleet.view.holders(workload).length > 0
@@ -141,9 +139,9 @@ async function orderAll(
 }
 
 /**
- * Stops or starts a durable program of this node, and resolves when all its keepers know of it.
+ * Stops a durable workload of this node in place or starts it, and resolves when all its keepers know of it.
  *
- * @param decide - Is told who has stopped the program, and says who has from now on.
+ * @param decide - Is told who has stopped it, and says who has from now on.
  * @returns whether it was stopped before.
  */
 async function setStopped(
@@ -179,8 +177,8 @@ async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: Operat
   }
 }
 
-function requireSettled(workload: WorkloadId, { runtime: { durable, migrator } }: OperationContext): void {
-  if (migrator.phase(workload) === undefined && !durable.current?.holds.has(workload)) return
+function requireSettled(workload: WorkloadId, { runtime: { migrator, table } }: OperationContext): void {
+  if (migrator.phase(workload) === undefined && table.status(workload).state !== 'settling') return
   const options = { details: { workload }, retryable: true }
   throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, options)
 }

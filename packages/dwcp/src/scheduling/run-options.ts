@@ -1,7 +1,7 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import type { NodeResources, PlacementChoice } from '../fleet/fleet-types.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
-import type { WorkloadStatus } from '../workloads/workload-table.js'
+import type { WorkloadStatus } from '../workloads/workload-status.js'
 
 /** The name of a new workload, where it runs, and what it needs there. */
 export interface RunOptions {

@@ -1,7 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
 import type { Rulebook } from '../rulebook.js'
-import { stoppedByOf } from './stopped.js'
 import type { WorkloadTable } from './workload-table.js'
 
 interface FollowerParts {
@@ -28,9 +27,8 @@ export function followDeclaredStops({ clock, closing, give, logger, rules, table
     const declared = rules.declaredOf(workload)
     const here = table.find(workload)
     if (declared === undefined || here === undefined || closing.aborted) return undefined
-    if (!declared.stopped) return stoppedByOf(here) === 'spec' ? 'start' : undefined
-    const canStop = table.isDurable(workload) || here.orders?.['power-button'] !== undefined
-    return canStop && stoppedByOf(here) === undefined ? 'stop' : undefined
+    if (!declared.stopped) return here.stoppedBy === 'spec' ? 'start' : undefined
+    return table.stopOf(workload) !== undefined && here.stoppedBy === undefined ? 'stop' : undefined
   }
   const review = async (workload: WorkloadId): Promise<void> => {
     if (working.has(workload)) return

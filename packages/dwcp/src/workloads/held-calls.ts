@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import type { Caller } from './caller.js'
 import { outlineOf } from './owned-programs.js'
-import { stoppedByOf, stoppedError } from './stopped.js'
+import { stoppedError } from './stopped.js'
 
 export type Answering = Required<Pick<HostedWorkload, 'request'>> & Pick<HostedWorkload, 'module' | 'outline'>
 
@@ -11,7 +11,7 @@ const takesRequests = (workload: HostedWorkload): workload is HostedWorkload & A
 /** The workload itself, or else what tells callers why it takes no requests. */
 export function answeringOf(workload: HostedWorkload, kindOf: (id: string) => string | undefined): Answering {
   const { id } = workload
-  const stoppedBy = stoppedByOf(workload)
+  const stoppedBy = workload.stoppedBy
   if (stoppedBy !== undefined)
     return { ...withoutUndefined({ module: outlineOf(workload) }), request: () => Promise.reject(stoppedError(id, stoppedBy)) }
   if (takesRequests(workload)) return workload

@@ -2,7 +2,6 @@ import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId, type WorkloadSleep } from '@dwcp/interface'
 import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
-import { stoppedByOf } from './stopped.js'
 
 /** A kind of effect that a class needs its node to allow. */
 export interface EffectUse {
@@ -81,7 +80,7 @@ export class OwnedPrograms {
   /** Call this when a workload begins to run here, is upgraded, stopped or started, or is gone. */
   update(id: WorkloadId, workload: HostedWorkload | undefined): void {
     const former = this.#programs.get(id)
-    const current = workload && traitsOf(workload).source !== undefined && stoppedByOf(workload) === undefined ? workload : undefined
+    const current = workload && traitsOf(workload).source !== undefined && workload.stoppedBy === undefined ? workload : undefined
     if (former?.workload === current) return
     this.#programs.delete(id)
     former?.end()

@@ -1,12 +1,4 @@
-import { DwcpError, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
-import type { DurableWorkload, StoppedBy } from '@dwcp/migration/durable'
-
-const isDurableProgram = (workload: HostedWorkload): workload is HostedWorkload & DurableWorkload => 'setStopped' in workload
-
-/** Undefined unless the workload is a program that is stopped. */
-export function stoppedByOf(workload: HostedWorkload | undefined): StoppedBy | undefined {
-  return workload !== undefined && isDurableProgram(workload) ? workload.stoppedBy : undefined
-}
+import { DwcpError, type HostedWorkload, type StoppedBy, type WorkloadId } from '@dwcp/interface'
 
 /** What a call or an order gets that would run the code of a stopped program. */
 export function stoppedError(workload: WorkloadId, stoppedBy: StoppedBy): DwcpError {
@@ -16,6 +8,5 @@ export function stoppedError(workload: WorkloadId, stoppedBy: StoppedBy): DwcpEr
 
 /** @throws `ERR_CORE_STOPPED` */
 export function requireNotStopped(workload: HostedWorkload | undefined): void {
-  const stoppedBy = stoppedByOf(workload)
-  if (workload !== undefined && stoppedBy !== undefined) throw stoppedError(workload.id, stoppedBy)
+  if (workload?.stoppedBy !== undefined) throw stoppedError(workload.id, workload.stoppedBy)
 }

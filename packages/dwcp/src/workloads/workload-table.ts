@@ -2,8 +2,8 @@ import { messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefin
 import {
   type Address,
   type Clock,
+  type DriverCapabilities,
   decodeEnding,
-  type EndCause,
   encodeEnding,
   type Grant,
   type HostedEnd,
@@ -16,48 +16,11 @@ import {
 } from '@dwcp/interface'
 import type { MigrationPhase } from '@dwcp/migration'
 import { RETRY_MS } from '../limits.js'
-import type { DurableStatus } from './durable-types.js'
 import { reasonFor } from './end-reason.js'
 import { type Answering, answeringOf } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './whereabouts.js'
-
-/**
- * The state of a workload, as far as this node knows:
- * - `running`: it runs here.
- * - `leaving`: it is here, and a migration is in progress.
- * - `settling`: it was offered to another node that does not say whether it took over, or it was lost with an earlier process and the
- *   group does not know yet. It runs nowhere until that is settled. A workload that has outlived an earlier process is also settling
- *   until its owner is known, and is left as it was meanwhile.
- * - `moved`: it is on `owner`. A member of a group also knows workloads that were never here.
- * - `ended`: it has finished, was closed, has failed or was lost with its process. `cause` says which.
- * - `waiting`: it was given to this node, which has not begun to run it. The source takes it back, or says that it no longer can. A
- *   durable workload also waits while it is recovering or has failed.
- */
-export type WorkloadState = 'running' | 'leaving' | 'settling' | 'moved' | 'ended' | 'waiting'
-
-/** Where one workload is, as far as this node knows. */
-export interface WorkloadStatus {
-  readonly id: WorkloadId
-  readonly state: WorkloadState
-  readonly epoch: number
-  readonly owner?: NodeId
-  readonly address?: Address
-  readonly reason?: string
-  /** Present if it has ended. Programs decide by this, since `reason` is a sentence for people. */
-  readonly cause?: EndCause
-  readonly phase?: MigrationPhase
-  /** The kind of a workload that is here. Absent for a WebAssembly program. */
-  readonly kind?: string
-  /** Set for a workload here that runs on when the node closes. */
-  readonly outlivesNode?: boolean
-  /** Present while a workload here stands still, as a machine does that is paused or has crashed. Its `state` says only where it is. */
-  readonly condition?: NonNullable<HostedWorkload['condition']>
-  /** Present for a shard that is here: how many its program has. */
-  readonly shards?: number
-  /** Present for a durable workload that this node owns. */
-  readonly durable?: DurableStatus
-}
+import type { WorkloadStatus } from './workload-status.js'
 
 /** The durable workloads of this node, which the table answers for. It never stops them, and records no end of theirs. */
 export interface DurableSide {
@@ -68,8 +31,9 @@ export interface DurableSide {
   readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined } | undefined
   readonly loaded: {
     readonly failures: ReadonlyMap<WorkloadId, unknown>
-    get(id: WorkloadId): HostedWorkload | undefined
-    all(): readonly HostedWorkload[]
+    hosted(id: WorkloadId): HostedWorkload | undefined
+    allHosted(): readonly HostedWorkload[]
+    kindOf(id: WorkloadId): string | undefined
     require(id: WorkloadId): HostedWorkload
     describe(grant: Grant): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>>
     releaseIfLost(id: WorkloadId): void
@@ -95,6 +59,7 @@ interface TableParts {
   /** The phase of a workload's migration to another node. */
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
   readonly kind: (workload: WorkloadId) => string | undefined
+  readonly declaredStop: (kind: string | undefined) => DriverCapabilities['stop']
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
   readonly onChange: (workload: WorkloadId) => void
@@ -163,7 +128,7 @@ export class WorkloadTable {
 
   /** The workload, if it is in this node's memory. */
   find(id: WorkloadId): HostedWorkload | undefined {
-    return this.#local.get(id)?.workload ?? this.#durable?.loaded.get(id)
+    return this.#local.get(id)?.workload ?? this.#durable?.loaded.hosted(id)
   }
 
   /** As `find`. @throws why a durable workload of this node is not loaded */
@@ -179,6 +144,15 @@ export class WorkloadTable {
   /** Whether it is a durable workload that this node owns. */
   isDurable(id: WorkloadId): boolean {
     return this.#durable?.owned(id) !== undefined
+  }
+
+  /** What `stop` does with a workload that is here. Undefined if it cannot be stopped, or is off. */
+  stopOf(id: WorkloadId): DriverCapabilities['stop'] {
+    const isDurable = this.isDurable(id)
+    const declared = this.#parts.declaredStop((isDurable ? this.#durable?.loaded.kindOf(id) : undefined) ?? this.#parts.kind(id))
+    if (declared === 'in-place') return isDurable ? declared : undefined
+    const workload = this.find(id)
+    return workload?.isOff ? undefined : (declared ?? (workload?.orders?.['power-button'] && 'power-off'))
   }
 
   /** Returns what answers the requests to a workload that is here, if only with the reason why it cannot. */
@@ -237,7 +211,7 @@ export class WorkloadTable {
   }
 
   names(): readonly WorkloadId[] {
-    return [...this.#local.keys(), ...(this.#durable?.loaded.all() ?? []).map(({ id }) => id)]
+    return [...this.#local.keys(), ...(this.#durable?.loaded.allHosted() ?? []).map(({ id }) => id)]
   }
 
   status(id: WorkloadId): WorkloadStatus {

@@ -1,6 +1,6 @@
 import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, WorkloadId } from '@dwcp/interface'
 import type { Heartbeats } from './heartbeats.js'
-import type { Copies } from './keeping.js'
+import type { Copies } from './state-disk.js'
 
 /** What {@link Keepers} needs of its node. */
 export interface KeepersOptions {

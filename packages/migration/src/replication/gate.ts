@@ -1,55 +1,51 @@
 import { Deferred, invariant } from '@dwcp/base'
-import type { LogRecord } from '@dwcp/interface'
+import type { OutputGate } from '@dwcp/interface'
 
-const MAX_UNSAFE_BYTES = 4 << 20
-const MAX_UNSAFE_RECORDS = 1000
-
-/** Holds answers back until their records are safe: synced by this node's disk and by every other disk that is required. */
-export class Gate {
+/**
+ * Holds back the answers of a program and the frames of a machine, until each required disk has synced what led to them. That is also
+ * what fences a former owner: a keeper that has taken over never syncs for it again.
+ */
+export class Gate implements OutputGate {
+  /** It is `new` until the keepers of the epoch are required. What waits at a gate that is `shut` is rejected only when that closes. */
+  #state: 'new' | 'open' | 'shut' = 'new'
+  /** Set while there are too few copies for a workload that waits for them. */
+  #isHeld = false
+  #closed: { readonly reason: unknown } | undefined
   readonly #required = new Set<string>()
   readonly #synced = new Map<string, number>()
+  /** What waits, by its index, ascending. */
   readonly #waiting = new Map<number, Deferred>()
-  readonly #unsafe: LogRecord[] = []
-  readonly #onProgress: () => void
-  #syncedHere = -1
   #askedIndex = -1
   #passedIndex = -1
-  #isHeld = false
-  #closed: Error | undefined
-  unsafeBytes = 0
+  readonly #onProgress: () => void
 
-  constructor(onProgress: () => void) {
+  /** @param onProgress - Called whenever `safeIndex` may have grown. */
+  constructor(onProgress: () => void = () => undefined) {
     this.#onProgress = onProgress
   }
 
-  /** Whether the program has run so far ahead of the disks that it should pause. */
-  get isFull(): boolean {
-    return this.unsafeBytes >= MAX_UNSAFE_BYTES || this.#unsafe.length >= MAX_UNSAFE_RECORDS
+  get isOpen(): boolean {
+    return this.#state === 'open'
   }
 
-  add(record: LogRecord): void {
-    this.#unsafe.push(record)
-    this.unsafeBytes += record.data.length
+  get safeIndex(): number {
+    let index = this.isOpen && !this.#isHeld ? Number.POSITIVE_INFINITY : -1
+    for (const disk of this.#required) index = Math.min(index, this.#synced.get(disk) ?? -1)
+    return index
   }
 
-  /** Resolves when the log is safe up to `index`, which is never lower than in the call before. */
-  pass(index: number): Promise<void> {
-    if (this.#closed !== undefined) return Promise.reject(this.#closed)
+  pass(index: number): Promise<void> | undefined {
+    if (this.#closed !== undefined) return Promise.reject(this.#closed.reason)
     invariant(index >= this.#askedIndex, 'answers reach the gate in their order')
     this.#askedIndex = index
-    if (index <= this.safeIndex) {
-      this.#passedIndex = index
-      return Promise.resolve()
-    }
+    if (index <= this.safeIndex) return void (this.#passedIndex = index)
     const waiting = this.#waiting.get(index) ?? new Deferred()
     this.#waiting.set(index, waiting)
     return waiting.promise
   }
 
-  /** @param disk - Undefined for this node's disk. */
-  synced(disk: string | undefined, index: number): void {
-    if (disk === undefined) this.#syncedHere = index
-    else this.#synced.set(disk, index)
+  synced(disk: string, index: number): void {
+    this.#synced.set(disk, index)
     this.#release()
   }
 
@@ -61,7 +57,6 @@ export class Gate {
     this.#required.add(disk)
   }
 
-  /** Call this before a disk is reported as caught up. */
   checkCaughtUp(disk: string): void {
     invariant(this.#required.has(disk), 'answers wait for a disk that has caught up')
     invariant((this.#synced.get(disk) ?? -1) >= this.#passedIndex, 'a disk that has caught up has each answer that has gone out')
@@ -78,29 +73,31 @@ export class Gate {
     this.#release()
   }
 
-  close(reason: Error): void {
-    this.#closed ??= reason
+  open(): void {
+    if (this.#state !== 'new') return
+    this.#state = 'open'
+    this.#release()
+  }
+
+  /** Lets nothing pass any more. */
+  shut(): void {
+    this.#state = 'shut'
+  }
+
+  close(reason: unknown): void {
+    this.#closed ??= { reason }
     for (const { reject } of this.#waiting.values()) reject(reason)
     this.#waiting.clear()
   }
 
-  /** The last record that all required disks have, or -1 while that is not known. */
-  get safeIndex(): number {
-    let index = this.#isHeld ? -1 : this.#syncedHere
-    for (const disk of this.#required) index = Math.min(index, this.#synced.get(disk) ?? -1)
-    return index
-  }
-
   #release(): void {
-    const safe = this.safeIndex
+    const safeIndex = this.safeIndex
     for (const [index, { resolve }] of this.#waiting) {
-      if (index > safe) break
+      if (index > safeIndex) break
       this.#waiting.delete(index)
       this.#passedIndex = index
       resolve()
     }
-    for (const { data } of this.#unsafe.splice(0, this.#unsafe.findLastIndex(({ index }) => index <= safe) + 1))
-      this.unsafeBytes -= data.length
     this.#onProgress()
   }
 }

@@ -3,10 +3,10 @@ import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
 import { readFrames } from '../engine/pages/state-framing.js'
 import { HEARTBEAT_MS, type KeepersContext, type KeepersOptions } from './context.js'
 import { Heartbeats } from './heartbeats.js'
-import type { ReplicatedWorkload } from './keeping.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
 import { type KeepersStatus, Replication } from './replication.js'
 import { type NodeState, Standby } from './standby.js'
+import type { ReplicatedWorkload } from './state-disk.js'
 
 export type { KeepersStatus }
 

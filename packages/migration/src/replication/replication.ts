@@ -2,9 +2,9 @@ import { Deferred, invariant, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
-import type { ReplicatedWorkload } from './keeping.js'
 import { type Message, post } from './messages.js'
 import { RemoteDisk } from './remote-disk.js'
+import type { ReplicatedWorkload } from './state-disk.js'
 
 const KEEPER_SILENCE_MS = 1_000
 const LONGEST_RETRY_MS = 8_000

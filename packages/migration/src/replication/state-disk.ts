@@ -1,4 +1,4 @@
-import type { LogRecord } from '@dwcp/interface'
+import type { AddDiskOptions, LogRecord, PrimaryReplica, ReplicaStats, StoredWorkload } from '@dwcp/interface'
 import type { PeerPipe, ReceiveRun } from '../engine/pages/peer-pipe.js'
 
 /**
@@ -22,4 +22,18 @@ export interface StateDisk {
   checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void>
   /** Opens a pipe for the pages of one checkpoint. Without one, the bytes of that checkpoint must announce no run. */
   openPipe?(): Promise<PeerPipe | undefined>
+}
+
+/** The copies on one node's disk. */
+export interface Copies {
+  list(only?: string): readonly StoredWorkload[]
+  find(id: string): Promise<StoredWorkload | undefined>
+  disk(id: string): StateDisk
+}
+
+/** As much of a durable workload as its keepers use. */
+export interface ReplicatedWorkload
+  extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'removeDisk' | 'requireDisk' | 'settings'> {
+  durableStats(): Pick<ReplicaStats, 'isStoppedForMove' | 'state' | 'unsafeBytes'>
+  addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
 }

@@ -1,5 +1,5 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type BootOrder, DwcpError, type HostedWorkload, type HostingDriver, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { type BootOrder, DwcpError, type HostingDriver, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkload, offWorkloads } from '../../fleet/disk-records.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
@@ -68,7 +68,7 @@ export class FleetDisks {
   }
 
   /** Reads this node's disks of a name, and adds what it has heard of the others. */
-  async tell(workload: WorkloadId): Promise<readonly NodeDisks[]> {
+  async reportDisks(workload: WorkloadId): Promise<readonly NodeDisks[]> {
     await this.local.read(workload)
     return this.known().filter(({ id }) => id === workload)
   }
@@ -76,7 +76,7 @@ export class FleetDisks {
   /** Asks the nodes themselves, since gossip may be a moment old. They also pass on what they have heard of those that are silent. */
   async survey(workload: WorkloadId): Promise<DiskSurvey> {
     const { calls, ownership, view } = this.#parts
-    const heard = await this.tell(workload)
+    const heard = await this.reportDisks(workload)
     const alive = view.alive()
     const named = [...heard.map(({ node }) => node), ...[ownership.known(workload)?.owner ?? []].flat()]
     const asked = [...new Set([...named, ...(alive.length <= MAX_ASKED ? alive : [])])].filter(
@@ -130,7 +130,7 @@ export class FleetDisks {
    */
   async freeName(launch: Launch): Promise<void> {
     const { group, ownership, view } = this.#parts
-    await this.local.rest(launch.workload)
+    await this.local.releaseIfOff(launch.workload)
     const given = ownership.known(launch.workload)
     if (
       group !== undefined ||
@@ -148,20 +148,11 @@ export class FleetDisks {
 
   /**
    * Checks that a workload may boot on this node, whatever its sender has checked. Call this while its name is claimed.
-   * @returns the function that makes it
+   * @returns the spec for its driver
    * @throws `ERR_CORE_DISKS`
    */
-  async maker(launch: Launch, driver: HostingDriver): Promise<() => Promise<HostedWorkload>> {
-    const { disks } = driver
-    if (disks !== undefined && launch.isOff) return () => disks.open(launch.workload)
-    const spec = { ...specOf(launch), ...(disks && { boot: await this.#bootOrder(launch) }) }
-    if (disks === undefined) return () => driver.run(spec)
-    return () =>
-      driver.run(spec).catch(async (error: unknown) => {
-        // The driver may have a problem to report now. The error of the start matters more than one of this read.
-        await this.local.read(launch.workload).catch(() => undefined)
-        throw error
-      })
+  async prepareBoot(launch: Launch, { disks }: HostingDriver): Promise<WorkloadSpec> {
+    return { ...specOf(launch), ...(disks && !launch.isOff && { boot: await this.#bootOrder(launch) }) }
   }
 
   async #bootOrder(launch: Launch): Promise<BootOrder> {
@@ -201,7 +192,7 @@ export class FleetDisks {
     const { calls, table, view } = this.#parts
     const stopping = this.local.stopping.get(workload)
     if (stopping !== undefined) await unlessAborted(signal, Promise.allSettled([stopping]))
-    await this.local.rest(workload)
+    await this.local.releaseIfOff(workload)
     if (table.has(workload) || this.local.moving.has(workload) || (await this.local.read(workload)) === undefined) return move(false)
     const home = await this.findOff(workload)
     const needs = this.local.needsOf(workload)
@@ -220,7 +211,7 @@ export class FleetDisks {
       return { ...report, isOff: true }
     } finally {
       this.local.moving.delete(workload)
-      await this.local.rest(workload)
+      await this.local.releaseIfOff(workload)
     }
   }
 

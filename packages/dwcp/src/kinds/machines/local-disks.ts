@@ -154,7 +154,7 @@ export class LocalDisks implements Disposable {
   /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
   async delete(workload: WorkloadId, seen: Pick<DiskRecord, 'identity' | 'generation'>): Promise<void> {
     const { codec, kinds, migrator, options, table } = this.#parts
-    await this.rest(workload)
+    await this.releaseIfOff(workload)
     if (table.has(workload) || migrator.arrival(workload) !== undefined)
       throw new DwcpError('ERR_CORE_DISKS', `${workload} is on or moving on ${options.id}: stop it first`, { details: { workload } })
     const found = await this.#find(workload)
@@ -181,7 +181,7 @@ export class LocalDisks implements Disposable {
   }
 
   /** Gives up the ownership of a workload that is off, unless it is moving. */
-  async rest(workload: WorkloadId): Promise<void> {
+  async releaseIfOff(workload: WorkloadId): Promise<void> {
     const { migrator, table } = this.#parts
     const isIdle = (): boolean => table.find(workload)?.isOff === true && !migrator.phase(workload) && !this.moving.has(workload)
     if (!isIdle()) return
@@ -218,7 +218,7 @@ export class LocalDisks implements Disposable {
     this.read(workload).catch(report)
     this.#lingering.get(workload)?.[Symbol.dispose]()
     this.#lingering.delete(workload)
-    const rest = (): void => void this.rest(workload).catch(report)
+    const rest = (): void => void this.releaseIfOff(workload).catch(report)
     if (table.find(workload)?.isOff) this.#lingering.set(workload, clock.after(LINGER_MS, rest))
   }
 

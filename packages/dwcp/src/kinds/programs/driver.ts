@@ -10,12 +10,12 @@ export type Program = WasmWorkload
 /** The default of the WebAssembly driver. */
 const MAX_MODULE_BYTES = 64 << 20
 
-/** Hosts WebAssembly programs. The image of one is its module. */
+/** Hosts WebAssembly programs. The image of one is its module. The node opens their `ReplicaStore` itself, since that uses its group. */
 export function createProgramDriver(options: WasmDriverOptions): HostingDriver & AsyncDisposable {
   const driver = createWasmDriver(options)
   return {
     kind: PROGRAM_KIND,
-    capabilities: { requests: true, durable: true, upgrade: true },
+    capabilities: { requests: true, durable: true, upgrade: true, stop: 'in-place' },
     maxImageBytes: maxModuleBytesOf(options),
     run: async (spec) => driver.run(await programOf(spec, options)),
     target: () => driver.target(),

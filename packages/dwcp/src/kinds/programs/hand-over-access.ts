@@ -3,7 +3,6 @@ import type { LogShipping } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { ArrivalOptions, Departure, HandOverAccess } from '../../extensions/hand-over-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
-import type { LazyDurable } from '../../node/lazy-durable.js'
 import type { MigrationTargets } from '../../scheduling/migration-targets.js'
 import { nameTaken } from '../../workloads/free-name.js'
 import { ForeignArrival, HOLD_PREFIX } from '../../workloads/handed-over.js'
@@ -13,9 +12,10 @@ import { PROGRAM_KIND } from '../kind-names.js'
 import type { Runnable } from '../run-spec.js'
 import type { EffectParts } from './calls/effect-runner.js'
 import { EffectUsesSchema, whyEffectsFail } from './calls/effect-uses.js'
+import type { DurablePrograms } from './durable/durable-programs.js'
 
 interface HandOverParts extends Pick<EffectParts, 'options' | 'rules'> {
-  readonly durable: LazyDurable
+  readonly durable: { programs(): Promise<DurablePrograms> }
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
   readonly view: FleetView
@@ -36,15 +36,15 @@ export function handOverAccess(parts: HandOverParts): HandOverAccess {
     carryWith: (migrate, overflow) => targets.add({ scheme: 'cluster', description: 'another cluster', migrate, overflow }),
     depart: (workload) => depart(parts, workload),
     receive: (workload, options) => receive(parts, workload, options),
-    review: async (workload) => (await parts.durable.open()).holds.review(workload),
+    review: async (workload) => (await parts.durable.programs()).holds.review(workload),
     async discard(workload, life, cluster) {
       const { ended, keepers } = (await ownership.current(workload)) ?? {}
       if (ended !== undefined || keepers === undefined) return true
-      const durable = await parts.durable.open()
-      const here = durable.owned(workload) && durable.loaded.get(workload)
+      const programs = await parts.durable.programs()
+      const here = programs.life.owned(workload) && programs.get(workload)
       const reason =
         cluster === undefined ? encodeEnding('ordered', 'its hand-over to this cluster was given up') : encodeEnding('handed-over', cluster)
-      if (here?.position?.life === life) await durable.end(workload, reason, here)
+      if (here?.position?.life === life) await programs.life.end(workload, reason, here)
       return here !== undefined
     },
   }
@@ -53,8 +53,8 @@ export function handOverAccess(parts: HandOverParts): HandOverAccess {
 async function depart({ durable, ownership, table }: HandOverParts, id: WorkloadId): Promise<Departure> {
   if (!table.isDurable(id))
     throw new DwcpError('ERR_CORE_NOT_DURABLE', `${id} is not durable, and only durable programs can be handed over`)
-  const { holds, loaded } = await durable.open()
-  const workload = loaded.require(id)
+  const programs = await durable.programs()
+  const workload = programs.require(id)
   requireNotStopped(workload)
   const { logBytes, replayMs, takeOverMs, whenFewer } = workload.settings
   const shipping = workload.handOver()
@@ -74,7 +74,7 @@ async function depart({ durable, ownership, table }: HandOverParts, id: Workload
     },
     async release() {
       if (!isStopped) return shipping.resume()
-      holds.keep(workload, shipping)
+      programs.holds.keep(workload, shipping)
     },
   }
 }
@@ -87,7 +87,7 @@ async function receive(
   const image = { lengthBytes: 0, stream: () => checkpoint }
   const spec = { kind: PROGRAM_KIND, isCheckpoint: true, image, arrival: new ForeignArrival(life, hold) }
   const { isNew } = await starter.run(spec, { ...options, id })
-  const shipping = isNew ? (await durable.open()).holds.shippingOf(id) : undefined
+  const shipping = isNew ? (await durable.programs()).holds.shippingOf(id) : undefined
   if (shipping === undefined) throw nameTaken(id, 'end it')
   return shipping
 }

@@ -18,7 +18,7 @@ import { MachineDisks } from '../off/machine-disks.js'
 import { OffMachine } from '../off/off-machine.js'
 import { QemuProcess } from '../qemu-process.js'
 import { planDurability, prepareDurability, requireKeptDrives } from '../replica/durable-start.js'
-import { machineKeeping } from '../replica/machine-durability.js'
+import { machineDurability } from '../replica/machine-durability.js'
 import { KIND, Machine } from '../running/machine.js'
 
 /** Where a node keeps what its virtual machines are, and what they have. */
@@ -50,13 +50,13 @@ export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriv
   checkString('definitions', definitions)
   checkString('directory', directory)
   const site = new MachineSite(definitions, directory)
-  // A take-over does not wait for secrets. The copy has those that the machine was given.
-  const keeping = machineKeeping(site, (spec) => run(site, spec))
+  const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
   return {
-    ...{ keeping },
+    ...{ keeping: durability },
+    durability,
     kind: KIND,
     // A peer's stream reaches QEMU's loader.
-    capabilities: { requests: false, durable: false, upgrade: false, trustedOnly: true },
+    capabilities: { requests: false, durable: true, upgrade: false, stop: 'power-off', trustedOnly: true },
     disks: new MachineDisks(site),
     archives: new MachineArchives(site, definitions),
     maxImageBytes: MAX_IMAGE_BYTES,

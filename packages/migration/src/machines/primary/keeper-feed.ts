@@ -28,6 +28,8 @@ const GATHERED_BYTES = 512 << 10
 export class KeeperFeed {
   /** The keeper has all changes up to this index, and has followed this owner after it was drawn. */
   syncedIndex = -1
+  /** The position that the keeper's copy has in this epoch. A batch without changes leaves it as it is. */
+  storedIndex = -1
   unsyncedBytes = 0
   readonly #parts: FeedParts
   readonly #queue: Queued[] = []
@@ -100,6 +102,7 @@ export class KeeperFeed {
     this.#isAlone = false
     this.unsyncedBytes -= lengthBytes
     this.syncedIndex = Math.max(this.syncedIndex, index)
+    if (position !== undefined) this.storedIndex = Math.max(this.storedIndex, index)
     this.#parts.onSynced(batch.findLast(({ mark }) => mark !== undefined)?.mark)
     this.#send()
   }

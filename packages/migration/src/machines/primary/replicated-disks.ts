@@ -1,11 +1,11 @@
 import { randomBytes, randomUUID } from 'node:crypto'
-import { Deferred, every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
-import type { AddDiskOptions, DurableSettings } from '@dwcp/interface'
+import { every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
+import type { AddDiskOptions, DurableSettings, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
 import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
 import { announcedRuns, type PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { encodePipeRun } from '../../engine/pages/pipe-frame.js'
 import { frameHeader } from '../../engine/pages/state-framing.js'
-import type { Replica } from '../../replication/keeping.js'
+import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
 import { firstPassBytes, granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
@@ -49,7 +49,7 @@ const MAX_REMEMBERED_KEEPERS = 8
 const LAST_WRITES_MS = 2_000
 
 /** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
-export class ReplicatedDisks implements Replica {
+export class ReplicatedDisks implements PrimaryReplica {
   readonly id: string
   readonly settings: DurableSettings
   readonly finished: Promise<HostedEnd>
@@ -61,19 +61,20 @@ export class ReplicatedDisks implements Replica {
   /** The keepers whose last catch-up has used a pipe and failed. */
   readonly #failedPipes = new Set<string>()
   readonly #feeds = new Map<string, { readonly feed: KeeperFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
-  /** The keepers that answers wait for, each with the token of its last demand. */
+  readonly #gate = new Gate(() => this.#changed.notify())
+  /** The keepers that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
   /** The last mark of each keeper, also of one that is away. */
   readonly #marks = new Map<string, string>()
-  readonly #waiting: { readonly index: number; readonly passed: Deferred }[] = []
   #lead: { readonly epoch: number; readonly askHashes: AskHashes } | undefined
   #tap: { readonly signal: AbortSignal; readonly ready: Promise<void> } | undefined
+  /** Counts the writes, the frames and the records of this epoch. */
   #index = 0
+  /** The index in the record of this node's copy. */
+  #storedIndex = -1
   #mark = ''
   #hasWritten = false
-  #isOpen = false
   #isShut = false
-  #isHeld = false
   #isHandingOver = false
 
   constructor(parts: ReplicaParts) {
@@ -86,7 +87,8 @@ export class ReplicatedDisks implements Replica {
 
   /** @throws `ERR_MACHINE_STATE`, which is retryable, until this process has given the machine to its keepers */
   requireOpen(): void {
-    if (!this.#isOpen) throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
+    if (!this.#gate.isOpen)
+      throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
   }
 
   /** Makes these disks this node's copy in an epoch. A second call does nothing. */
@@ -100,8 +102,7 @@ export class ReplicatedDisks implements Replica {
   }
 
   open(): void {
-    this.#isOpen = !this.#isShut
-    this.#release()
+    this.#gate.open()
   }
 
   /**
@@ -109,21 +110,23 @@ export class ReplicatedDisks implements Replica {
    * answer a read. Undefined if there is nothing to wait for.
    */
   readonly gate = (): Promise<void> | undefined => {
-    if (this.#closing.signal.aborted) return Promise.reject(this.#closing.signal.reason)
-    const index = ++this.#index
-    if (this.#waiting.length === 0 && index <= this.#safeIndex()) return undefined
-    const passed = new Deferred()
-    this.#waiting.push({ index, passed })
-    for (const { feed } of this.#feeds.values()) feed.hurry()
-    return passed.promise
+    const passed = this.#gate.pass(++this.#index)
+    if (passed !== undefined) for (const { feed } of this.#feeds.values()) feed.hurry()
+    return passed
   }
 
-  durableStats(): ReturnType<Replica['durableStats']> {
+  get position(): NonNullable<PrimaryReplica['position']> {
+    const kept = [...this.#required.keys()].map((name) => this.#feeds.get(name)?.feed.storedIndex ?? -1)
+    return { life: '', index: this.#gate.isOpen ? Math.min(this.#storedIndex, ...kept) : -1 }
+  }
+
+  durableStats(): ReplicaStats {
     return { state: 'running', unsafeBytes: this.#unsyncedBytes(), isStoppedForMove: this.#isHandingOver && this.#parts.isMoving() }
   }
 
   requireDisk(name: string): void {
     this.#required.set(name, {})
+    this.#gate.require(name)
   }
 
   async addDisk(name: string, disk: StateDisk, { content, onError }: AddDiskOptions): Promise<void> {
@@ -133,13 +136,13 @@ export class ReplicatedDisks implements Replica {
     let lastIndex = Number.POSITIVE_INFINITY
     // Until it has the writes that were answered without it, a keeper must not look newer than these disks.
     let requiredIndex = Number.POSITIVE_INFINITY
-    const feed = new KeeperFeed({
+    const feed: KeeperFeed = new KeeperFeed({
       disk,
       index: () => Math.min(this.#index, lastIndex),
       position: (index) => (index >= requiredIndex ? encodeChange({ kind: 'position', term: this.#epoch, index }) : undefined),
       onSynced: (mark) => {
         if (mark !== undefined) this.#remember(name, mark)
-        this.#release()
+        if (!ending.signal.aborted) this.#gate.synced(name, feed.syncedIndex)
       },
       onError: (error) => ending.abort(error),
     })
@@ -152,8 +155,8 @@ export class ReplicatedDisks implements Replica {
     onAbort(ending.signal, () => {
       tapEnd[Symbol.dispose]()
       ending[Symbol.dispose]()
-      if (this.#feeds.get(name)?.feed === feed) this.#feeds.delete(name)
-      this.#changed.notify()
+      this.#feeds.delete(name)
+      this.#gate.synced(name, -1)
       void this.#unlessEnding().then(() => onError?.(ending.signal.reason))
     })
     try {
@@ -178,6 +181,8 @@ export class ReplicatedDisks implements Replica {
       requiredIndex = this.#index
       feed.start()
       while (feed.syncedIndex < requiredIndex) await unlessAborted(ending.signal, this.#changed.wait())
+      ending.signal.throwIfAborted()
+      this.#gate.checkCaughtUp(name)
     } catch (error) {
       ending.abort(error)
       await this.#unlessEnding()
@@ -197,16 +202,16 @@ export class ReplicatedDisks implements Replica {
         ))
       )
         await sleep(systemClock, TICK_MS, this.#closing.signal)
-      if (this.#required.get(name) === demand) this.#required.delete(name)
-      this.#release()
+      if (this.#required.get(name) !== demand) return
+      this.#required.delete(name)
+      this.#gate.forget(name)
     }
     // This fails only when the machine has ended.
     if (demand !== undefined) drop().catch(() => undefined)
   }
 
   holdAnswers(isHeld: boolean): void {
-    this.#isHeld = isHeld
-    this.#release()
+    this.#gate.hold(isHeld)
   }
 
   /** Gives the keepers the last writes of a guest that has stopped for a move, and the mark from which its target goes on. */
@@ -219,7 +224,7 @@ export class ReplicatedDisks implements Replica {
   /** Lets the guest's writes go on without the keepers, so that QEMU can end. Nothing passes the gate any more. */
   shut(): void {
     this.#isShut = true
-    this.#isOpen = false
+    this.#gate.shut()
     this.#changed.notify()
   }
 
@@ -228,7 +233,7 @@ export class ReplicatedDisks implements Replica {
     this.shut()
     await this.#flush([...this.#feeds.values()].map(({ feed }) => feed))
     this.#closing.abort(this.#error('it no longer runs on this node'))
-    for (const { passed } of this.#waiting.splice(0)) passed.reject(this.#closing.signal.reason)
+    this.#gate.close(this.#closing.signal.reason)
     // Best effort: without the mark, this copy catches up by a comparison.
     await (leftAs === undefined ? this.#stores.idle() : this.#store(leftAs).catch(() => undefined))
   }
@@ -253,12 +258,30 @@ export class ReplicatedDisks implements Replica {
     return this.#lead?.epoch ?? 0
   }
 
-  /** The position is ahead of each that a keeper has, since a keeper that is level could be taken for a copy with all answers. */
-  #store(mark?: string): Promise<void> {
+  /**
+   * The position is ahead of each that a keeper has, since a keeper that is level could be taken for a copy with all answers.
+   *
+   * @param onDrawn - Called when the index is drawn, before any disk has it.
+   */
+  #store(mark?: string, onDrawn?: () => void): Promise<void> {
     const { id, settings } = this
-    return this.#stores.run(() =>
-      writeCopyRecord(this.#parts.files, { id, settings, position: { term: this.#epoch, index: ++this.#index }, mark }),
-    )
+    return this.#stores.run(async () => {
+      const index = ++this.#index
+      onDrawn?.()
+      await writeCopyRecord(this.#parts.files, { id, settings, position: { term: this.#epoch, index }, mark })
+      this.#storedIndex = index
+    })
+  }
+
+  /**
+   * Lets the record of this node's copy follow the guest, so that an older snapshot of the copy can be told. A snapshot with this record
+   * may lack writes that the guest has yet to sync, so the keepers get a change that puts them ahead before the next frame goes out.
+   */
+  #storeProgress(): void {
+    const hasChanged = this.#tap === undefined ? this.#index > this.#storedIndex : this.#hasWritten
+    const putKeepersAhead = (): void => void (this.#mark !== '' && this.#push({ kind: 'mark', mark: this.#mark }))
+    // Best effort: the disk may be full, and the next tick tries again.
+    if (hasChanged) this.#store(undefined, putKeepersAhead).catch(() => undefined)
   }
 
   /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
@@ -288,7 +311,7 @@ export class ReplicatedDisks implements Replica {
   #onWrite(write: DiskWrite, signal: AbortSignal): Promise<void> | undefined {
     this.#hasWritten = true
     this.#push({ kind: 'write', ...write })
-    const isFull = (): boolean => this.#isOpen && this.#unsyncedBytes() > WINDOW_BYTES
+    const isFull = (): boolean => this.#gate.isOpen && this.#unsyncedBytes() > WINDOW_BYTES
     const wait = async (): Promise<void> => {
       while (isFull()) await unlessAborted(signal, this.#changed.wait())
     }
@@ -345,7 +368,9 @@ export class ReplicatedDisks implements Replica {
     // A move builds on the bitmaps that there were when it began.
     if (this.#parts.isMoving()) return
     this.#isHandingOver = false
-    if (ticks % MARK_TICKS !== 0 || !this.#hasWritten || !this.#isOpen || this.#unsyncedBytes() > WINDOW_BYTES / 2) return
+    if (ticks % MARK_TICKS !== 0 || !this.#gate.isOpen || this.#unsyncedBytes() > WINDOW_BYTES / 2) return
+    this.#storeProgress()
+    if (!this.#hasWritten) return
     // Best effort: an older mark only makes a keeper fetch more.
     this.#setMark()
       .then(() => this.#pruneMarks())
@@ -384,19 +409,8 @@ export class ReplicatedDisks implements Replica {
     for (const oldest of [...this.#marks.keys()].slice(0, -MAX_REMEMBERED_KEEPERS)) this.#marks.delete(oldest)
   }
 
-  #safeIndex(): number {
-    if (!this.#isOpen || this.#isHeld) return -1
-    return Math.min(...[...this.#required.keys()].map((name) => this.#feeds.get(name)?.feed.syncedIndex ?? -1))
-  }
-
   #unsyncedBytes(): number {
     return Math.max(0, ...[...this.#feeds.values()].map(({ feed }) => feed.unsyncedBytes))
-  }
-
-  #release(): void {
-    const safeIndex = this.#safeIndex()
-    while (this.#waiting[0] !== undefined && this.#waiting[0].index <= safeIndex) this.#waiting.shift()?.passed.resolve()
-    this.#changed.notify()
   }
 
   #error(reason: string): DwcpError {

@@ -35,7 +35,7 @@ const Head = v.pipe(
  * This node's copy of one durable machine. Disks that have run here are in the machine's directory. Those that an owner writes to are in
  * `<directory>.kept`, so that the machine can arrive beside them. One rename turns either into the other.
  */
-export class KeptCopy implements StateDisk {
+export class MachineCopy implements StateDisk {
   /** As it was last read or written. */
   record: CopyRecord | undefined
   /** The token of the catch-up that is under way. */

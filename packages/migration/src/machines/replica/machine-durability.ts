@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { sleep } from '@dwcp/base'
-import type { HostedWorkload, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
+import type { Durability, DurabilitySite, HostedWorkload, ReplicaStore, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Count } from '../../engine/parser.js'
 import { createRequestClient } from '../../engine/request-client.js'
@@ -10,13 +10,17 @@ import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
+import { Arrival } from '../off/arrival.js'
 import { CATCH_UP_BYTE } from '../primary/changes.js'
 import { readCopyRecord } from '../primary/copy-record.js'
 import { BlockHashesSchema } from '../primary/disk-blocks.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
-import { KeptCopy } from './machine-copy.js'
+import { MachineCopy } from './machine-copy.js'
 
-type Run = (spec: WorkloadSpec) => Promise<HostedWorkload>
+type OpenParts = Pick<DurabilitySite, 'clock' | 'transport'>
+
+/** Starts a machine. One that goes on from a copy gets no secrets, so that a take-over does not wait for them. The copy has the last ones. */
+type Run = (spec: WorkloadSpec, isFromCopy: boolean) => Promise<HostedWorkload>
 
 const CHANNEL = 'dwcp.kept-disks.1'
 const HASHES_TIMEOUT_MS = 50_000
@@ -25,10 +29,10 @@ const HEAD_POLLS = 1_000
 const POLL_MS = 10
 const Question = v.object({ workload: v.string(), token: v.string(), disk: Count, fromBytes: Count })
 
-/** What the driver of machines offers to the keepers of its node. */
-export function machineKeeping(site: MachineSite, run: Run): Keeping {
+/** How machines are durable. It also is the driver's `keeping`. */
+export function machineDurability(site: MachineSite, run: Run): Durability & Keeping {
   return {
-    open: (parts) => openCopies(site, run, parts),
+    open: (parts: OpenParts) => openCopies(site, run, parts),
     async settingsOf(id) {
       const record = await site
         .filesOf(id)
@@ -39,10 +43,10 @@ export function machineKeeping(site: MachineSite, run: Run): Keeping {
   }
 }
 
-async function openCopies(site: MachineSite, run: Run, { clock, transport }: Parameters<Keeping['open']>[0]): Promise<CopyStore> {
-  const copies = new Map<string, KeptCopy>()
-  const copyOf = (id: string): KeptCopy => {
-    const copy = copies.get(id) ?? new KeptCopy(site, id)
+async function openCopies(site: MachineSite, run: Run, { clock, transport }: OpenParts): Promise<CopyStore & ReplicaStore> {
+  const copies = new Map<string, MachineCopy>()
+  const copyOf = (id: string): MachineCopy => {
+    const copy = copies.get(id) ?? new MachineCopy(site, id)
     copies.set(id, copy)
     return copy
   }
@@ -62,6 +66,16 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Par
       return copyOf(workload).hashes(disk, fromBytes)
     },
   })
+  const own = async ({ id, replica }: HostedWorkload, epoch: number): Promise<void> => {
+    if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
+    // Known from here on, so that a record on the disk is found even if the next step fails.
+    const copy = copyOf(id)
+    await replica.begin(epoch, async (node, question, signal) =>
+      v.parse(BlockHashesSchema, await requests.request(node, { ...question, workload: id }, { timeoutMs: HASHES_TIMEOUT_MS, signal })),
+    )
+    await copy.dropKept()
+    await copy.read()
+  }
   return {
     list: () => [...copies.values()].flatMap((copy) => describe(copy) ?? []),
     async find(id) {
@@ -72,22 +86,29 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Par
     },
     disk: copyOf,
     takes: (firstByte) => firstByte === CATCH_UP_BYTE,
-    async own({ id, replica }, epoch) {
-      if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
-      // Known from here on, so that a record on the disk is found even if the next step fails.
-      const copy = copyOf(id)
-      await replica.begin(epoch, async (node, question, signal) =>
-        v.parse(BlockHashesSchema, await requests.request(node, { ...question, workload: id }, { timeoutMs: HASHES_TIMEOUT_MS, signal })),
-      )
-      await copy.dropKept()
-      await copy.read()
+    own,
+    async create(spec, start) {
+      // This may refuse the machine, and changes no copy.
+      const machine = await run({ ...spec, durable: start.settings }, false)
+      try {
+        await own(machine, await start.claim())
+        return machine
+      } catch (error) {
+        await machine.close()
+        throw error
+      }
+    },
+    // The copy that this node keeps stays whole beside the machine, until that runs here.
+    async target(id) {
+      await copies.get(id)?.setAside()
+      return new Arrival(site)
     },
     async boot(id) {
       const record = await copyOf(id).read()
       const lineage = record?.position && (await copyOf(id).bringBack())
       if (!record || !lineage) throw machineError('ERR_MACHINE_DISKS', `the copy of ${id} on this node is not whole`)
       const boot = { replaces: [], isForced: true, ...(lineage.note !== undefined && { note: lineage.note }) }
-      return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isKept: true } })
+      return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isKept: true } }, true)
     },
     whyUnfit: async (id) => copies.get(id)?.whyUnfit(),
     setAside: async (id) => copies.get(id)?.setAside(),
@@ -99,7 +120,7 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Par
   }
 }
 
-function describe({ record }: KeptCopy): StoredWorkload | undefined {
+function describe({ record }: MachineCopy): StoredWorkload | undefined {
   if (record === undefined) return undefined
   const { id, mark = '', position, settings } = record
   const content = position && { life: '', checkpointIndex: 0, checkpointDigest: mark, ends: [position] }

@@ -26,13 +26,17 @@ interface DiskSetOptions {
   onError(error: unknown): void
 }
 
-interface Replica {
+interface OtherDisk {
   readonly disk: StateDisk
   readonly feed: DiskFeed
   checkpointDigest: string | undefined
 }
 
 const FULL_RETRY_MS = 100
+const MAX_UNSAFE_BYTES = 4 << 20
+const MAX_UNSAFE_RECORDS = 1000
+/** The name of this node's disk at the gate. No node has it. */
+const OWN_DISK = ''
 
 /** The owner's log of a workload. It brings records and checkpoints to this node's disk and to a changing set of others. */
 export class DiskSet {
@@ -41,9 +45,12 @@ export class DiskSet {
   readonly #local: LocalDisk
   readonly #options: DiskSetOptions
   readonly #feed: DiskFeed
-  readonly #replicas = new Map<string, Replica>()
+  readonly #replicas = new Map<string, OtherDisk>()
   readonly #followers = new Set<LogRecord[]>()
   readonly #refusals = new Notifier()
+  /** The records that not all required disks have yet. */
+  readonly #unsafe: LogRecord[] = []
+  unsafeBytes = 0
   /** The records behind the last checkpoint. */
   records: LogRecord[]
   logBytes: number
@@ -57,12 +64,18 @@ export class DiskSet {
     this.records = [...options.records]
     this.logBytes = bytesOf(this.records)
     this.index = local.state.index + this.records.length
-    this.gate = new Gate(() => options.onProgress())
+    this.gate = new Gate(() => this.#onProgress())
+    this.gate.require(OWN_DISK)
     this.#feed = new DiskFeed({
       append: (records) => this.#appendHere(records),
-      onSynced: (index) => this.gate.synced(undefined, index),
+      onSynced: (index) => this.gate.synced(OWN_DISK, index),
       onError: (error) => options.onError(error),
     })
+  }
+
+  /** Whether the program has run so far ahead of the disks that it should pause. */
+  get isFarAhead(): boolean {
+    return this.unsafeBytes >= MAX_UNSAFE_BYTES || this.#unsafe.length >= MAX_UNSAFE_RECORDS
   }
 
   /**
@@ -83,7 +96,8 @@ export class DiskSet {
     this.counters.records++
     this.counters.recordBytes += data.length
     for (const untaken of this.#followers) untaken.push(record)
-    this.gate.add(record)
+    this.#unsafe.push(record)
+    this.unsafeBytes += data.length
     this.#feed.push(record)
     for (const { feed } of this.#replicas.values()) feed.push(record)
   }
@@ -97,7 +111,7 @@ export class DiskSet {
 
   /** Resolves when all records so far are safe. */
   safe(): Promise<void> {
-    return this.gate.pass(this.index)
+    return this.gate.pass(this.index) ?? Promise.resolve()
   }
 
   /** Writes a checkpoint to this node's disk, and then to the others. That of an upgrade has the index behind the last record. */
@@ -110,7 +124,7 @@ export class DiskSet {
     this.logBytes = bytesOf(this.records)
     this.#feed.advance(index)
     this.#options.onProgress()
-    const send = async (replica: Replica): Promise<void> => {
+    const send = async (replica: OtherDisk): Promise<void> => {
       await replica.feed.reach(lastRecord)
       await this.#sendCheckpoint(replica)
       replica.feed.advance(index)
@@ -163,12 +177,18 @@ export class DiskSet {
     this.#feed.stop(reason)
   }
 
+  #onProgress(): void {
+    const { safeIndex } = this.gate
+    this.unsafeBytes -= bytesOf(this.#unsafe.splice(0, this.#unsafe.findLastIndex(({ index }) => index <= safeIndex) + 1))
+    this.#options.onProgress()
+  }
+
   #stopReplica(name: string): void {
     this.#replicas.get(name)?.feed.stop(wasmError('ERR_WORKLOAD_STATE', `the disk "${name}" was removed or replaced`))
     this.#replicas.delete(name)
   }
 
-  async #catchUp(name: string, replica: Replica, content: DiskContent | undefined): Promise<void> {
+  async #catchUp(name: string, replica: OtherDisk, content: DiskContent | undefined): Promise<void> {
     replica.feed.signal.throwIfAborted()
     const { state } = this.#local
     let common = content?.life === state.profile.life ? commonIndex(endsOf(state, this.records), content.ends) : -1
@@ -185,7 +205,7 @@ export class DiskSet {
     )
   }
 
-  async #sendCheckpoint(replica: Replica): Promise<void> {
+  async #sendCheckpoint(replica: OtherDisk): Promise<void> {
     const { signal } = replica.feed
     const send = async (isWhole: boolean, pipe?: PeerPipe): Promise<void> => {
       const bytes = encodeParts(

@@ -3,6 +3,7 @@ import type {
   DurableSettings,
   DwcpError,
   Grant,
+  PrimaryReplica,
   StoppedBy,
   StoredBytes,
   StoredWorkload,
@@ -74,6 +75,8 @@ export interface DurableWorkload extends WasmWorkload {
   readonly sleep?: WorkloadSleep | undefined
   /** Present while the program is stopped. */
   readonly stoppedBy?: StoppedBy | undefined
+  /** The workload itself, as its node sees the owner's side of any kind. */
+  readonly replica?: PrimaryReplica
   durableStats(): DurableStats
   /** Calls `listener` whenever `state` or `isAsleep` of `durableStats()` changes. */
   onChange(listener: () => void): Disposable

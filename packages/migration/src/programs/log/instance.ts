@@ -17,6 +17,7 @@ import { MemoryDigest } from './memory-digest.js'
 export interface Runtime extends WasmRuntime, Pick<WasmDriverOptions, 'sleepNoteOf'> {
   readonly hash: Hash
   readonly sleepAfterMs: number
+  readonly waitsForOpen?: boolean
   /** Sleepers take turns here to be loaded. The published types cannot name its class, which is of a private package. */
   readonly wakes: {
     run<Result>(id: string, task: () => Promise<Result>, signal: AbortSignal): Promise<Result>

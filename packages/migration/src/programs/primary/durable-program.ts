@@ -7,6 +7,7 @@ import type {
   ExportControl,
   Grant,
   LogRecord,
+  PrimaryReplica,
   StateChunk,
   UpgradeReport,
   WorkloadManifest,
@@ -40,7 +41,7 @@ import { Shipping } from './log-shipping.js'
 import { OpenRequests } from './open-requests.js'
 import { SleepCycle } from './sleep-cycle.js'
 
-interface KeptWorkloadOptions {
+interface DurableProgramOptions {
   readonly runtime: Runtime
   readonly disk: LocalDisk
   readonly epoch: number
@@ -56,11 +57,12 @@ const UNKNOWN_WORK_SHARE = 0.75
 const ignore = (): void => undefined
 
 /** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap, an upgrade or a sleep. */
-export class KeptWorkload implements DurableWorkload {
+export class DurableProgram implements DurableWorkload {
   readonly id: string
   readonly settings: DurableSettings
   readonly finished: Promise<WorkloadEnd>
-  readonly #options: Omit<KeptWorkloadOptions, 'records'>
+  readonly replica: PrimaryReplica = this
+  readonly #options: Omit<DurableProgramOptions, 'records'>
   readonly #disks: DiskSet
   readonly #schedule: CheckpointSchedule
   readonly #checkpointer: Checkpointer
@@ -88,7 +90,7 @@ export class KeptWorkload implements DurableWorkload {
   #isStarted = false
   #isHeld = false
 
-  constructor(instance: Instance | Sleeper, { records, ...options }: KeptWorkloadOptions) {
+  constructor(instance: Instance | Sleeper, { records, ...options }: DurableProgramOptions) {
     this.id = options.disk.id
     this.#options = options
     this.settings = instance.profile.settings
@@ -117,6 +119,7 @@ export class KeptWorkload implements DurableWorkload {
     })
     this.#disks.begin(instance.lastCheck)
     this.#adopt(instance)
+    if (!options.runtime.waitsForOpen) this.open()
   }
 
   get position(): { readonly life: string; readonly index: number } {
@@ -179,7 +182,7 @@ export class KeptWorkload implements DurableWorkload {
       checkpointError: this.#schedule.error,
       isStoppedForMove: this.#move === 'stopped',
       isAsleep: this.sleep !== undefined,
-      unsafeBytes: this.#disks.gate.unsafeBytes,
+      unsafeBytes: this.#disks.unsafeBytes,
       answers: this.#requests.answers,
       replayedRecords: this.#replayedRecords,
       // A node asks each second. V8 makes new hidden classes each time that a literal adds keys behind a leading spread.
@@ -207,6 +210,10 @@ export class KeptWorkload implements DurableWorkload {
 
   holdAnswers(isHeld: boolean): void {
     this.#disks.gate.hold(isHeld)
+  }
+
+  open(): void {
+    this.#disks.gate.open()
   }
 
   checkpoint(): Promise<void> {
@@ -441,8 +448,8 @@ export class KeptWorkload implements DurableWorkload {
   /** Pauses the program, begins a checkpoint and tells listeners, as far as the log calls for it. */
   #review(): void {
     if (this.#ending.signal.aborted) return
-    const { gate, logBytes } = this.#disks
-    const isHeld = gate.isFull || logBytes >= 2 * this.settings.logBytes
+    const { isFarAhead, logBytes } = this.#disks
+    const isHeld = isFarAhead || logBytes >= 2 * this.settings.logBytes
     if (isHeld !== this.#isHeld) this.#cycle.instance?.thread.call('hold', isHeld).catch(() => undefined)
     this.#isHeld = isHeld
     if (this.#isStarted && this.#move !== 'stopped') void this.#checkpointer.takeIfDue()

@@ -23,13 +23,15 @@ import { recover } from '../log/recovery.js'
 import { Sleeper } from '../log/sleeper.js'
 import type { WorkloadLog, WriteAheadLog } from '../log/write-ahead-log.js'
 import { wasmLimits } from '../worker/worker-limits.js'
-import { KeptWorkload } from './durable-program.js'
+import { DurableProgram } from './durable-program.js'
 import { restore } from './restore.js'
 
 /** Options of {@link openDurableStore}. */
 export interface DurableStoreOptions extends WasmDriverOptions {
   /** A write-ahead log that nothing else uses. The store closes it. */
   readonly wal: WriteAheadLog
+  /** Whether the answers of a workload wait for `replica.open()`, so that its keepers can be required after its start. @defaultValue false */
+  readonly waitsForOpen?: boolean
 }
 
 const SLEEP_AFTER_MS = 60_000
@@ -38,7 +40,7 @@ interface Entry {
   readonly disk: LocalDisk
   /** Aborted while other nodes may not write to the disk. */
   lending: AbortController
-  workload?: KeptWorkload | undefined
+  workload?: DurableProgram | undefined
 }
 
 /** Opens the durable workloads in an existing directory, and deletes the files that none of them uses. It starts no workload. */
@@ -266,7 +268,7 @@ class FileStore implements DurableStore {
       try {
         await this.#health.guard(() => disk.logged())
         const [instance, records] = await load(disk)
-        entry.workload = new KeptWorkload(instance, { runtime: this.#runtime, disk, epoch, records, onClosed })
+        entry.workload = new DurableProgram(instance, { runtime: this.#runtime, disk, epoch, records, onClosed })
         return entry.workload
       } catch (error) {
         onClosed()

@@ -62,7 +62,7 @@ export const DISK_PEER_OPERATIONS: Operations = {
     right: 'view',
     args: v.object({ workload: Name }),
     result: v.array(NodeDisksSchema),
-    handle: ({ workload }, { fleet }) => fleet.disks.tell(workload),
+    handle: ({ workload }, { fleet }) => fleet.disks.reportDisks(workload),
   }),
 
   rest: operation({
@@ -70,7 +70,7 @@ export const DISK_PEER_OPERATIONS: Operations = {
     right: 'send',
     args: v.object({ workload: Name }),
     result: v.void(),
-    handle: ({ workload }, { fleet }) => fleet.disks.local.rest(workload),
+    handle: ({ workload }, { fleet }) => fleet.disks.local.releaseIfOff(workload),
   }),
 
   'delete-disks': operation({
@@ -134,12 +134,14 @@ async function stop({ isDeclared, timeoutMs, workload }: MachineStop, context: O
   const { fleet, node, runtime, signal } = context
   const { local } = fleet.disks
   const details = { workload }
-  await local.rest(workload)
+  await local.releaseIfOff(workload)
   const running = runtime.table.find(workload)
-  if (runtime.table.has(workload) && running?.orders?.['power-button'] === undefined && !running?.isOff)
+  if (runtime.table.has(workload) && runtime.table.stopOf(workload) === undefined && !running?.isOff)
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `"stop" is for virtual machines and durable programs, and ${workload} is neither: end it`, {
       details,
     })
+  // A durable machine that is recovering would come on again.
+  if (running === undefined) runtime.table.findLoaded(workload)
   const requireAtRest = (): void => {
     if (runtime.migrator.phase(workload) === undefined && !local.moving.has(workload)) return
     throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, { details, retryable: true })

@@ -1,5 +1,5 @@
 import type { Logger, UpgradeReport, UpgradeWork } from '@dwcp/interface'
-import type { WorkloadStatus } from '../../../workloads/workload-table.js'
+import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 
 /** A workload after an upgrade. @public */
 export interface UpgradedWorkload extends WorkloadStatus {

@@ -1,5 +1,5 @@
 import { sleepUntilAborted } from '@dwcp/base'
-import type { WorkloadId } from '@dwcp/interface'
+import type { HostedWorkload, WorkloadId } from '@dwcp/interface'
 import type { DurableWorkload, LogShipping } from '@dwcp/migration/durable'
 import type { DurableParts } from '../../../durable/durable-parts.js'
 import { groupStore } from '../../../durable/workload-marks.js'
@@ -26,8 +26,8 @@ export class Holds {
     this.#closing = closing
   }
 
-  has(id: WorkloadId): boolean {
-    return this.#held.has(id)
+  has(workload: HostedWorkload): boolean {
+    return this.#held.get(workload.id)?.workload === workload
   }
 
   /** The life that is held. It is empty if only the name is kept, for a workload that another cluster has. */
@@ -37,27 +37,27 @@ export class Holds {
     return entry && Buffer.from(entry.value).toString()
   }
 
-  /** Call this before a workload gets requests. @returns what `keep` needs, if it is held */
-  async stopIfHeld(workload: DurableWorkload): Promise<LogShipping | undefined> {
-    if (!(await this.#isHeld(workload))) return undefined
+  /** Call this before a workload is started. */
+  async stopIfHeld(workload: DurableWorkload): Promise<void> {
+    if (!(await this.#isHeld(workload))) return
     const shipping = workload.handOver()
     await shipping.stop()
-    return shipping
+    this.keep(workload, shipping)
   }
 
   /** Lets a stopped workload go on as soon as it is not held. */
   keep(workload: DurableWorkload, shipping: LogShipping): void {
-    const { clock, onChange, table } = this.#parts
+    const { clock, onChange } = this.#parts
     const { id } = workload
     const held = { workload, shipping }
     const follow = async (): Promise<void> => {
-      while (this.#held.get(id) === held && table.find(id) === workload && !this.#closing.aborted) {
+      while (this.#held.get(id) === held && !this.#closing.aborted) {
         await sleepUntilAborted(clock, LOOK_MS, this.#closing)
         // Without a majority it stays stopped.
         await this.review(id).catch(() => undefined)
       }
-      if (this.#held.get(id) === held) this.#held.delete(id)
     }
+    void workload.finished.then(() => this.#held.get(id) === held && this.#held.delete(id))
     this.#held.set(id, held)
     onChange(id)
     void follow()

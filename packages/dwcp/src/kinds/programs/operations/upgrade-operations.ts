@@ -1,12 +1,12 @@
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { DurableWorkloads } from '../../../durable/durable-workloads.js'
 import { DryRunSchema } from '../../../operations/entry/dry-run.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Status, Text } from '../../../operations/entry/schemas.js'
 import { shardedModule } from '../../../workloads/shard-count.js'
 import { laterShards } from '../calls/shards.js'
 import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
+import type { DurablePrograms } from '../durable/durable-programs.js'
 
 const Tried = v.object({ upgrade: v.optional(v.custom<UpgradeReport>((report) => typeof report === 'object')) })
 
@@ -41,8 +41,8 @@ export const UPGRADE_OPERATIONS: Operations = {
 export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, context: OperationContext): Promise<UpgradedWorkload> {
   const { node, runtime, signal } = context
   const count = countOf(workload, context)
-  const { loaded } = await durableOf(workload, context)
-  const reports = [await loaded.require(workload).tryUpgrade(count > 1 ? shardedModule(workload, module, count) : module)]
+  const programs = await durableOf(workload, context)
+  const reports = [await programs.require(workload).tryUpgrade(count > 1 ? shardedModule(workload, module, count) : module)]
   for (const shard of laterShards(workload, count)) {
     const args = { workload: shard, module: Buffer.from(module).toString('base64'), dryRun: true }
     reports.push(v.parse(Tried, await node.operations.call('upgrade', args, { signal })).upgrade)
@@ -52,8 +52,8 @@ export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, conte
 }
 
 /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_CORE_UNKNOWN_WORKLOAD` */
-async function durableOf(workload: WorkloadId, { fleet, runtime }: OperationContext): Promise<DurableWorkloads> {
-  if (runtime.table.isDurable(workload)) return runtime.durable.open()
+async function durableOf(workload: WorkloadId, { fleet, runtime }: OperationContext): Promise<DurablePrograms> {
+  if (runtime.table.isDurable(workload)) return runtime.durable.programs()
   fleet.mover.localWorkload(workload)
   throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable, so it has no upgrades`, { details: { workload } })
 }

@@ -1,8 +1,8 @@
 import { DwcpError, LOST_WITH_PROCESS, type WorkloadId } from '@dwcp/interface'
 import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration'
 import type { StoredWorkload } from '@dwcp/migration/durable'
-import type { DurableParts } from '../../../durable/durable-parts.js'
-import { type WorkloadNotes, workloadNotes } from '../../../durable/workload-notes.js'
+import type { DurableParts } from './durable-parts.js'
+import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 
 /** How many former lineages a record of the journal may have. */
 const MAX_FORMER = 16
@@ -12,7 +12,7 @@ const MAX_FORMER = 16
  * them as lost and may use their names again, but does not touch their files. What the journal has no field for is in a note beside the
  * files. A note names a lineage, so that it says nothing about a later workload of the same name.
  */
-export class RollBack {
+export class DowngradeRepair {
   readonly #parts: DurableParts
   readonly #notes: WorkloadNotes
 
@@ -45,7 +45,7 @@ export class RollBack {
     return journal.get(id)?.state === 'held' && (await this.#notes.says(id, `set aside ${found.lineage}`)) ? setAside(id) : undefined
   }
 
-  /** Call this before a migration writes files. If it fails, they must not be taken for the state from before a roll-back. */
+  /** Call this before a migration writes files. If it fails, they must not be taken for the state from before a downgrade. */
   async beforeArrival(id: WorkloadId): Promise<void> {
     const record = this.#parts.journal.get(id)
     if (record !== undefined && !isDurable(record)) await this.#notes.write(id, `arriving over ${record.lineage}`)

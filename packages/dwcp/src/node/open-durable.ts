@@ -1,0 +1,26 @@
+import { Gate } from '@dwcp/migration/durable'
+import { needsGroup } from '../durable/durable-start.js'
+import { DurableWorkloads } from '../durable/durable-workloads.js'
+import { storeCluster } from '../durable/stored-cluster.js'
+import { DurablePrograms, openProgramStore, type ProgramStoreParts } from '../kinds/programs/durable/durable-programs.js'
+
+/** Opens the copies of all drivers, and gives them to one life cycle. Nothing runs before its `start`. */
+export async function openDurable(parts: ProgramStoreParts): Promise<DurablePrograms> {
+  const { clock, dataDirectory, group, groupNames, kinds, transport } = parts
+  const programs = new DurablePrograms(parts, await openProgramStore(parts), (hooks) => new DurableWorkloads(parts, hooks))
+  const { life } = programs
+  life.stores.add(programs.kind, programs)
+  try {
+    await storeCluster(dataDirectory, groupNames)
+    for (const driver of kinds.drivers.filter((each) => group !== undefined || !needsGroup(each))) {
+      const store = await driver.durability?.open({ transport, clock, createGate: () => new Gate() })
+      if (store !== undefined) life.stores.add(driver.kind, store)
+    }
+    await life.repairDowngrade()
+    await programs.formerStates.open()
+    return programs
+  } catch (error) {
+    await life.stores[Symbol.asyncDispose]()
+    throw error
+  }
+}

@@ -9,6 +9,30 @@ export type {
   ArchiveStore,
 } from './archives.js'
 export { decodeBounded } from './bounded-msgpack.js'
+export {
+  CLASS_ANSWER,
+  CLASS_REQUEST,
+  EFFECT_NUMBERS_BYTES,
+  type FeedWait,
+  type FeedWaits,
+  isCallerId,
+  isFeedWaits,
+  isLinkRequest,
+  isObjectName,
+  LINK_SILENT_SWEEPS,
+  LINK_SWEEP_MS,
+  MAX_ANSWER_LENGTH,
+  MAX_EFFECTS_BYTES,
+  MAX_MESSAGE_BYTES,
+  MAX_OBJECT_NAME_LENGTH,
+  MAX_UNCONFIRMED_LENGTH,
+  nodeRequestHead,
+  noEffectsAnswer,
+  SOCKETS_METHOD,
+  type SocketNotice,
+  type SocketOrder,
+  type SocketRequest,
+} from './class-protocol.js'
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'
 export type { DecodeLimits, Decoder, Encoder, EncoderStats, StateCodec } from './codec.js'

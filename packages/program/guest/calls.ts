@@ -1,6 +1,6 @@
 // The requests that wait for their answer, and the call on whose behalf the present turn runs.
+import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
 import { type Failure, failureOf } from '../src/messages/failure.js'
-import { MAX_MESSAGE_BYTES } from '../src/messages/values.js'
 import { logError, withoutSecrets } from './console.js'
 import { ANSWER, BUSY, host, NOTE } from './host.js'
 import { framesOf } from './stack.js'

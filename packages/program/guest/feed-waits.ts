@@ -1,19 +1,17 @@
 // Lets all readers of a client wait with one request. Nothing of it outlasts an upgrade or 20 s: the client then sends its reads again.
+import { CLASS_ANSWER, type FeedWait, type FeedWaits, MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
-import type { FeedWaits } from '../src/messages/feed-waits.js'
 import { answer, type Held, Refusal } from './calls.js'
-import { LONGEST_WAIT_MS, MAX_ANSWER_LENGTH, oldestOf, onPush, textsFrom } from './feeds.js'
+import { LONGEST_WAIT_MS, oldestOf, onPush, textsFrom } from './feeds.js'
 import { feedOf, isOnTrial, objects } from './objects.js'
 import { addTimer, dropTimer } from './timers.js'
-
-type Read = FeedWaits[2][number]
 
 interface Client {
   readonly id: string
   readonly timer: number
-  readonly waiting: Map<Feed<never>, Read[]>
+  readonly waiting: Map<Feed<never>, FeedWait[]>
   /** Their events are copied only when they are sent, so that many readers of one feed take no room. */
-  ready: Read[]
+  ready: FeedWait[]
   held: Held | undefined
 }
 
@@ -32,9 +30,9 @@ onPush.push((feed) => {
 })
 
 export function waitForFeeds(held: Held, [id, hasEarlier, reads]: FeedWaits): void {
-  if (hasEarlier && !clients.has(id)) return answer(held, 'Wnull')
+  if (hasEarlier && !clients.has(id)) return answer(held, CLASS_ANSWER.sendReadsAgain)
   const client = clients.get(id) ?? addClient(id)
-  if (client.held !== undefined) answer(client.held, 'W[]')
+  if (client.held !== undefined) answer(client.held, CLASS_ANSWER.noReadIsOver)
   client.held = undefined
   for (const read of reads) {
     const feed = feedFor(read)
@@ -59,12 +57,12 @@ function addClient(id: string): Client {
 function drop(client: Client): void {
   clients.delete(client.id)
   dropTimer(client.timer)
-  if (client.held !== undefined) answer(client.held, 'Wnull')
+  if (client.held !== undefined) answer(client.held, CLASS_ANSWER.sendReadsAgain)
   client.held = undefined
 }
 
 /** Gives nothing where the read would fail or run a constructor. It is then sent alone, and cannot harm the others. */
-export function feedFor([, name, field, from]: Read): Feed<never> | undefined {
+export function feedFor([, name, field, from]: FeedWait): Feed<never> | undefined {
   const object = objects.get(name)
   if (object === undefined || isOnTrial(object)) return undefined
   try {

@@ -1,4 +1,5 @@
 // Answers the readers of feeds. Each says where it is, so nothing is kept for it between its requests.
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal, refuse } from './calls.js'
 import { passOn } from './sockets/links.js'
@@ -6,8 +7,6 @@ import { addTimer, dropTimer } from './timers.js'
 
 /** A reader that has gone away is forgotten after this time. */
 export const LONGEST_WAIT_MS = 20_000
-/** With escapes and UTF-8, a character takes at most three bytes. */
-export const MAX_ANSWER_LENGTH = 300_000
 
 export const onPush: ((feed: Feed<never>) => void)[] = []
 const readers = new Map<Feed<never>, Set<() => void>>()

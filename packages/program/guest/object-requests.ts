@@ -1,11 +1,9 @@
 // Serves HTTP requests to objects, also those of visitors whom the class must let in first, and lists the objects' names.
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { answer, type Held, Refusal, whenDone } from './calls.js'
 import { log } from './console.js'
 import { Received, Request, Response } from './http.js'
 import { type Fields, feedOf, isOnTrial, keepObject, methodOf, objectNamed, objects, tryObject } from './objects.js'
-
-/** With escapes and UTF-8, a character takes at most three bytes. */
-const MAX_LIST_LENGTH = 300_000
 
 /** Calls `fetch`. */
 export function serveHttp(held: Held, list: unknown[], body: Uint8Array | undefined): void {
@@ -57,7 +55,7 @@ export function listObjects(held: Held, [prefix, after, limit]: unknown[]): void
   })
   const names = found.toSorted().slice(0, Number(limit))
   let length = 0
-  const fitting = names.filter((name) => (length += JSON.stringify(name).length + 1) <= MAX_LIST_LENGTH)
+  const fitting = names.filter((name) => (length += JSON.stringify(name).length + 1) <= MAX_ANSWER_LENGTH)
   answer(held, `J${JSON.stringify({ names: fitting, count: found.length })}`)
 }
 

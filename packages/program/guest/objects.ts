@@ -1,4 +1,5 @@
 // The instances of the user's class, by name: how they are made and deleted, and which of their members a client may reach.
+import { isObjectName, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
 import { afterAnswer, answer, checkStarted, forgotten, type Held, type Owner, Refusal, runAs, turn, waiting } from './calls.js'
 import { home, tellShard } from './home.js'
@@ -9,7 +10,6 @@ import { endTimersOf } from './timers.js'
 export type Fields = Record<string | symbol, unknown>
 export type Class = (new (name?: string) => Fields) & { readonly transient?: unknown }
 
-const MAX_NAME_LENGTH = 1024
 /** TypeScript's `private` hides nothing at run time, so a name that begins with `_` does. */
 const isOffered = (name: string): boolean => !/^(_|(fetch|upgraded|then)$)/.test(name) && !(name in Object.prototype)
 
@@ -97,8 +97,8 @@ export function forget(target?: unknown): void {
 }
 
 function checkName(name: unknown): string {
-  if (typeof name === 'string' && name.length <= MAX_NAME_LENGTH && (!home.isOwn || name === home.name)) return name
-  throw new Refusal('ERR_PROGRAM_BAD_REQUEST', `the name of an object is a string of at most ${MAX_NAME_LENGTH} characters`)
+  if (isObjectName(name) && (!home.isOwn || name === home.name)) return name
+  throw new Refusal('ERR_PROGRAM_BAD_REQUEST', `the name of an object is a string of at most ${MAX_OBJECT_NAME_LENGTH} characters`)
 }
 
 function reach(name: string): Fields {

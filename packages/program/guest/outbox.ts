@@ -1,7 +1,8 @@
 // What the program wants done outside waits here until its result has come. The node asks for it with a request, so that an effect leaves
 // the program as an answer does: only when the state that asked for it is durable.
+import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, noEffectsAnswer } from '@dwcp/interface'
 import type { Failure } from '../src/messages/failure.js'
-import { MAX_MESSAGE_BYTES, readValue, writeValue } from '../src/messages/values.js'
+import { readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
 import { answer, blame, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
 import { logError } from './console.js'
@@ -32,10 +33,6 @@ interface Effect extends Order {
   resolve(outcome: Outcome): void
 }
 
-/** The rest of an answer is for the incarnation and the brackets. */
-const MAX_EFFECT_BYTES = MAX_MESSAGE_BYTES - 64
-/** Is room for an effect's id, its lane and the length of its body. */
-const NUMBERS_BYTES = 48
 const ERRORS: Readonly<Record<string, ErrorConstructor>> = { TypeError, RangeError, SyntaxError }
 
 /** Is carried through an upgrade, so that no key is used twice. */
@@ -57,7 +54,7 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   const { stack } = new Error()
   const text = JSON.stringify(fields)
   const lengthBytes = lengthOf(text, body)
-  if (lengthBytes > MAX_EFFECT_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
+  if (lengthBytes > MAX_EFFECTS_BYTES) throw tooLong('what is to be sent', lengthBytes + 64)
   const lane = 'workload' in fields ? takeLane() : undefined
   const step = beginStep()
   queueMicrotask(servePoll)
@@ -106,7 +103,7 @@ export function continueNumbering(incarnation: string, lastId: number, carried: 
 /** Lets the effects of a rewound heap count on from `lastId`. Those that it had begun keep their keys, and are sent again. */
 export function skipNumbers(lastId: number): void {
   numbering.lastId = Math.max(numbering.lastId, lastId)
-  if (poll !== undefined) answer(poll.held, `X["${numbering.incarnation}",[]]`)
+  if (poll !== undefined) answer(poll.held, noEffectsAnswer(numbering.incarnation))
   poll = undefined
   isRewound = true
 }
@@ -116,7 +113,7 @@ function logFailure([head]: Outcome): void {
 }
 
 export function pollEffects(held: Held, after: number): void {
-  if (poll !== undefined) answer(poll.held, `X["${numbering.incarnation}",[]]`)
+  if (poll !== undefined) answer(poll.held, noEffectsAnswer(numbering.incarnation))
   poll = { held, after: isRewound ? 0 : after }
   isRewound = false
   servePoll()
@@ -153,7 +150,7 @@ export function program(workload: unknown, object: unknown = ''): object {
   if (typeof workload !== 'string' || typeof object !== 'string')
     throw new TypeError('the names of a workload and of an object are strings')
   return standIn([workload, object], (method, args) => {
-    return perform({ kind: 'call', workload, object }, utf8(writeValue([object, method, ...args]).replace(/^J/, 'P')))
+    return perform({ kind: 'call', workload, object }, utf8(writeValue([object, method, ...args]).replace(/^J/, CLASS_REQUEST.plainCall)))
   })
 }
 
@@ -187,7 +184,7 @@ function takeLane(): number {
 }
 
 function lengthOf(fields: string, body: Uint8Array): number {
-  return utf8(fields).length + NUMBERS_BYTES + body.length
+  return utf8(fields).length + EFFECT_NUMBERS_BYTES + body.length
 }
 
 /** The node asks for what follows the last id that it has got, so only the end of the outbox can be held back for an upgrade. */
@@ -206,7 +203,7 @@ export function servePoll(): void {
   for (const [id, effect] of outbox) {
     if (id <= poll.after) continue
     lengthBytes += effect.lengthBytes
-    if (id > lastId || lengthBytes > MAX_EFFECT_BYTES) break
+    if (id > lastId || lengthBytes > MAX_EFFECTS_BYTES) break
     fresh.push(effect)
     if (!effect.isSent) drain.unsentEffects--
     effect.isSent = true

@@ -1,5 +1,5 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
-import { SOCKETS_METHOD } from '../src/messages/socket-frames.js'
+import { CLASS_REQUEST, SOCKETS_METHOD } from '@dwcp/interface'
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
@@ -23,6 +23,7 @@ export interface Note {
   readonly stack?: string
 }
 
+const LETTERS = Object.values(CLASS_REQUEST).join('')
 const UNEXPLAINED = 'the program was stopped because it did not return in time (stopTimeoutMs), as in an endless loop, or has crashed'
 
 /** The node repeats its notice of an upgrade within this time. So the program goes on by itself if the upgrade fails or the node dies. */
@@ -32,31 +33,33 @@ let drainTimer: number | undefined
 
 export function serveRequest(ticket: number, head: string, body?: Uint8Array): void {
   const held: Held = { ticket, method: '', route: '', isAnswered: false }
-  if (head[0] === '!' || !mayHaveToWait() || !waitsForEnv(held, () => serve(held, head, body))) serve(held, head, body)
+  if (head[0] === CLASS_REQUEST.node || !mayHaveToWait() || !waitsForEnv(held, () => serve(held, head, body))) serve(held, head, body)
 }
 
 function serve(held: Held, head: string, body: Uint8Array | undefined): void {
   const { ticket = 0 } = held
   const kind = head[0]
-  turn.call = kind === 'F' || kind === 'W' || kind === '!' ? undefined : held
+  turn.call = kind === CLASS_REQUEST.feedRead || kind === CLASS_REQUEST.feedWaits || kind === CLASS_REQUEST.node ? undefined : held
   turn.cause = undefined
   runAs(undefined)
   try {
     const list = listOf(head)
-    if (kind === '!') return serveShard(held, list) ? undefined : serveNode(held, list, body ?? new Uint8Array(0))
-    if (kind === 'F') return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
-    if (kind === 'W') return waitForFeeds(held, Object(list))
-    if (kind === 'N') return listObjects(held, list)
-    if (kind === 'J' && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
-    const isHttp = kind === 'H' || kind === 'O'
+    if (kind === CLASS_REQUEST.node) return serveShard(held, list) ? undefined : serveNode(held, list, body ?? new Uint8Array(0))
+    if (kind === CLASS_REQUEST.feedRead) return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
+    if (kind === CLASS_REQUEST.feedWaits) return waitForFeeds(held, Object(list))
+    if (kind === CLASS_REQUEST.names) return listObjects(held, list)
+    if (kind === CLASS_REQUEST.jsonCall && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
+    const isHttp = kind === CLASS_REQUEST.http || kind === CLASS_REQUEST.visit
     held.method = isHttp ? 'fetch' : String(list[1])
     held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
     if (ticket < 0) admit(held)
-    if (kind === 'H') serveHttp(held, list, body)
-    else if (kind === 'O') serveVisitor(held, list, body)
+    if (kind === CLASS_REQUEST.http) serveHttp(held, list, body)
+    else if (kind === CLASS_REQUEST.visit) serveVisitor(held, list, body)
     else {
       const result = callMethod(objectNamed(list[0]), list[1], list.slice(2))
-      whenDone(held, result, (value) => answer(held, kind === 'J' && value !== undefined ? `J${toJson(value)}` : writeValue(value)))
+      whenDone(held, result, (value) =>
+        answer(held, kind === CLASS_REQUEST.jsonCall && value !== undefined ? `J${toJson(value)}` : writeValue(value)),
+      )
     }
     if (held.ticket === -1) answerInThisTurn(held)
   } catch (thrown) {
@@ -88,7 +91,7 @@ function answerInThisTurn(held: Held): void {
 
 function listOf(head: string): unknown[] {
   try {
-    const list = 'JPDFWHNO!'.includes(head.charAt(0)) ? readValue(head) : undefined
+    const list = LETTERS.includes(head.charAt(0)) ? readValue(head) : undefined
     if (Array.isArray(list)) return list
   } catch {
     // It is refused below.

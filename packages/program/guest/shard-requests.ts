@@ -1,11 +1,11 @@
 // Carries out what a shard asks of the heap of one object. docs/wire/sleepers.md has the requests.
+import { type FeedWait, MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
-import type { FeedWaits } from '../src/messages/feed-waits.js'
 import { answer, type Held, turn } from './calls.js'
 import { makeMainObject } from './early-requests.js'
 import { changeEnv, describeEnv, envStatus, type StoredEnv, takeEnv } from './env.js'
 import { feedFor } from './feed-waits.js'
-import { MAX_ANSWER_LENGTH, onPush, textsFrom } from './feeds.js'
+import { onPush, textsFrom } from './feeds.js'
 import { home, tellShard } from './home.js'
 import { classes } from './objects.js'
 import { numbering } from './outbox.js'
@@ -62,7 +62,7 @@ export function serveShard(held: Held, list: unknown[]): boolean {
 }
 
 /** Gives the outcome of as many reads as one answer holds. That of a read which has to wait is null. */
-function checkReads(reads: FeedWaits[2]): string {
+function checkReads(reads: readonly FeedWait[]): string {
   const outcomes: string[] = []
   let length = 0
   for (const read of reads) {

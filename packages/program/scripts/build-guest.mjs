@@ -30,6 +30,8 @@ async function buildGuest() {
     mainFields: ['module', 'main'],
     // The package says that it has no side effects, but these files set globals.
     ignoreAnnotations: true,
+    // With that, the whole of @dwcp/interface would end up in each class.
+    alias: { '@dwcp/interface': '../interface/src/class-protocol.ts' },
     target: 'es2023',
     define: intlConstants(),
     minifyWhitespace: true,

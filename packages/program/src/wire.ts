@@ -1,4 +1,5 @@
 // The requests that a program takes and the answers that it gives, for clients, gateways and the runner of effects.
+export { type FeedWaits, MAX_MESSAGE_BYTES, SOCKETS_METHOD, type SocketNotice, type SocketOrder, type SocketRequest } from '@dwcp/interface'
 export {
   decodeLogLine,
   type EnvChange,
@@ -14,7 +15,6 @@ export {
   whyNoEnvName,
 } from './messages/env.js'
 export type { ProgramErrorCode } from './messages/failure.js'
-export type { FeedWaits } from './messages/feed-waits.js'
 export {
   type Call,
   decodeEffects,
@@ -39,5 +39,4 @@ export {
 } from './messages/frames.js'
 export { encodeNamesRead, type NamesRead } from './messages/object-names.js'
 export { ProgramError } from './messages/program-error.js'
-export { SOCKETS_METHOD, type SocketNotice, type SocketOrder, type SocketRequest } from './messages/socket-frames.js'
-export { MAX_MESSAGE_BYTES, readValue, toJson, writeValue } from './messages/values.js'
+export { readValue, toJson, writeValue } from './messages/values.js'

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { messageOf } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
+import { CLASS_REQUEST, DwcpError } from '@dwcp/interface'
 import { decodeResult, type Effect, encodeHttpResponse, encodeResult } from '@dwcp/program/wire'
 import type { TestProgramOptions } from './test-types.js'
 
@@ -17,7 +17,13 @@ export async function carryOut(effect: Effect, options: TestProgramOptions, sign
   if (effect.kind === 'call') {
     const { workload, object, request } = effect
     // A call is a list in the encoding of a result, but for its first letter.
-    const list = decodeResult(Buffer.from(Buffer.from(request).toString().replace(/^P/, 'J')))
+    const list = decodeResult(
+      Buffer.from(
+        Buffer.from(request)
+          .toString()
+          .replace(new RegExp(`^${CLASS_REQUEST.plainCall}`), 'J'),
+      ),
+    )
     const [, method, ...args]: unknown[] = Array.isArray(list) ? list : []
     const run = own(own(options.programs, workload), String(method)) ?? lacking(`"${String(method)}" of "${workload}"`, 'programs')
     return encodeResult(await Reflect.apply(run, { object }, args))

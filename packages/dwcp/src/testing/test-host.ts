@@ -1,7 +1,7 @@
 // Does for one class what its node would: it passes requests, runs effects, undoes traps and upgrades. Its clock stands still.
 import timers from 'node:timers/promises'
 import { unlessAborted } from '@dwcp/base'
-import { DwcpError, type UpgradeReport } from '@dwcp/interface'
+import { DwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
 import {
   decodeEffects,
   decodeLogLine,
@@ -131,7 +131,7 @@ export class TestHost {
   async #drain(): Promise<void> {
     await this.settle()
     for (let waitedMs = 0; !this.#engine.sleeps && this.#engine.isBusy && waitedMs < STOP_TIMEOUT_MS; waitedMs += NOTICE_MS) {
-      this.#tell(Buffer.from(`!["drain",${waitedMs < STOP_TIMEOUT_MS / 2 ? 1 : 2}]`))
+      this.#tell(Buffer.from(nodeRequestHead('drain', waitedMs < STOP_TIMEOUT_MS / 2 ? 1 : 2)))
       this.#run()
       if (this.#open.size > 0) await sleep(STAND_IN_WAIT_MS)
       if (this.#engine.isBusy) await this.advance(NOTICE_MS)
@@ -182,7 +182,10 @@ export class TestHost {
       const error = new DwcpError('ERR_WORKLOAD_TRAPPED', message)
       this.logs.push({ timeMs: this.nowMs, level: 'error', object: '', text: message })
       if (note !== undefined && ++traps < MAX_TRAPS) {
-        this.#inbox.unshift({ ticket: ++this.#lastTicket, bytes: Buffer.from(`!["trapped"]\0${note}`) }, ...(request ? [request] : []))
+        this.#inbox.unshift(
+          { ticket: ++this.#lastTicket, bytes: Buffer.from(`${nodeRequestHead('trapped')}\0${note}`) },
+          ...(request ? [request] : []),
+        )
         continue
       }
       const asker = this.#askers.get(request?.ticket ?? 0)

@@ -1,4 +1,4 @@
-// Stands in for a gateway and one typed client. packages/program/src/messages/socket-frames.ts has the messages.
+// Stands in for a gateway and one typed client. class-protocol.ts of @dwcp/interface has the messages.
 import { randomUUID } from 'node:crypto'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import {

@@ -1,6 +1,6 @@
 import type { IncomingMessage } from 'node:http'
 import type { ProgramCalls, ProgramRequest, ProgramResponse, WorkloadRequestOptions } from '@dwcp/core'
-import { isDwcpError, type Logger } from '@dwcp/interface'
+import { isDwcpError, type Logger, MAX_OBJECT_NAME_LENGTH } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { startOf } from './feeds.js'
 
@@ -13,7 +13,6 @@ export interface ObjectRoute {
 }
 
 const ROUTE = /^\/objects\/([^/]+)(.*)$/
-const MAX_NAME_LENGTH = 1024
 /** The status with which a class lets a reader go on to a feed. No `Response` can have it. */
 const CONTINUE = 100
 
@@ -76,6 +75,6 @@ export function decodeName(part: string): string {
   } catch {
     throw gatewayError('ERR_GATEWAY_REQUEST', 'the name of the object has a % that begins no character of UTF-8')
   }
-  if (name.length <= MAX_NAME_LENGTH) return name
-  throw gatewayError('ERR_GATEWAY_REQUEST', `the name of an object has at most ${MAX_NAME_LENGTH} characters`)
+  if (name.length <= MAX_OBJECT_NAME_LENGTH) return name
+  throw gatewayError('ERR_GATEWAY_REQUEST', `the name of an object has at most ${MAX_OBJECT_NAME_LENGTH} characters`)
 }

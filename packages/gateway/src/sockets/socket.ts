@@ -1,5 +1,5 @@
 import type { Duplex } from 'node:stream'
-import type { Clock } from '@dwcp/interface'
+import { type Clock, isObjectName } from '@dwcp/interface'
 import type { SocketOrder } from '@dwcp/program/wire'
 import type { WebSocket } from 'ws'
 import { PROTOCOL } from './protocol.js'
@@ -14,7 +14,6 @@ export interface SocketLimits {
 /** A socket is not read while this much of it waits for the program. */
 const MAX_QUEUED_BYTES = 256 << 10
 const MAX_LISTED_CALLS = 1024
-const MAX_NAME_LENGTH = 1024
 
 /** Encodes a whole frame, so that an event is encoded once for all of its readers (RFC 6455, 5.2). */
 export function frameOf(data: string | Uint8Array): Buffer {
@@ -111,7 +110,6 @@ export class Socket {
 }
 
 const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0
-const isName = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_NAME_LENGTH
 const areCounts = (value: unknown): value is number[] => Array.isArray(value) && value.length <= MAX_LISTED_CALLS && value.every(isCount)
 
 /** Reads a message of our client. It gives nothing for any other. */
@@ -126,7 +124,7 @@ export function orderOf(slot: number, text: string): SocketOrder | readonly ['un
   if (kind === 'keep') return areCounts(first) ? [kind, slot, first] : undefined
   if (!isCount(first)) return undefined
   if (kind === 'unwatch') return [kind, first]
-  if (!isName(second)) return undefined
+  if (!isObjectName(second)) return undefined
   if (kind === 'call' && typeof third === 'string' && areCounts(fourth)) return [kind, slot, first, second, third, fourth]
   return kind === 'follow' && (isCount(third) || third === 'oldest' || third === 'next') ? [kind, slot, first, second, third] : undefined
 }

@@ -1,6 +1,6 @@
 // What a shard has for each gateway. A gateway holds one request, whatever the number of its sockets and feeds, and confirms what it has got.
+import { MAX_ANSWER_LENGTH, MAX_UNCONFIRMED_LENGTH, type SocketNotice } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
-import type { SocketNotice } from '../../src/messages/socket-frames.js'
 import { answer, type Held } from '../calls.js'
 import { home, tellShard } from '../home.js'
 import type { Fields } from '../objects.js'
@@ -40,12 +40,8 @@ export interface Link {
   silentSweeps: number
 }
 
-/** With escapes and UTF-8, a character takes at most three bytes. */
-const MAX_ANSWER_LENGTH = 300_000
 /** What a notice takes beside its text, at most. */
 const NOTICE_LENGTH = 40
-/** A link that is further behind gets no more, and is dropped. Its clients resume from the feeds. */
-const MAX_NOTICES_LENGTH = 16 << 20
 
 export const links: Map<string, Link> = new Map()
 /** For each join that is under way, where the feeds were that have been pushed to since it began. */
@@ -53,11 +49,11 @@ export const joins: Set<Map<Feed<never>, number>> = new Set()
 const polls = new Map<string, Held>()
 let isFlushDue = false
 
-export const isOverrun = (link: Link): boolean => link.noticesLength > MAX_NOTICES_LENGTH
+export const isOverrun = (link: Link): boolean => link.noticesLength > MAX_UNCONFIRMED_LENGTH
 
 export function notify(link: Link, notice: SocketNotice): void {
   if (home.isOwn) return tellShard(['notice', link.id, notice])
-  if (link.noticesLength > MAX_NOTICES_LENGTH) return
+  if (link.noticesLength > MAX_UNCONFIRMED_LENGTH) return
   link.notices.push(notice)
   link.noticesLength += notice[2].length + NOTICE_LENGTH
   if (isFlushDue) return

@@ -1,4 +1,5 @@
 // The lives of sessions: how they lose their link, how they end, and how an upgrade carries them.
+import { LINK_SILENT_SWEEPS, LINK_SWEEP_MS } from '@dwcp/interface'
 import { answer, type Held, Refusal, refuse, runAs, turn, whenDone } from '../calls.js'
 import { home, tellShard } from '../home.js'
 import { objects, onForget } from '../objects.js'
@@ -12,9 +13,7 @@ export interface CarriedSessions {
   readonly closing: readonly Session[]
 }
 
-/** Silence is counted in sweeps and not by the clock, so that the time in which no node ran the program ends no session. */
-const SWEEP_MS = 10_000
-const LINK_SWEEPS = 3
+/** How many sweeps a session outlasts without a link, so that its client can resume. */
 const SESSION_SWEEPS = 6
 
 export const sessions: Map<string, Session> = new Map()
@@ -116,15 +115,14 @@ export function disconnect(target: unknown, reason: unknown = 'the program has e
 export function keepSweeping(): void {
   if (isSweeping || (home.isOwn && loose.size === 0)) return
   isSweeping = true
-  addTimer(sweep, { owner: 'runtime', dueMs: Date.now() + SWEEP_MS })
+  addTimer(sweep, { owner: 'runtime', dueMs: Date.now() + LINK_SWEEP_MS })
 }
 
 function sweep(): void {
   isSweeping = false
   for (const session of loose) if (++session.silentSweeps > SESSION_SWEEPS) endSession(session, '')
   for (const link of home.isOwn ? [] : links.values()) {
-    // A gateway that lives asks again.
-    if (++link.silentSweeps > LINK_SWEEPS || isOverrun(link)) dropLink(link)
+    if (++link.silentSweeps > LINK_SILENT_SWEEPS || isOverrun(link)) dropLink(link)
     else answerPoll(link)
   }
   if (links.size + sessions.size > 0) keepSweeping()

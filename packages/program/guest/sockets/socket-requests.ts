@@ -1,6 +1,6 @@
-// Carries out what gateways ask for their sockets. src/messages/socket-frames.ts has the forms.
+// Carries out what gateways ask for their sockets. class-protocol.ts of @dwcp/interface has the forms.
+import { CLASS_ANSWER, type SocketOrder, type SocketRequest } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
-import type { SocketOrder, SocketRequest } from '../../src/messages/socket-frames.js'
 import { readValue, writeValue } from '../../src/messages/values.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
 import { oldestOf } from '../feeds.js'
@@ -25,17 +25,18 @@ export function serveSockets(held: Held, name: string, request: SocketRequest): 
   if (request[0] === 'join') return join(held, name, request)
   if (home.isOwn) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this request is for the shard, and not for one object')
   turn.call = undefined
-  if (request[0] === 'find') return answer(held, sessions.get(request[1])?.name === name ? `J"${numbering.incarnation}"` : 'Jnull')
+  if (request[0] === 'find')
+    return answer(held, sessions.get(request[1])?.name === name ? `J"${numbering.incarnation}"` : CLASS_ANSWER.unknown)
   const link = links.get(request[1]) ?? (request[0] === 'send' && request[2] === 1 ? addLink(request[1]) : undefined)
   if (link !== undefined && isOverrun(link)) dropLink(link)
-  if (link === undefined || isOverrun(link)) return answer(held, 'Jnull')
+  if (link === undefined || isOverrun(link)) return answer(held, CLASS_ANSWER.unknown)
   link.silentSweeps = 0
   if (request[0] === 'poll') return poll(held, link, request[2])
   const [, , batch, orders] = request
   // A gateway repeats a batch whose answer it has not got.
   if (batch > link.lastBatch) together(() => orders.forEach((order) => carryOut(link, order)))
   link.lastBatch = Math.max(link.lastBatch, batch)
-  answer(held, 'Jtrue')
+  answer(held, CLASS_ANSWER.batchDone)
 }
 
 /** Carries out one order in an own heap. @param lastWatch - Where its watches begin if the link is new here. No other heap uses those. */

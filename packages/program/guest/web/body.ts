@@ -1,5 +1,5 @@
 // What requests and responses share: headers, and a body that can be read once. https://fetch.spec.whatwg.org/#body-mixin
-import { MAX_MESSAGE_BYTES } from '../../src/messages/values.js'
+import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
 import { joinBytes, textOf, utf8 } from '../bytes.js'
 import { tooLong } from '../calls.js'
 import { shared } from '../host.js'

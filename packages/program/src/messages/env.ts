@@ -1,4 +1,5 @@
 // What a class is told of its settings and secrets, and how it marks the lines of its log. The runtime shares this file.
+import { nodeRequestHead } from '@dwcp/interface'
 
 /** A secret as a class gets it. The value with the highest `setMs` counts, and null says that it was deleted then. @public */
 export interface EnvSecret {
@@ -64,7 +65,7 @@ export function whyEnvIsTooLarge(what: string, values: Iterable<readonly [string
 
 /** The request that changes `env`, or without a change only asks. The result is an {@link EnvState}. Only a node may send it. @public */
 export function encodeEnv(change?: EnvChange): Uint8Array {
-  return new TextEncoder().encode(`!${JSON.stringify(change === undefined ? ['env'] : ['env', change])}`)
+  return new TextEncoder().encode(change === undefined ? nodeRequestHead('env') : nodeRequestHead('env', change))
 }
 
 /** The mark is readable, since older nodes print it. A line without one is information of the main object. */

@@ -1,7 +1,6 @@
-// The host's side of the messages. Each is one letter and UTF-8 text, which a zero byte and a raw body may follow.
-import { DwcpError } from '@dwcp/interface'
+// The host's side of the messages. class-protocol.ts of @dwcp/interface defines them.
+import { CLASS_REQUEST, DwcpError, type FeedWaits, nodeRequestHead } from '@dwcp/interface'
 import { type Failure, failureOf } from './failure.js'
-import type { FeedWaits } from './feed-waits.js'
 import { ProgramError } from './program-error.js'
 import { readValue, toJson, writeValue } from './values.js'
 
@@ -70,7 +69,7 @@ export type Effect = {
 /** The request that calls a method. @public @throws TypeError if an argument is not data. */
 export function encodeCall({ object = '', method, args, encoding = 'typed' }: Call): Uint8Array {
   const list = [object, method, ...args]
-  return frame(encoding === 'json' ? `J${toJson(list)}` : writeValue(list).replace(/^J/, 'P'))
+  return frame(encoding === 'json' ? CLASS_REQUEST.jsonCall + toJson(list) : writeValue(list).replace(/^J/, CLASS_REQUEST.plainCall))
 }
 
 /** The result of a call. @public @throws {@link ProgramError} if the answer is an error. */
@@ -80,7 +79,7 @@ export function decodeResult(answer: Uint8Array): unknown {
 
 /** The request that reads a feed. @public */
 export function encodeFeedRead({ object = '', feed, from }: FeedRead): Uint8Array {
-  return frame(`F${JSON.stringify([object, feed, from])}`)
+  return frame(CLASS_REQUEST.feedRead + JSON.stringify([object, feed, from]))
 }
 
 /** The events that a feed gave. @public @throws {@link ProgramError} if the answer is an error. */
@@ -93,7 +92,7 @@ export function decodeFeedEvents(answer: Uint8Array): FeedEvents {
 
 /** The request with which all readers of a client wait at a shard. Builds of former versions refuse it. @public */
 export function encodeFeedWaits(request: FeedWaits): Uint8Array {
-  return frame(`W${JSON.stringify(request)}`)
+  return frame(CLASS_REQUEST.feedWaits + JSON.stringify(request))
 }
 
 /**
@@ -124,7 +123,10 @@ export function encodeHttpRequest(
   const { object = '', method, url, headers, body, visit } = request
   // Older programs would ignore a further item and let everybody in, so a visit has a letter of its own.
   const list = [object, method, url, headers]
-  return frame(visit === undefined ? `H${JSON.stringify(list)}` : `O${JSON.stringify([...list, visit])}`, body)
+  return frame(
+    visit === undefined ? CLASS_REQUEST.http + JSON.stringify(list) : CLASS_REQUEST.visit + JSON.stringify([...list, visit]),
+    body,
+  )
 }
 
 /** The response that `fetch` returned. @public @throws {@link ProgramError} if the answer is an error. */
@@ -137,7 +139,7 @@ export function decodeHttpResponse(answer: Uint8Array): Required<HttpResponse> {
 
 /** The request for the unfinished effects whose id is above `after`. It is answered when there are any. Only a node may send it. @public */
 export function encodeEffectsPoll(after: number): Uint8Array {
-  return frame(`!["effects",${after}]`)
+  return frame(nodeRequestHead('effects', after))
 }
 
 /** The effects that a program gave, in the order of their ids. @public @throws {@link ProgramError} if the answer is an error. */
@@ -164,7 +166,7 @@ export function decodeEffects(answer: Uint8Array): Effect[] {
  * @param answer - What {@link encodeHttpResponse}, {@link encodeResult} or {@link encodeError} gave, or what the called workload answered.
  */
 export function encodeEffectResult(id: number, answer: Uint8Array): Uint8Array {
-  return frame(`!["result",${id}]`, answer)
+  return frame(nodeRequestHead('result', id), answer)
 }
 
 /** The outcome of an outgoing `fetch`. @public */

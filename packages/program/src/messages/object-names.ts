@@ -1,4 +1,5 @@
 // The request that lists the named objects of one shard. guest/object-requests.ts is the other side.
+import { CLASS_REQUEST } from '@dwcp/interface'
 
 /** Which names are asked for. @public */
 export interface NamesRead {
@@ -17,5 +18,5 @@ export interface NamesRead {
  * @public
  */
 export function encodeNamesRead({ prefix, after, limit, notUpgraded }: NamesRead): Uint8Array {
-  return Buffer.from(`N${JSON.stringify([prefix, after, limit, ...(notUpgraded ? [true] : [])])}`)
+  return Buffer.from(CLASS_REQUEST.names + JSON.stringify([prefix, after, limit, ...(notUpgraded ? [true] : [])]))
 }

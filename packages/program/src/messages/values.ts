@@ -1,9 +1,6 @@
 // Values as text, for the host and for the runtime in the engine alike. The first letter names the encoding: J is JSON and D is devalue.
 import { parse, stringify } from 'devalue'
 
-/** A request or an answer has at most this many bytes, head and body together. @public */
-export const MAX_MESSAGE_BYTES: number = 1 << 20
-
 interface Kinds {
   ArrayBuffer: ArrayBuffer
   DataView: DataView

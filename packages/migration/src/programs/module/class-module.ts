@@ -1,5 +1,7 @@
 // What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
+
 import { ByteWriter, checkBytes, checkString } from '@dwcp/base'
+import { nodeRequestHead } from '@dwcp/interface'
 import { FIRST_FUNCTIONS } from './host-functions.js'
 import { SECTION } from './module-layout.js'
 import { ModuleReader } from './module-reader.js'
@@ -80,10 +82,10 @@ export function outlineOf(module: Uint8Array, digest: string): Uint8Array {
 }
 
 /** The request that gives a revived class the note with which it has failed. */
-export const trapNotice = (note: string): Uint8Array => Buffer.from(`!["trapped"]\0${note}`)
+export const trapNotice = (note: string): Uint8Array => Buffer.from(`${nodeRequestHead('trapped')}\0${note}`)
 
 /** The request that tells a class how far to make way for an upgrade. It holds for a second. */
-export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(`!["drain",${stage}]`)
+export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(nodeRequestHead('drain', stage))
 
 /** The version of the ABI that a module needs. */
 export function abiOf(module: Uint8Array): '1' | '2' | '3' {

@@ -1,13 +1,10 @@
+import { EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, nodeRequestHead, noEffectsAnswer } from '@dwcp/interface'
 import { isRefusal, type Objects } from './objects.js'
 import { badRequest, type ShardHost } from './shard-host.js'
 import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE } from './shard-store.js'
 
 /** The head of a stored effect names the object that waits for it, that object's number for it, its lane or 0, and its fields. */
 type Head = readonly [object: number, ownId: number, lane: number, fields: object]
-
-/** The rest of an answer of 1 MiB is for the incarnation and the brackets. */
-const MAX_POLL_BYTES = (1 << 20) - 64
-const NUMBERS_BYTES = 48
 
 /**
  * The effects of all objects of a shard, until their results have come. They are numbered here, under one incarnation, so no key is used
@@ -43,7 +40,7 @@ export class Effects {
     const { state } = this.#store
     const ticket = this.#host.hold()
     if (ticket < 0) return this.#host.answer(ticket, badRequest('too many requests of the node wait'))
-    if (state.poll !== undefined) this.#host.answer(state.poll.ticket, `X["${state.incarnation}",[]]`)
+    if (state.poll !== undefined) this.#host.answer(state.poll.ticket, noEffectsAnswer(state.incarnation))
     state.poll = { ticket, after: state.isPollRewound ? 0 : after }
     state.isPollRewound = false
   }
@@ -62,8 +59,8 @@ export class Effects {
       if (numberIn(key) === lastId) return true
       lastId = numberIn(key)
       const [[, , lane, fields], body] = this.#read(lastId) ?? [[0, 0, 0, {}], Buffer.alloc(0)]
-      lengthBytes += Buffer.byteLength(JSON.stringify(fields)) + NUMBERS_BYTES + body.length
-      if (lengthBytes > MAX_POLL_BYTES && heads.length > 0) return false
+      lengthBytes += Buffer.byteLength(JSON.stringify(fields)) + EFFECT_NUMBERS_BYTES + body.length
+      if (lengthBytes > MAX_EFFECTS_BYTES && heads.length > 0) return false
       heads.push([lastId, body.length, lane > 0 ? { lane, ...fields } : fields])
       return bodies.push(body) > 0
     })
@@ -82,7 +79,8 @@ export class Effects {
     if (lane > 0) this.#store.mark(keyOf(TABLE.freeLane, [lane]))
     const sleeper = this.#objects.byId(object)
     if (sleeper === undefined) return
-    const outcome = this.#objects.run(sleeper, { request: Buffer.concat([Buffer.from(`!["result",${ownId}]\0`), result]), isOwed: true })
+    const request = Buffer.concat([Buffer.from(`${nodeRequestHead('result', ownId)}\0`), result])
+    const outcome = this.#objects.run(sleeper, { request, isOwed: true })
     if (isRefusal(outcome)) this.#objects.giveUp(sleeper, JSON.stringify({ effect: ownId, message: outcome.message, stack: outcome.stack }))
   }
 

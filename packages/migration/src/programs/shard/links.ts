@@ -1,16 +1,17 @@
+import {
+  CLASS_ANSWER,
+  isCallerId,
+  isLinkRequest,
+  LINK_SILENT_SWEEPS,
+  MAX_ANSWER_LENGTH,
+  MAX_UNCONFIRMED_LENGTH,
+  type SocketOrder,
+} from '@dwcp/interface'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
-import { isCount } from './readers.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, type Link, type ShardStore, TABLE } from './shard-store.js'
 
-type Order = readonly [kind: string, slot: number, ...values: unknown[]]
-
 const MAX_LINKS = 1024
-const MAX_ID_LENGTH = 64
-const MAX_ANSWER_BYTES = 300_000
-/** A link that is further behind is dropped. Its clients resume from the feeds. */
-const MAX_NOTICE_BYTES = 16 << 20
-const SILENT_TICKS = 3
 /** Each heap numbers the watches of a link from another multiple of this, so that no two are equal. */
 const WATCH_BLOCK = 2 ** 24
 const WATCH_BLOCKS = 2 ** 28
@@ -33,27 +34,30 @@ export class Links {
   }
 
   /** Takes `find`, `send` or `poll`. */
-  serve(name: string, [kind, id, number, orders]: readonly unknown[]): void {
+  serve(name: string, list: readonly unknown[]): void {
     const host = this.#host
     const { state } = this.#store
-    if (kind === 'find') {
-      const object = this.#objectOf(id)
-      return host.answer(-1, object !== undefined && object === this.#objects.records.idOf(name) ? `J"${state.incarnation}"` : 'Jnull')
+    if (list[0] === 'find') {
+      const object = this.#objectOf(list[1])
+      return host.answer(
+        -1,
+        object !== undefined && object === this.#objects.records.idOf(name) ? `J"${state.incarnation}"` : CLASS_ANSWER.unknown,
+      )
     }
-    const isSend = kind === 'send' && Array.isArray(orders) && orders.every(isOrder)
-    if (!isId(id) || !isCount(number) || !(isSend || kind === 'poll')) return host.answer(-1, badRequest('this is no request of a gateway'))
-    if (isSend && number === 1 && !state.links.has(id)) {
+    if (!isLinkRequest(list)) return host.answer(-1, badRequest('this is no request of a gateway'))
+    const [kind, id, number, orders] = list
+    if (kind === 'send' && number === 1 && !state.links.has(id)) {
       if (state.links.size >= MAX_LINKS) return host.answer(-1, tooMany(`${MAX_LINKS} gateways have sockets at this shard`))
       this.add([id, 0, 0])
     }
     const link = state.links.get(id)
-    if (link === undefined) return host.answer(-1, 'Jnull')
+    if (link === undefined) return host.answer(-1, CLASS_ANSWER.unknown)
     link.silentTicks = 0
-    if (!isSend) return this.#poll(link, number)
+    if (kind === 'poll') return this.#poll(link, number)
     // A gateway repeats a batch whose answer it has not got.
     if (number > link.lastBatch) for (const order of orders) this.#carryOut(id, link, order)
     link.lastBatch = Math.max(link.lastBatch, number)
-    host.answer(-1, 'Jtrue')
+    host.answer(-1, CLASS_ANSWER.batchDone)
   }
 
   add([id, first, lastBatch]: readonly [string, number, number]): void {
@@ -62,7 +66,7 @@ export class Links {
   }
 
   setSession(object: number, [session, isOpen]: readonly [string, boolean]): void {
-    if (!isId(session)) return
+    if (!isCallerId(session)) return
     if (isOpen) this.#store.tree.set(keyOf(TABLE.session, [], session), Buffer.from(String(object)))
     else this.#store.tree.delete(keyOf(TABLE.session, [], session))
   }
@@ -74,7 +78,7 @@ export class Links {
 
   notify([id, notice]: readonly [string, unknown]): void {
     const link = this.#store.state.links.get(id)
-    if (link === undefined || link.noticeBytes > MAX_NOTICE_BYTES) return
+    if (link === undefined || link.noticeBytes > MAX_UNCONFIRMED_LENGTH) return
     const bytes = Buffer.from(JSON.stringify(notice))
     this.#store.setBlob(keyOf(TABLE.notice, [link.number, link.next++]), bytes)
     link.noticeBytes += bytes.length
@@ -86,7 +90,7 @@ export class Links {
     if (this.#noticed.size === 0) return
     for (const id of this.#noticed) {
       const link = this.#store.state.links.get(id)
-      if (link !== undefined && link.noticeBytes > MAX_NOTICE_BYTES) this.#drop(id, link)
+      if (link !== undefined && link.noticeBytes > MAX_UNCONFIRMED_LENGTH) this.#drop(id, link)
       else if (link !== undefined) this.#answerPoll(link)
     }
     this.#noticed.clear()
@@ -94,8 +98,7 @@ export class Links {
 
   tick(): void {
     for (const [id, link] of this.#store.state.links) {
-      // A gateway that lives asks again.
-      if (++link.silentTicks > SILENT_TICKS) this.#drop(id, link)
+      if (++link.silentTicks > LINK_SILENT_SWEEPS) this.#drop(id, link)
       else this.#answerPoll(link)
     }
   }
@@ -121,11 +124,11 @@ export class Links {
   }
 
   #objectOf(session: unknown): number | undefined {
-    const found = isId(session) ? this.#store.tree.get(keyOf(TABLE.session, [], session)) : undefined
+    const found = isCallerId(session) ? this.#store.tree.get(keyOf(TABLE.session, [], session)) : undefined
     return found && Number(String(found))
   }
 
-  #carryOut(id: string, link: Link, order: Order): void {
+  #carryOut(id: string, link: Link, order: SocketOrder): void {
     const { state, tree } = this.#store
     const [kind, slot, first] = order
     const key = keyOf(TABLE.slot, [link.number, slot])
@@ -136,7 +139,7 @@ export class Links {
       this.setSlot(sleeper.id, id, slot)
       state.watchBlocks = (state.watchBlocks % WATCH_BLOCKS) + 1
     }
-    const send = (sent: Order, isForced: boolean): boolean =>
+    const send = (sent: SocketOrder, isForced: boolean): boolean =>
       !isRefusal(this.#objects.run(sleeper, { request: nodeRequest('order', id, state.watchBlocks * WATCH_BLOCK, sent), isForced }))
     if (send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow') || send(['fail', slot, kind === 'call' ? first : 0], true))
       return
@@ -164,7 +167,7 @@ export class Links {
     for (let position = link.first, lengthBytes = 0; position < link.next; position++) {
       const bytes = this.#store.getBlob(keyOf(TABLE.notice, [link.number, position])) ?? Buffer.from('null')
       lengthBytes += bytes.length + 1
-      if (lengthBytes > MAX_ANSWER_BYTES && texts.length > 0) break
+      if (lengthBytes > MAX_ANSWER_LENGTH && texts.length > 0) break
       texts.push(bytes.toString())
     }
     this.#host.answer(link.ticket, `J[${link.first},[${texts.join()}]]`)
@@ -174,11 +177,8 @@ export class Links {
   #drop(id: string, link: Link): void {
     const { state } = this.#store
     state.links.delete(id)
-    if (link.ticket !== undefined) this.#host.answer(link.ticket, 'Jnull')
+    if (link.ticket !== undefined) this.#host.answer(link.ticket, CLASS_ANSWER.unknown)
     this.#confirm(link, link.next)
     state.droppedLinks.push({ id, number: link.number, silentTicks: link.silentTicks })
   }
 }
-
-const isId = (value: unknown): value is string => typeof value === 'string' && value.length <= MAX_ID_LENGTH
-const isOrder = (order: unknown): order is Order => Array.isArray(order) && typeof order[0] === 'string' && isCount(order[1])

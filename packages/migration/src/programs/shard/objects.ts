@@ -1,3 +1,5 @@
+import { CLASS_REQUEST } from '@dwcp/interface'
+import { NODE_REQUEST_BYTE, trapNotice } from '../module/class-module.js'
 import { AwakeObjects } from './awake-objects.js'
 import type { Outcome, Surroundings, Turn } from './heap.js'
 import { PRESENCE, Records, type Sleeper } from './records.js'
@@ -38,7 +40,6 @@ export interface Hooks {
 
 const FULL =
   'the shard of this object is full, so the call was not carried out; delete objects, or give the workload more memory and upgrade it'
-const NODE_BYTE = 0x21
 const MAX_TRAPS = 3
 const TRAP_WINDOW_MS = 60_000
 const MAX_TRAPPED_NAMES = 256
@@ -49,7 +50,7 @@ export const isRefusal = (result: Buffer | Refusal): result is Refusal => 'messa
 
 export const refusalAnswer = ({ message, stack }: Refusal): string => failureAnswer('ERR_PROGRAM_STOPPED', message, { stack: stack ?? '' })
 
-export const nodeRequest = (...list: readonly unknown[]): Buffer => Buffer.from(`!${JSON.stringify(list)}`)
+export const nodeRequest = (...list: readonly unknown[]): Buffer => Buffer.from(CLASS_REQUEST.node + JSON.stringify(list))
 
 /** Finds and makes the objects of a shard, and runs their turns. A turn that fails is undone, and harms no other object. */
 export class Objects {
@@ -162,7 +163,7 @@ export class Objects {
 
   /** Tells an object to drop the timer or the effect of a note. */
   giveUp(sleeper: Sleeper, note: string): void {
-    this.run(sleeper, { request: `!["trapped"]\0${note}`, isForced: true })
+    this.run(sleeper, { request: trapNotice(note), isForced: true })
   }
 
   /** Stores a change of the record that no turn has made. */
@@ -189,7 +190,7 @@ export class Objects {
     let reply: Buffer = NO_BYTES
     for (const [ticket, bytes] of sent) {
       if (ticket >= 0) this.#host.answer(ticket, bytes)
-      else if (bytes[0] !== NODE_BYTE) reply = bytes
+      else if (bytes[0] !== NODE_REQUEST_BYTE) reply = bytes
       else {
         const [[kind, ...values], body] = readMessage(bytes)
         if (Object.hasOwn(this.#hooks.listeners, kind))

@@ -1,12 +1,9 @@
+import { CLASS_ANSWER, type FeedWait, isFeedWaits } from '@dwcp/interface'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
-import { MAX_NAME_LENGTH } from './records.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, numberIn, type Reader, type ShardStore, TABLE } from './shard-store.js'
 
-type Read = readonly [read: number, object: string, feed: string, from: number]
-
 const MAX_READERS = 4096
-const MAX_ID_LENGTH = 64
 /** A held request is answered after so many ticks, and a client that does not ask again within as many is dropped. */
 const SILENT_TICKS = 2
 /** A client never says that a reader has left, so after so many ticks it is asked for all its reads again. */
@@ -29,15 +26,15 @@ export class Readers {
   }
 
   /** Takes the request `W`. */
-  wait([id, hasEarlier, reads]: readonly unknown[], requestBytes: number): void {
+  wait(list: readonly unknown[], requestBytes: number): void {
     const host = this.#host
     const { state } = this.#store
-    if (typeof id !== 'string' || id.length > MAX_ID_LENGTH || !Array.isArray(reads) || !reads.every(isRead))
-      return host.answer(-1, badRequest('this is no list of reads'))
+    if (!isFeedWaits(list)) return host.answer(-1, badRequest('this is no list of reads'))
+    const [id, hasEarlier, reads] = list
     const known = state.readers.get(id)
-    if (hasEarlier && known === undefined) return host.answer(-1, 'Wnull')
+    if (hasEarlier && known === undefined) return host.answer(-1, CLASS_ANSWER.sendReadsAgain)
     const reader = known ?? { number: ++state.lastNumber, ticket: undefined, reads: 0, ticks: 0, silentTicks: 0 }
-    this.#answer(reader, 'W[]')
+    this.#answer(reader, CLASS_ANSWER.noReadIsOver)
     const hasRoom = (known !== undefined || state.readers.size < MAX_READERS) && 16 * requestBytes < this.#store.roomBytes
     const ticket = hasRoom ? host.hold() : -1
     if (ticket < 0) {
@@ -51,7 +48,7 @@ export class Readers {
       this.#store.setBlob(keyOf(TABLE.read, [reader.number, read[0]]), Buffer.from(JSON.stringify([0, read])))
       this.#store.mark(keyOf(TABLE.readToCheck, [reader.number, read[0]]))
     }
-    if (reader.reads === 0) this.#drop(id, reader, 'W[]')
+    if (reader.reads === 0) this.#drop(id, reader, CLASS_ANSWER.noReadIsOver)
     else if (!state.readyReaders.includes(id)) state.readyReaders.push(id)
   }
 
@@ -78,7 +75,7 @@ export class Readers {
     const reader = state.readers.get(id ?? '')
     if (id === undefined || reader?.ticket === undefined) return id !== undefined
     const keys = this.#store.keys(keyOf(TABLE.readToCheck, [reader.number]), BATCH_READS)
-    const byName = new Map<string, Read[]>()
+    const byName = new Map<string, FeedWait[]>()
     for (const [, read] of keys.map((key) => this.#read(reader, numberIn(key, 1))))
       byName.set(read[1], [...(byName.get(read[1]) ?? []), read])
     const ended: string[] = []
@@ -92,7 +89,7 @@ export class Readers {
   tick(): void {
     for (const [id, reader] of this.#store.state.readers) {
       if (++reader.ticks > MAX_TICKS || (reader.ticket === undefined && reader.silentTicks >= SILENT_TICKS)) this.#drop(id, reader)
-      else if (++reader.silentTicks >= SILENT_TICKS && reader.ticket !== undefined) this.#answer(reader, 'W[]')
+      else if (++reader.silentTicks >= SILENT_TICKS && reader.ticket !== undefined) this.#answer(reader, CLASS_ANSWER.noReadIsOver)
     }
   }
 
@@ -101,7 +98,7 @@ export class Readers {
   }
 
   /** @returns the outcomes of the reads that are over. One without events tells its reader to ask alone. */
-  #check(reader: Reader, name: string, reads: readonly Read[]): string[] {
+  #check(reader: Reader, name: string, reads: readonly FeedWait[]): string[] {
     const sleeper = this.#objects.named(name)
     this.#objects.blame(sleeper)
     const result = sleeper && this.#objects.run(sleeper, { request: nodeRequest('reads', reads), isOwed: true })
@@ -122,7 +119,7 @@ export class Readers {
   }
 
   /** A read, and the object at which it has last waited. */
-  #read({ number }: Reader, read: number): readonly [object: number, read: Read] {
+  #read({ number }: Reader, read: number): readonly [object: number, read: FeedWait] {
     return JSON.parse(String(this.#store.getBlob(keyOf(TABLE.read, [number, read]))))
   }
 
@@ -131,7 +128,7 @@ export class Readers {
     Object.assign(reader, { ticket: undefined, silentTicks: 0 })
   }
 
-  #drop(id: string, reader: Reader, answer = 'Wnull'): void {
+  #drop(id: string, reader: Reader, answer: string = CLASS_ANSWER.sendReadsAgain): void {
     const { state, tree } = this.#store
     state.readers.delete(id)
     this.#answer(reader, answer)
@@ -143,10 +140,3 @@ export class Readers {
     }
   }
 }
-
-function isRead(read: unknown): read is Read {
-  const isName = (text: unknown): boolean => typeof text === 'string' && text.length <= MAX_NAME_LENGTH
-  return Array.isArray(read) && read.length === 4 && isCount(read[0]) && isName(read[1]) && isName(read[2]) && typeof read[3] === 'number'
-}
-
-export const isCount = (value: unknown): value is number => Number.isSafeInteger(value) && Number(value) >= 0

@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
+import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE, textIn } from './shard-store.js'
 
 /** Whether the name leads to a heap, and whether it is listed. A heap that is `gone` stays until its last call and timer have ended. */
@@ -24,10 +25,7 @@ export interface Sleeper {
   diff: Uint8Array
 }
 
-export const MAX_NAME_LENGTH = 1024
 const GROUNDS = ['new', 'snapshot', 'base'] as const
-/** With escapes and UTF-8, a character takes at most three bytes. */
-const MAX_LIST_LENGTH = 300_000
 /** It fits into one entry beside the longest name. */
 const MAX_REASON_LENGTH = 330
 
@@ -135,11 +133,11 @@ export class Records {
     tree.scan(Buffer.compare(start, behind) > 0 ? start : behind, (key, value) => {
       if (!hasPrefix(key, start)) return false
       if (table === TABLE.name && value[0] !== PRESENCE.kept) return true
-      if (++count > Number(limit) || length > MAX_LIST_LENGTH) return true
+      if (++count > Number(limit) || length > MAX_ANSWER_LENGTH) return true
       const name = textIn(key)
       const reason = tree.get(keyOf(TABLE.notUpgraded, [], name))?.toString()
       length += JSON.stringify(reason === undefined ? name : [name, name, reason]).length + 1
-      if (length <= MAX_LIST_LENGTH && names.push(name) > 0 && reason !== undefined) notUpgraded.push([name, reason])
+      if (length <= MAX_ANSWER_LENGTH && names.push(name) > 0 && reason !== undefined) notUpgraded.push([name, reason])
       return true
     })
     return `J${JSON.stringify({ names, count, notUpgraded, upgrading: this.#store.behind })}`

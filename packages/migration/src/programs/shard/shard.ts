@@ -1,10 +1,18 @@
-import type { UpgradeReport } from '@dwcp/interface'
+import {
+  CLASS_REQUEST,
+  isObjectName,
+  LINK_SWEEP_MS,
+  MAX_OBJECT_NAME_LENGTH,
+  noEffectsAnswer,
+  SOCKETS_METHOD,
+  type UpgradeReport,
+} from '@dwcp/interface'
 import { Effects } from './effects.js'
 import { Links } from './links.js'
 import { isRefusal, type Listener, nodeRequest, Objects, readMessage, refusalAnswer } from './objects.js'
 import type { PagedMemory } from './paged-memory.js'
 import { Readers } from './readers.js'
-import { MAX_NAME_LENGTH, PRESENCE } from './records.js'
+import { PRESENCE } from './records.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
@@ -22,8 +30,10 @@ export interface NextBuild {
 /** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
 export const NO_ENV = 'the class has not been given its env, so the call was not carried out: see dwcp logs'
 const NO_CALL = 'this workload is a class, and the request is no call; use client.program or `dwcp call`'
-const SOCKETS_METHOD = '_dwcp.sockets'
-const TICK_MS = 10_000
+const LETTERS = Object.values(CLASS_REQUEST).join('')
+/** The requests whose text begins with the name of their object. */
+const NAME_FIRST_LETTERS =
+  CLASS_REQUEST.plainCall + CLASS_REQUEST.jsonCall + CLASS_REQUEST.http + CLASS_REQUEST.visit + CLASS_REQUEST.feedRead
 const STUCK = 'it did not return in time (stopTimeoutMs), as in an endless loop'
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
@@ -99,7 +109,7 @@ export class Shard {
       const hasWorked = !isNotice && this.#work()
       this.#effects.flush()
       this.#links.flush()
-      if (state.readers.size + state.links.size > 0) state.tickMs ??= this.#host.now() + TICK_MS
+      if (state.readers.size + state.links.size > 0) state.tickMs ??= this.#host.now() + LINK_SWEEP_MS
       if (request !== undefined || hasWorked) continue
       const never = Number.POSITIVE_INFINITY
       this.#host.wake(Math.min(this.#objects.records.firstTimer.atMs, state.tickMs ?? never, state.sweep?.atMs ?? never))
@@ -126,7 +136,7 @@ export class Shard {
     const { state } = this.#store
     const firstNumber = Math.floor(this.#host.now()) * 1000
     const counts = { rewinds: state.rewinds + 1, firstPosition: firstNumber, lastEffect: Math.max(state.lastEffect, firstNumber) }
-    if (state.poll !== undefined) this.#host.answer(state.poll.ticket, `X["${state.incarnation}",[]]`)
+    if (state.poll !== undefined) this.#host.answer(state.poll.ticket, noEffectsAnswer(state.incarnation))
     Object.assign(state, counts, { poll: undefined, isPollRewound: true })
     this.#readers.dropAll()
     this.#links.dropAll()
@@ -170,24 +180,25 @@ export class Shard {
     const host = this.#host
     const kind = String.fromCharCode(request[0] ?? 0)
     this.#objects.blame()
-    let name = 'PJHOF'.includes(kind) ? plainNameIn(request) : undefined
+    let name = NAME_FIRST_LETTERS.includes(kind) ? plainNameIn(request) : undefined
     if (name === undefined) {
       const [list, body] = listIn(request)
-      if (list === undefined || !'PJDHOFWN!'.includes(kind)) host.answer(-1, badRequest(NO_CALL))
-      else if (kind === '!') this.#serveNode(list, body)
-      else if (kind === 'W') this.#readers.wait(list, request.length)
-      else if (kind === 'N') host.answer(-1, this.#objects.records.list(list))
-      else if (kind === 'J' && list[1] === SOCKETS_METHOD && list[2] !== 'join') this.#links.serve(String(list[0]), list.slice(2))
+      if (list === undefined || !LETTERS.includes(kind)) host.answer(-1, badRequest(NO_CALL))
+      else if (kind === CLASS_REQUEST.node) this.#serveNode(list, body)
+      else if (kind === CLASS_REQUEST.feedWaits) this.#readers.wait(list, request.length)
+      else if (kind === CLASS_REQUEST.names) host.answer(-1, this.#objects.records.list(list))
+      else if (kind === CLASS_REQUEST.jsonCall && list[1] === SOCKETS_METHOD && list[2] !== 'join')
+        this.#links.serve(String(list[0]), list.slice(2))
       // The typed encoding begins with the places of the list's items.
-      else name = (kind === 'D' ? list[Number(Object(list[0])[0])] : list[0]) ?? null
-      if (name === undefined) return kind === '!' && list?.[0] === 'trapped'
+      else name = (kind === CLASS_REQUEST.typedCall ? list[Number(Object(list[0])[0])] : list[0]) ?? null
+      if (name === undefined) return kind === CLASS_REQUEST.node && list?.[0] === 'trapped'
     }
-    if (typeof name !== 'string' || name.length > MAX_NAME_LENGTH)
-      host.answer(-1, badRequest(`the name of an object is a string of at most ${MAX_NAME_LENGTH} characters`))
+    if (!isObjectName(name))
+      host.answer(-1, badRequest(`the name of an object is a string of at most ${MAX_OBJECT_NAME_LENGTH} characters`))
     else if (this.lacksEnv) host.answer(-1, tooMany(NO_ENV))
     else {
       const ticket = host.hold()
-      const result = this.#objects.call(name, { request, ticket, isOwed: kind === 'F' })
+      const result = this.#objects.call(name, { request, ticket, isOwed: kind === CLASS_REQUEST.feedRead })
       if (isRefusal(result)) host.answer(ticket, refusalAnswer(result))
       else if (ticket < 0) host.answer(ticket, result)
     }

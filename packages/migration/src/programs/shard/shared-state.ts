@@ -1,5 +1,7 @@
 // Takes over from a class whose objects have shared a heap. guest/upgrade/split.ts of @dwcp/program is the other side.
+
 import type { UpgradeReport } from '@dwcp/interface'
+import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import type { Effects } from './effects.js'
 import { Heap, type Turn } from './heap.js'
 import type { Links } from './links.js'
@@ -62,7 +64,7 @@ export function enterSharedState(host: ShardHost, code: Code, { store, objects, 
     },
   }
   for (const [, bytes] of run('split')) {
-    if (bytes[0] !== '!'.charCodeAt(0)) pieces.push(bytes, END_OF_PIECE)
+    if (bytes[0] !== NODE_REQUEST_BYTE) pieces.push(bytes, END_OF_PIECE)
     else {
       const [[kind, ...values], body] = readMessage(bytes)
       Reflect.apply(Object(listeners[kind]), undefined, [values, body])

@@ -1,4 +1,5 @@
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
+import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
 import { nodeRequest, type Objects } from './objects.js'
@@ -193,7 +194,7 @@ export class Upgrades {
       const left = former.run(this.#turn('leave', []), around)
       if (left.trap !== undefined) return left.trap
       awake.release(former, awake.groundOf(sleeper))
-      inbox = left.sent.flatMap(([ticket, bytes]) => (ticket < 0 && bytes[0] !== '!'.charCodeAt(0) ? [bytes] : []))
+      inbox = left.sent.flatMap(([ticket, bytes]) => (ticket < 0 && bytes[0] !== NODE_REQUEST_BYTE ? [bytes] : []))
       outcomes.push(left)
     }
     const heap = awake.borrow(ground, ground.layers)

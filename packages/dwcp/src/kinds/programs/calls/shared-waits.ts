@@ -1,8 +1,8 @@
 import { randomUUID } from 'node:crypto'
 import { setImmediate } from 'node:timers'
 import { unlessAborted } from '@dwcp/base'
-import { isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeFeedWaits, encodeFeedWaits, type FeedWaits } from '@dwcp/program/wire'
+import { type FeedWait, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { decodeFeedWaits, encodeFeedWaits } from '@dwcp/program/wire'
 import type { ProgramTarget } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
 
@@ -21,7 +21,7 @@ interface Shard {
   /** Any object of the shard. */
   readonly target: ProgramTarget
   readonly readers: Map<number, Reader>
-  readonly unsent: Map<number, FeedWaits[2][number]>
+  readonly unsent: Map<number, FeedWait>
   readonly over: AbortController
   openRequests: number
   isDue: boolean
@@ -81,7 +81,7 @@ export class SharedWaits {
   async #send(shard: Shard): Promise<void> {
     const { id, target, readers, unsent, over } = shard
     const hasEarlier = readers.size > unsent.size
-    const reads: FeedWaits[2][number][] = []
+    const reads: FeedWait[] = []
     let length = 0
     for (const read of unsent.values()) {
       if (length > MAX_REQUEST_LENGTH) break

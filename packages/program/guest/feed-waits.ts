@@ -1,5 +1,5 @@
 // Lets all readers of a client wait with one request. Nothing of it outlasts an upgrade or 20 s: the client then sends its reads again.
-import { CLASS_ANSWER, type FeedWait, type FeedWaits, MAX_ANSWER_LENGTH } from '@dwcp/interface'
+import { CLASS_ANSWER, type FeedWait, isFeedWaits, MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { Feed } from '../src/feed.js'
 import { answer, type Held, Refusal } from './calls.js'
 import { LONGEST_WAIT_MS, oldestOf, onPush, textsFrom } from './feeds.js'
@@ -29,7 +29,9 @@ onPush.push((feed) => {
   })
 })
 
-export function waitForFeeds(held: Held, [id, hasEarlier, reads]: FeedWaits): void {
+export function waitForFeeds(held: Held, list: readonly unknown[]): void {
+  if (!isFeedWaits(list)) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this is no list of reads')
+  const [id, hasEarlier, reads] = list
   if (hasEarlier && !clients.has(id)) return answer(held, CLASS_ANSWER.sendReadsAgain)
   const client = clients.get(id) ?? addClient(id)
   if (client.held !== undefined) answer(client.held, CLASS_ANSWER.noReadIsOver)

@@ -46,7 +46,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     const list = listOf(head)
     if (kind === CLASS_REQUEST.node) return serveShard(held, list) ? undefined : serveNode(held, list, body ?? new Uint8Array(0))
     if (kind === CLASS_REQUEST.feedRead) return readFeed(held, feedToRead(held, list[0], list[1], list[2]), list[2])
-    if (kind === CLASS_REQUEST.feedWaits) return waitForFeeds(held, Object(list))
+    if (kind === CLASS_REQUEST.feedWaits) return waitForFeeds(held, list)
     if (kind === CLASS_REQUEST.names) return listObjects(held, list)
     if (kind === CLASS_REQUEST.jsonCall && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
     const isHttp = kind === CLASS_REQUEST.http || kind === CLASS_REQUEST.visit

@@ -1,5 +1,5 @@
 // Carries out what gateways ask for their sockets. class-protocol.ts of @dwcp/interface has the forms.
-import { CLASS_ANSWER, type SocketOrder, type SocketRequest } from '@dwcp/interface'
+import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
 import { readValue, writeValue } from '../../src/messages/values.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
@@ -27,6 +27,7 @@ export function serveSockets(held: Held, name: string, request: SocketRequest): 
   turn.call = undefined
   if (request[0] === 'find')
     return answer(held, sessions.get(request[1])?.name === name ? `J"${numbering.incarnation}"` : CLASS_ANSWER.unknown)
+  if (!isLinkRequest(request)) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this is no request of a gateway')
   const link = links.get(request[1]) ?? (request[0] === 'send' && request[2] === 1 ? addLink(request[1]) : undefined)
   if (link !== undefined && isOverrun(link)) dropLink(link)
   if (link === undefined || isOverrun(link)) return answer(held, CLASS_ANSWER.unknown)

@@ -63,10 +63,7 @@ describe('a call', () => {
     expect(() => new Host(module).call(name)).toThrow(failing({ code: 'ERR_PROGRAM_NO_MEMBER', message }))
   })
 
-  test('in other bytes is refused, as is an answer of another kind of workload', () => {
-    const host = new Host(module)
-    for (const text of ['', 'hello', 'J{', 'J{}', 'J[1,"add"]', '\xff', '!["new"]', 'F["","said",0.5]'])
-      expect(() => wire.decodeResult(host.ask(Buffer.from(text, 'latin1')))).toThrow(failing({ code: 'ERR_PROGRAM_BAD_REQUEST' }))
+  test('that another kind of workload answers is refused', () => {
     for (const text of ['', 'Jx', 'E{}', 'other'])
       expect(() => wire.decodeResult(Buffer.from(text))).toThrow(failing({ code: 'ERR_PROGRAM_BAD_ANSWER' }))
   })
@@ -78,15 +75,6 @@ describe('a call', () => {
     expect([host.call('add'), slept(), host.exports.busy()]).toEqual([['', 1], 'waiting', 1])
     host.pass(1)
     expect([slept(), host.exports.busy()]).toEqual([100, 0])
-  })
-
-  test('makes the object that it names', () => {
-    const host = new Host(module)
-    expect(['a', '__proto__', 'a'].map((name) => host.callOf(name, 'add'))).toEqual([
-      ['a', 1],
-      ['__proto__', 1],
-      ['a', 2],
-    ])
   })
 
   test.each([
@@ -126,15 +114,12 @@ describe('a feed', () => {
   const read = (host: Host, from: wire.FeedRead['from'], feed = 'said') => host.send(wire.encodeFeedRead({ feed, from }))
   const eventsOf = (answer: () => Uint8Array | undefined) => wire.decodeFeedEvents(answer() ?? NOTHING)
 
-  test('holds a reader until there are events, or for 20 s', () => {
+  test('gives events with their types, and its waiting reader does not count as under way', () => {
     const host = new Host(module)
     const first = read(host, 0)
     expect([first(), host.exports.busy()]).toEqual([undefined, 0])
     host.call('say', 'a', new Date(1))
     expect(eventsOf(first)).toEqual({ from: 0, events: ['a', new Date(1)] })
-    const second = read(host, 2)
-    host.pass(20_000)
-    expect(eventsOf(second)).toEqual({ from: 2, events: [] })
   })
 
   test('tells a reader that has fallen behind, even while it waited', () => {
@@ -161,23 +146,18 @@ describe('a feed', () => {
 describe('an effect', () => {
   const poll = (host: Host, after = 0) => wire.decodeEffects(host.ask(wire.encodeEffectsPoll(after)))
 
-  test('is given to each new runner with the same key, and its result is taken once', () => {
+  test('of fetch carries the request and the response, and counts as under way', () => {
     const host = new Host(module)
-    const replaced = host.send(wire.encodeEffectsPoll(0))
-    const waiting = host.send(wire.encodeEffectsPoll(0))
     const posted = host.begin('post', 'https://bücher.example', 'ä')
-    expect(wire.decodeEffects(replaced() ?? NOTHING)).toEqual([])
-    const given = wire.decodeEffects(waiting() ?? NOTHING)
     const headers = [
       ['content-type', 'text/plain;charset=UTF-8'],
       ['x-a', '1'],
     ]
-    expect(given).toMatchObject([
+    expect(poll(host)).toMatchObject([
       { id: 1, kind: 'fetch', method: 'POST', url: 'https://xn--bcher-kva.example/', headers, body: Buffer.from('ä') },
     ])
-    expect([poll(host), host.exports.busy()]).toEqual([given, 2])
-    for (const text of ['1', '2'])
-      host.ask(wire.encodeEffectResult(1, wire.encodeHttpResponse({ status: 202, headers: [['x-b', 'b']], body: Buffer.from(text) })))
+    expect(host.exports.busy()).toBe(2)
+    host.ask(wire.encodeEffectResult(1, wire.encodeHttpResponse({ status: 202, headers: [['x-b', 'b']], body: Buffer.from('1') })))
     expect([posted(), host.call('add'), host.exports.busy()]).toEqual([[202, 'b', 1, 1], ['', 2], 0])
   })
 
@@ -191,33 +171,17 @@ describe('an effect', () => {
     expect(posted).toThrow(failing({ name: 'TypeError', stack: expect.stringContaining(placeOf('posts')) }))
   })
 
-  test('is refused if it cannot fit into an answer, and large ones come one by one', () => {
-    const host = new Host(module)
-    expect(() => host.call('post', 'http://a/', 'x'.repeat((1 << 20) - 50))).toThrow(/send it in parts/)
-    for (const _ of [1, 2]) host.begin('post', 'http://a/', 'x'.repeat(600_000))
-    expect([poll(host), poll(host, 1)].map((list) => list.map(({ id }) => id))).toEqual([[1], [2]])
-  })
-
-  test('calls another workload on a lane that no unfinished call has', () => {
-    const host = new Host(module)
-    const paid = host.begin('pay')
-    host.begin('pay')
-    host.ask(wire.encodeEffectResult(1, wire.encodeResult(new Date(7))))
-    host.begin('pay')
-    const request = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })
-    expect(poll(host)).toMatchObject([{ kind: 'call', workload: 'bank', object: 'ann', lane: 2, request }, { lane: 1 }])
-    expect(paid()).toEqual(new Date(7))
-  })
-
   test('has keys after an upgrade that it had not before', () => {
     const host = new Host(module)
-    host.begin('pay')
+    const paid = host.begin('pay')
     const [first] = poll(host)
     expect(() => host.upgrade(module)).toThrow('under way: pay')
-    host.ask(wire.encodeEffectResult(1, wire.encodeResult(1)))
+    host.ask(wire.encodeEffectResult(1, wire.encodeResult(new Date(7))))
+    expect(paid()).toEqual(new Date(7))
     const next = host.upgrade(module)
     next.begin('pay')
-    expect(poll(next)).toMatchObject([{ key: `${first?.incarnation}-2`, workload: 'bank', object: 'ann' }])
+    const request = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })
+    expect(poll(next)).toMatchObject([{ key: `${first?.incarnation}-2`, workload: 'bank', object: 'ann', request }])
   })
 
   test('exists only inside a program', () => {

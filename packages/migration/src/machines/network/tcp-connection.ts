@@ -1,9 +1,20 @@
 // The node's end of a guest's TCP connection: RFC 9293 with window scaling (RFC 7323), the timer of RFC 6298, and NewReno (RFC 6582).
 // Positions count the bytes of one direction from its SYN, which is 0, so they never wrap.
+//
+// Its only peer is a guest, and docs/wire/frames.md says why it exists. It leaves out:
+// - selective acknowledgements and timestamps, so it repairs one lost segment in each round trip;
+// - urgent data and explicit congestion notification, whose flags it ignores;
+// - simultaneous open: in SYN-SENT, a SYN without an acknowledgement is dropped;
+// - the wait of two segment lifetimes in TIME-WAIT;
+// - Nagle's algorithm and delayed acknowledgements: all that is due leaves after each run of frames;
+// - path MTU discovery: the guest's SYN settles the size of segments;
+// - the checks of RFC 5961: a reset counts if it is within two windows of the expected position.
 import type { Socket } from 'node:net'
 import type { Clock } from '@dwcp/interface'
 import { ACK, FIN, type Flow, MAX_SEGMENT_BYTES, NO_DATA, PSH, RST, resetFrames, type Segment, SYN, tcpFrame } from './packets.js'
+import { hasGuestEnded, stateAfter, type TcpState } from './tcp-state.js'
 
+/** What a connection gets from its door. */
 export interface ConnectionParts {
   /** The socket to the other party. It must allow half-open connections, and may still be connecting. */
   readonly socket: Socket
@@ -17,6 +28,7 @@ export interface ConnectionParts {
 
 /** The most bytes under way in each direction. That fills 200 Mbit/s at 40 ms. */
 const WINDOW_BYTES = 1 << 20
+/** The node's window scale: the least with which 16 bits can name that window. */
 const SCALE = 5
 const MAX_EARLY_SEGMENTS = 1024
 const RTO_MS = { least: 250, mostForSyn: 1_000, most: 5_000 }
@@ -27,39 +39,64 @@ const SILENCE_MS = { opening: 60_000, open: 15 * 60_000 }
 
 /** Joins a socket of the node to a connection of a guest. A slow reader on either side slows the other side's writer down. */
 export class TcpConnection {
+  /** The socket, the clock and the way to the guest. */
   readonly #parts: ConnectionParts
-  #guestSyn: number | undefined
-  /** The guest's window scale. Undefined if it offers none. */
+  /** How far the connection has opened or closed. */
+  #state: TcpState = 'SYN-SENT'
+  /** The guest's first sequence number (IRS), from which its positions count. It is not known in SYN-SENT. */
+  #guestSyn = 0
+  /** The guest's window scale. It is undefined if the guest offers none, and then neither side scales. */
   #scale: number | undefined
+  /** The most data that one segment to the guest carries. The RFC's default holds unless the guest's SYN names another size. */
   #mss = 536
-  #isOver = false
+  /** The frames that wait for the next flush, so that they travel in one message. */
   #out: Buffer[] = []
+  /** Whether a flush is queued, so that many events cause only one. */
   #isFlushDue = false
+  /** Whether the guest is owed an acknowledgement. Any segment carries one, so a bare one is sent only if no other goes. */
   #isAckDue = false
 
-  /** Holds the bytes from position `max(1, una)` on, between `#from` and `#to`. */
+  /** The socket's bytes from position `max(1, una)` on. They stay until they are acknowledged, since they may have to be sent again. */
   #buffer = NO_DATA
+  /** Where those bytes begin in `#buffer`. An acknowledgement moves this, and copies nothing. */
   #from = 0
+  /** Where they end in `#buffer`. The rest is room for the socket's next bytes. */
   #to = 0
+  /** The first position that the guest has not acknowledged (SND.UNA). It is 0 until the guest has the node's SYN. */
   #una = 0
+  /** The next position to send (SND.NXT). It goes back to `#una` after a timeout, and when a closed window opens. */
   #next = 0
+  /** The position after all that was ever sent. It never goes back, so it bounds what the guest can acknowledge. */
   #highest = 0
+  /** The position of the node's FIN, once the socket has ended. The FIN is sent only after all data before it. */
   #finAt: number | undefined
+  /** How many bytes from `#una` on the guest has room for (SND.WND), with its scale applied. */
   #guestWindow = 0
+  /** The congestion window: how many bytes may be under way, so that a slow link between nodes is not flooded. */
   #cwnd = 0
+  /** The size of `#cwnd` up to which it doubles in each round trip. From there on it grows by one segment in each. */
   #ssthresh = WINDOW_BYTES
+  /** How many acknowledgements have repeated `#una`. The third means that a segment was lost. */
   #duplicates = 0
+  /** What `#highest` was at the last loss (`recover` of RFC 6582). Further losses below it do not halve the window again. */
   #recoverAt = 0
 
+  /** The next position that is expected of the guest (RCV.NXT). It begins at 1, behind the guest's SYN. */
   #received = 1
-  #hasGuestEnded = false
+  /** The window that the guest was last told. If it was small, the guest is told again when the socket has drained. */
   #offeredBytes = 0
+  /** The segments that have come behind a gap, by position, so that the guest has to repeat only what was lost. */
   readonly #early = new Map<number, Pick<Segment, 'data' | 'flags'>>()
 
+  /** The end of the segment whose round trip is being measured, and when it left. A repetition voids it (Karn's algorithm). */
   #timed: { readonly position: number; readonly atMs: number } | undefined
+  /** The smoothed round trip and its variation (SRTT and RTTVAR), from which the timeout follows. */
   #rtt: { readonly meanMs: number; readonly spreadMs: number } | undefined
+  /** The factor of the timeout. It doubles at each timeout, and is 1 again when the guest acknowledges something new. */
   #backoff = 1
+  /** When the timer was last started. One timer serves for repeating segments and for probing an idle guest. */
   #timerAtMs: number
+  /** When the guest was last heard. A connection whose guest stays silent too long is reset. */
   #heardAtMs: number
 
   /** @param syn - The segment with which the guest has opened the connection. Without one, the node opens it. */
@@ -77,14 +114,14 @@ export class TcpConnection {
     socket.on('connect', () => this.#flushSoon())
     socket.on('drain', () => this.#offeredBytes < WINDOW_BYTES / 2 && this.#acknowledge())
     socket.on('error', () => undefined)
-    socket.on('close', (hadError) => (hadError || !socket.readableEnded || !this.#hasGuestEnded ? this.reset() : this.#flushSoon()))
+    socket.on('close', (hadError) => (hadError || !socket.readableEnded || !hasGuestEnded(this.#state) ? this.reset() : this.#flushSoon()))
     this.#flushSoon()
   }
 
   receive(segment: Segment): void {
     const { ack, flags, seq } = segment
     const acked = this.#una + ((ack - this.#parts.ownSyn - this.#una) | 0)
-    if (this.#guestSyn === undefined) {
+    if (this.#state === 'SYN-SENT') {
       if (!(flags & ACK)) return
       // The guest still has an earlier connection with these ports.
       if (acked !== 1) return this.#parts.send(resetFrames(this.#parts.flow, segment))
@@ -92,10 +129,10 @@ export class TcpConnection {
       if (!(flags & SYN)) return
       this.#takeSyn(segment)
     }
-    const position = this.#received + ((seq - (this.#guestSyn ?? 0) - this.#received) | 0)
+    const position = this.#received + ((seq - this.#guestSyn - this.#received) | 0)
     if (Math.abs(position - this.#received) > 2 * WINDOW_BYTES) return this.#acknowledge()
     // A guest forgets a connection some time after it has closed it. A slow client still gets the rest, and a later probe ends it.
-    if (flags & RST && this.#hasGuestEnded && this.#parts.socket.writableLength > 0)
+    if (flags & RST && hasGuestEnded(this.#state) && this.#parts.socket.writableLength > 0)
       return void (this.#heardAtMs = this.#parts.clock.monotonicMs())
     if (flags & RST) return this.#abort()
     if (!(flags & ACK) || acked > this.#highest) return
@@ -135,9 +172,9 @@ export class TcpConnection {
 
   /** Ends the connection at once, on both sides. */
   reset(): void {
-    if (this.#isOver) return
+    if (this.#state === 'CLOSED') return
     this.#out = []
-    this.#emit(this.#highest, this.#guestSyn === undefined ? RST : RST | ACK)
+    this.#emit(this.#highest, this.#state === 'SYN-SENT' ? RST : RST | ACK)
     this.#parts.send(this.#out)
     this.#abort()
   }
@@ -148,6 +185,7 @@ export class TcpConnection {
   }
 
   #takeSyn({ mss = 536, scale, seq }: Segment): void {
+    this.#state = stateAfter(this.#state, 'synCame')
     this.#guestSyn = seq
     this.#scale = scale
     this.#mss = Math.max(64, Math.min(mss, MAX_SEGMENT_BYTES))
@@ -168,12 +206,19 @@ export class TcpConnection {
     }
     const bytes = Math.min(acked - Math.max(1, this.#una), this.#to - this.#from)
     this.#from += bytes
-    if (this.#from === this.#to) [this.#buffer, this.#from, this.#to] = [NO_DATA, 0, 0]
+    if (this.#from === this.#to) {
+      this.#buffer = NO_DATA
+      this.#from = this.#to = 0
+    }
     if (this.#to - this.#from < WINDOW_BYTES) this.#parts.socket.resume()
+    if (this.#una === 0) this.#state = stateAfter(this.#state, 'synAcked')
+    if (acked > (this.#finAt ?? acked)) this.#state = stateAfter(this.#state, 'finAcked')
     this.#una = acked
     this.#next = Math.max(this.#next, acked)
     this.#cwnd = Math.min(WINDOW_BYTES, this.#cwnd + (this.#cwnd < this.#ssthresh ? bytes : Math.ceil((bytes * this.#mss) / this.#cwnd)))
-    ;[this.#duplicates, this.#backoff, this.#timerAtMs] = [0, 1, this.#heardAtMs]
+    this.#duplicates = 0
+    this.#backoff = 1
+    this.#timerAtMs = this.#heardAtMs
     if (this.#timed !== undefined && acked >= this.#timed.position) this.#takeRtt(this.#heardAtMs - this.#timed.atMs)
     if (acked < this.#recoverAt && this.#next > acked && this.#next === this.#highest) this.#repeatFirst()
   }
@@ -191,7 +236,7 @@ export class TcpConnection {
 
   #takeData(position: number, { data, flags }: Segment): void {
     this.#isAckDue = true
-    if (this.#hasGuestEnded || position + data.length > this.#received + this.#room) return
+    if (hasGuestEnded(this.#state) || position + data.length > this.#received + this.#room) return
     // The bytes are copied, since a view would keep the whole run of frames alive.
     const piece = { data: Buffer.from(data), flags }
     if (position > this.#received) {
@@ -210,13 +255,14 @@ export class TcpConnection {
 
   #deliver(position: number, { data, flags }: Pick<Segment, 'data' | 'flags'>): void {
     const { socket } = this.#parts
-    if (this.#hasGuestEnded || position + data.length < this.#received) return
+    if (hasGuestEnded(this.#state) || position + data.length < this.#received) return
     const fresh = data.subarray(this.#received - position)
     if (socket.writableCorked === 0) socket.cork()
     if (fresh.length > 0) socket.write(fresh)
     this.#received += fresh.length + (flags & FIN)
-    this.#hasGuestEnded = (flags & FIN) !== 0
-    if (this.#hasGuestEnded) socket.end()
+    if (!(flags & FIN)) return
+    this.#state = stateAfter(this.#state, 'finCame')
+    socket.end()
   }
 
   get #room(): number {
@@ -228,7 +274,9 @@ export class TcpConnection {
     if (this.#to + bytes.length > this.#buffer.length) {
       const larger = Buffer.allocUnsafe(2 * heldBytes + bytes.length)
       this.#buffer.copy(larger, 0, this.#from, this.#to)
-      ;[this.#buffer, this.#from, this.#to] = [larger, 0, heldBytes]
+      this.#buffer = larger
+      this.#from = 0
+      this.#to = heldBytes
     }
     this.#to += bytes.copy(this.#buffer, this.#to)
     if (heldBytes + bytes.length >= WINDOW_BYTES) this.#parts.socket.pause()
@@ -255,7 +303,7 @@ export class TcpConnection {
   #flush(): void {
     const { clock, send, socket } = this.#parts
     this.#isFlushDue = false
-    if (this.#isOver || socket.connecting) return
+    if (this.#state === 'CLOSED' || socket.connecting) return
     socket.uncork()
     const limit = this.#una === 0 ? 1 : this.#una + Math.min(this.#guestWindow, this.#cwnd)
     while (this.#next < Math.min(limit, this.#end) || this.#next === this.#finAt) {
@@ -268,7 +316,7 @@ export class TcpConnection {
     }
     if (this.#isAckDue && this.#una > 0) this.#emit(this.#highest, ACK)
     if (this.#out.length > 0) send(this.#out.splice(0))
-    if (this.#hasGuestEnded && this.#una > (this.#finAt ?? this.#una) && socket.destroyed) this.#finish()
+    if (this.#state === 'TIME-WAIT' && socket.destroyed) this.#finish()
   }
 
   #repeatFirst(): void {
@@ -278,9 +326,11 @@ export class TcpConnection {
 
   /** Sends one segment. @returns the position after it */
   #sendFrom(position: number, limit: number): number {
-    if (position === 0) this.#emit(0, this.#guestSyn === undefined ? SYN : SYN | ACK)
-    else if (position === this.#finAt) this.#emit(position, FIN | ACK)
-    else {
+    if (position === 0) this.#emit(0, this.#state === 'SYN-SENT' ? SYN : SYN | ACK)
+    else if (position === this.#finAt) {
+      this.#state = stateAfter(this.#state, 'finSent')
+      this.#emit(position, FIN | ACK)
+    } else {
       const end = Math.min(position + this.#mss, limit, this.#end)
       const at = this.#from + position - this.#una
       this.#emit(position, ACK | PSH, this.#buffer.subarray(at, at + end - position))
@@ -290,10 +340,10 @@ export class TcpConnection {
   }
 
   #emit(position: number, flags: number, data: Buffer = NO_DATA): void {
-    const isScaled = this.#guestSyn === undefined || this.#scale !== undefined
+    const isScaled = this.#state === 'SYN-SENT' || this.#scale !== undefined
     this.#offeredBytes = this.#room
     const window = Math.min(0xffff, this.#offeredBytes >> (isScaled && !(flags & SYN) ? SCALE : 0))
-    const ack = this.#guestSyn === undefined ? 0 : this.#guestSyn + this.#received
+    const ack = this.#state === 'SYN-SENT' ? 0 : this.#guestSyn + this.#received
     const options = flags & SYN ? { mss: MAX_SEGMENT_BYTES, scale: isScaled ? SCALE : undefined } : {}
     this.#out.push(tcpFrame(this.#parts.flow, { seq: this.#parts.ownSyn + position, ack, flags, window, data, ...options }))
     this.#isAckDue = false
@@ -310,8 +360,8 @@ export class TcpConnection {
   }
 
   #finish(): void {
-    if (this.#isOver) return
-    this.#isOver = true
+    if (this.#state === 'CLOSED') return
+    this.#state = 'CLOSED'
     this.#parts.onEnd()
   }
 }

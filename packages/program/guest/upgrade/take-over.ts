@@ -14,7 +14,7 @@ interface Field {
   readonly isDeclared: boolean
   /** What it has while `upgraded` has not assigned it. */
   fresh: unknown
-  /** The contents of that when `upgraded` first came near it. */
+  /** A copy of the contents of `fresh` from before `upgraded` first accessed it. */
   contents?: readonly unknown[]
   /** Whether accessors stand in its place. Those of a #private field cannot. */
   isWatched: boolean

@@ -36,7 +36,7 @@ export class MachineArchives implements ArchiveStore {
     this.#site = site
   }
 
-  /** It keeps nobody from starting or moving the machine, and fails if that happens. */
+  /** Takes no lock: a start or a move meanwhile fails the backup. */
   async take(id: WorkloadId, sink: ArchiveSink, { signal }: ArchiveOptions): Promise<void> {
     const files = this.#site.filesOf(id)
     const { definition } = await files.readRecord()

@@ -6,8 +6,8 @@ import type { DwcpError } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
-import { Hatch } from '../worker/hatch.js'
 import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
+import { SharedMailbox } from '../worker/shared-mailbox.js'
 import type { Command, CommandName, Commands } from '../worker/worker-commands.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
@@ -50,7 +50,7 @@ export interface WasmRequestOptions {
   readonly onHeld?: () => void
 }
 
-export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'suspect'> & Pick<PagingOptions, 'image'>
+export type ProgramSetup = Pick<WorkerSetup, 'seed' | 'restoring' | 'memoryBytes' | 'currentWork'> & Pick<PagingOptions, 'image'>
 
 interface CallOptions {
   readonly signal?: AbortSignal | undefined
@@ -85,7 +85,7 @@ export class WorkerThread {
   #isOnlyFilled = false
   /** The requests of this turn of the event loop. */
   #requests = new ByteWriter()
-  readonly #hatch = new Hatch()
+  readonly #mailbox = new SharedMailbox()
 
   constructor(runtime: WasmRuntime, workload: string, stackSizeMb: number = STACK_MB) {
     this.#runtime = runtime
@@ -94,7 +94,7 @@ export class WorkerThread {
     this.#worker = new Worker(runtime.workerFile ?? workerFile(), {
       name: `dwcp ${workload}`,
       execArgv: [],
-      workerData: this.#hatch.buffer,
+      workerData: this.#mailbox.buffer,
       resourceLimits: { stackSizeMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
     })
     this.ended = new Promise((resolve) => (this.#end = resolve))
@@ -108,7 +108,7 @@ export class WorkerThread {
     this.#worker.on('message', (message) => {
       if (isUint8Array(message)) readAnswers(message, this.#answer)
       else this.#take(message)
-      this.#hatch.countReply()
+      this.#mailbox.countReply()
     })
     this.#worker.on('error', (cause) => {
       this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" died: ${messageOf(cause)}`, {}, cause))
@@ -157,7 +157,7 @@ export class WorkerThread {
       })
       const isFirst = this.#requests.length === 0
       writeRequest(this.#requests, id, request)
-      const answers = isFirst ? this.#hatch.pass(this.#requests.view()) : undefined
+      const answers = isFirst ? this.#mailbox.pass(this.#requests.view()) : undefined
       if (answers !== undefined) {
         this.#requests.drain()
         readAnswers(answers, this.#answer)
@@ -219,7 +219,7 @@ export class WorkerThread {
 
   #post(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
     this.#worker.postMessage(message, transfer)
-    this.#hatch.countMessage()
+    this.#mailbox.countMessage()
   }
 
   readonly #answer = (id: number, payload: Uint8Array): void => {

@@ -7,8 +7,8 @@ import { WorkerWasmWorkload } from '../driver/wasm-workload.js'
 import { type ProgramSetup, WorkerThread } from '../driver/worker-thread.js'
 import { wasmError } from '../errors.js'
 import { moduleTraits, outlineOf } from '../module/class-module.js'
+import { CurrentWork } from '../worker/current-work.js'
 import type { CheckpointBatch } from '../worker/recorder.js'
-import { Suspect } from '../worker/suspect.js'
 import { type CheckpointPart, programDigest } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import { MemoryDigest } from './memory-digest.js'
@@ -51,7 +51,7 @@ export class Instance {
   program: string
   readonly profile: Profile
   /** Only a class has one, since only its failures can be laid to one request. */
-  readonly suspect: Suspect | undefined
+  readonly currentWork: CurrentWork | undefined
   readonly #runtime: Runtime
   #options: InstanceOptions
   readonly #digest: MemoryDigest
@@ -85,7 +85,7 @@ export class Instance {
     this.profile = options.profile
     this.program = programDigest(module)
     this.outline = outlineOf(module, this.program)
-    this.suspect = moduleTraits(module).source === undefined ? undefined : new Suspect()
+    this.currentWork = moduleTraits(module).source === undefined ? undefined : new CurrentWork()
     this.workload = new WorkerWasmWorkload(runtime, { id, thread, module, hash, maxMemoryBytes })
   }
 
@@ -108,7 +108,7 @@ export class Instance {
   load(setup: ProgramSetup): Promise<void> {
     const { profile, maxMemoryBytes } = this.#options
     const limits = { ...this.#runtime.limits, ...profile.limits, maxMemoryBytes }
-    return this.thread.load(this.module, limits, { ...setup, suspect: this.suspect?.buffer })
+    return this.thread.load(this.module, limits, { ...setup, currentWork: this.currentWork?.buffer })
   }
 
   /**

@@ -28,7 +28,7 @@ export class Revivals {
   watch(instance: Instance, logIndex: number): void {
     this.cancel()
     if (instance.failure === null) this.#notes.clear()
-    if (instance.failure === null || instance.suspect === undefined) return
+    if (instance.failure === null || instance.currentWork === undefined) return
     const waitMs = (this.#timesMs.at(-MAX_REVIVALS) ?? Number.NEGATIVE_INFINITY) + WINDOW_MS - performance.now()
     if (waitMs > 0) return this.#reviveAfter(waitMs)
     this.#count()

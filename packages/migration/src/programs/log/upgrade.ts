@@ -96,7 +96,7 @@ async function carry(
 const allowing = (methods: readonly string[]): string => `\`static interruptible = [${methods.map((method) => `'${method}'`).join(', ')}]\``
 
 /** Only a class numbers effects and events, and so has to know that it was rewound. */
-const canRewind = ({ module, suspect }: Instance): boolean => suspect === undefined || hasExport(module, 'rewind')
+const canRewind = ({ module, currentWork }: Instance): boolean => currentWork === undefined || hasExport(module, 'rewind')
 
 const hasExport = (module: Uint8Array, name: string): boolean => readModule(module).exports.has(name)
 
@@ -147,7 +147,7 @@ async function stopWhenIdle(former: Instance, options: Change): Promise<number> 
     if (isLate) throw stillBusy(former, busy, options)
     options.holdBack()
     const isDue = waitedMs - notice.atMs >= Math.min(NOTICE_EVERY_MS, stopTimeoutMs / 10)
-    if (former.suspect !== undefined && isDue && !notice.isOpen) {
+    if (former.currentWork !== undefined && isDue && !notice.isOpen) {
       // Each answer makes a record, so the log's end is above the sequences of all former notices.
       Object.assign(notice, { isOpen: true, atMs: waitedMs })
       const request = { client: DRAIN_CLIENT, sequence: options.log.index, payload: drainNotice(waitedMs < stopTimeoutMs / 2 ? 1 : 2) }

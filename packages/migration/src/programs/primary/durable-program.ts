@@ -421,8 +421,8 @@ export class DurableProgram implements DurableWorkload {
       if (this.#move === 'stopped') return this.fail(end.error)
       instance.isRetired = true
       this.#lastTrap = end.error.message
-      this.#revivals.addNote(end.error.details['note'] ?? instance.suspect?.note)
-      const shown = instance.suspect?.requests ?? this.#requests.inWorker.slice(-this.#instance.profile.limits.maxClients)
+      this.#revivals.addNote(end.error.details['note'] ?? instance.currentWork?.note)
+      const shown = instance.currentWork?.requests ?? this.#requests.inWorker.slice(-this.#instance.profile.limits.maxClients)
       const record = failureRecord(end.error.message, shown)
       void this.#tasks.run(() => this.#cycle.reload(instance, record))
     })

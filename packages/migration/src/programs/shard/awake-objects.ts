@@ -1,12 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { Heap, type Outcome, type Surroundings, type Turn } from './heap.js'
 import { SCRATCH } from './heap-diff.js'
-import type { Records, Sleeper } from './records.js'
+import type { ObjectRecord, Records } from './records.js'
 import type { ShardStore } from './shard-store.js'
 import type { Ground, Versions } from './versions.js'
 
 interface Awake {
-  readonly sleeper: Sleeper
+  readonly record: ObjectRecord
   heap: Heap
   heapBytes: number
   /** The turns since it was saved. They are run again if a later one has to be undone. */
@@ -58,13 +58,13 @@ export class AwakeObjects {
     return STORED_PER_BYTE * (this.#heapBytes - this.#byId.size * SCRATCH[1])
   }
 
-  get(id: number): Sleeper | undefined {
-    return this.#byId.get(id)?.sleeper
+  get(id: number): ObjectRecord | undefined {
+    return this.#byId.get(id)?.record
   }
 
   /** The instance of an object, which is woken if it sleeps. */
-  heapOf(sleeper: Sleeper): Heap {
-    return this.#wake(sleeper).heap
+  heapOf(record: ObjectRecord): Heap {
+    return this.#wake(record).heap
   }
 
   /**
@@ -73,15 +73,15 @@ export class AwakeObjects {
    * @param mayUseReserve - Says whether this outcome must be kept even if the store is full.
    * @returns undefined if there was no room.
    */
-  run(sleeper: Sleeper, turn: Turn, around: Surroundings, mayUseReserve: (outcome: Outcome) => boolean): Outcome | undefined {
-    const awake = this.#wake(sleeper)
+  run(record: ObjectRecord, turn: Turn, around: Surroundings, mayUseReserve: (outcome: Outcome) => boolean): Outcome | undefined {
+    const awake = this.#wake(record)
     const outcome = awake.heap.run(turn, around)
     if (outcome.trap === undefined && (this.#fits(awake, outcome) || mayUseReserve(outcome))) {
       awake.turns.push(turn)
       awake.weight += TURN_WEIGHT_BYTES + STEP_WEIGHT_BYTES * awake.heap.steps + (turn.inbox[0]?.length ?? 0)
       return outcome
     }
-    awake.heap = this.load(sleeper)
+    awake.heap = this.load(record)
     for (const earlier of awake.turns)
       if (awake.heap.run(earlier, SILENCE).trap !== undefined) throw new Error('a turn differs when it is run again')
     this.#measure(awake)
@@ -89,37 +89,37 @@ export class AwakeObjects {
   }
 
   /** Makes an instance that has run the object's one, and saves it. */
-  replace(sleeper: Sleeper, heap: Heap): void {
-    this.#save({ sleeper, heap, heapBytes: 0, turns: [], weight: 1 })
+  replace(record: ObjectRecord, heap: Heap): void {
+    this.#save({ record, heap, heapBytes: 0, turns: [], weight: 1 })
   }
 
   /** Saves the objects that have waited longest, until the others are few and small enough to be saved whatever they hold. */
   trim(): void {
-    if (this.#last !== undefined && this.#last.weight >= this.#last.heapBytes) this.save(this.#last.sleeper)
+    if (this.#last !== undefined && this.#last.weight >= this.#last.heapBytes) this.save(this.#last.record)
     if (!this.#isOverLimit()) return
-    for (const { sleeper } of this.#byId.values()) if (this.#isOverLimit()) this.save(sleeper)
+    for (const { record } of this.#byId.values()) if (this.#isOverLimit()) this.save(record)
   }
 
   /** Lets an object sleep, if it is awake. */
-  save({ id }: Sleeper): void {
+  save({ id }: ObjectRecord): void {
     const awake = this.#take(id)
     if (awake !== undefined) this.#save(awake)
   }
 
-  saveAll(but?: Sleeper): void {
-    for (const { sleeper } of this.#byId.values()) if (sleeper !== but) this.save(sleeper)
+  saveAll(but?: ObjectRecord): void {
+    for (const { record } of this.#byId.values()) if (record !== but) this.save(record)
   }
 
   /** Takes the instance of an object that is deleted. */
-  discard(sleeper: Sleeper): void {
-    const awake = this.#take(sleeper.id)
-    if (awake !== undefined) this.release(awake.heap, this.groundOf(sleeper))
+  discard(record: ObjectRecord): void {
+    const awake = this.#take(record.id)
+    if (awake !== undefined) this.release(awake.heap, this.groundOf(record))
   }
 
   /** An instance with the saved heap of an object. */
-  load(sleeper: Sleeper): Heap {
-    const ground = this.groundOf(sleeper)
-    return this.borrow(ground, sleeper.ground === 'new' ? ground.layers : [...ground.layers, sleeper.diff], sleeper.id)
+  load(record: ObjectRecord): Heap {
+    const ground = this.groundOf(record)
+    return this.borrow(ground, record.ground === 'new' ? ground.layers : [...ground.layers, record.diff], record.id)
   }
 
   /** An instance with these layers. It is given back by {@link AwakeObjects.release}, unless it has trapped. */
@@ -148,15 +148,15 @@ export class AwakeObjects {
     return diff
   }
 
-  groundOf({ base, ground }: Sleeper): Ground {
+  groundOf({ base, ground }: ObjectRecord): Ground {
     return this.#versions.ground(this.#versions.versionOf(base), ground === 'base' ? base : undefined)
   }
 
-  #wake(sleeper: Sleeper): Awake {
-    if (this.#last?.sleeper === sleeper) return this.#last
-    const awake = this.#byId.get(sleeper.id) ?? { sleeper, heap: this.load(sleeper), heapBytes: 0, turns: [], weight: 0 }
-    this.#byId.delete(sleeper.id)
-    this.#byId.set(sleeper.id, awake)
+  #wake(record: ObjectRecord): Awake {
+    if (this.#last?.record === record) return this.#last
+    const awake = this.#byId.get(record.id) ?? { record, heap: this.load(record), heapBytes: 0, turns: [], weight: 0 }
+    this.#byId.delete(record.id)
+    this.#byId.set(record.id, awake)
     this.#measure(awake)
     this.#last = awake
     return awake
@@ -184,23 +184,22 @@ export class AwakeObjects {
   #fits(awake: Awake, { sentBytes }: Outcome): boolean {
     this.#measure(awake)
     if (this.#worstBytes + 2 * sentBytes <= this.#store.roomBytes) return true
-    const { sleeper, heap } = awake
-    this.saveAll(sleeper)
-    const { layers, image } = this.#versions.isLearnt(sleeper.base) ? this.groundOf({ ...sleeper, ground: 'base' }) : this.groundOf(sleeper)
-    const grownBytes = heap.save(layers, image).length - sleeper.diff.length
+    const { record, heap } = awake
+    this.saveAll(record)
+    const { layers, image } = this.#versions.isLearnt(record.base) ? this.groundOf({ ...record, ground: 'base' }) : this.groundOf(record)
+    const grownBytes = heap.save(layers, image).length - record.diff.length
     // A call that only reads changes a few bytes too, and should work in a full store.
     const spareBytes = grownBytes < 512 ? this.#store.reserveBytes / 2 : 0
     return 2 * (grownBytes + sentBytes) <= this.#store.roomBytes + spareBytes
   }
 
-  #save({ sleeper, heap }: Awake): void {
-    const isFirst = sleeper.ground === 'new'
-    const isLearnt = this.#versions.isLearnt(sleeper.base)
-    sleeper.ground = isLearnt ? 'base' : 'snapshot'
-    heap.owner = sleeper.id
-    sleeper.diff = this.release(heap, this.groundOf(sleeper))
-    this.#records.write(sleeper)
-    if (isFirst && !isLearnt && sleeper.name !== '' && sleeper.diff.length <= MAX_SAMPLE_BYTES)
-      this.#versions.learn(sleeper.base, sleeper.diff)
+  #save({ record, heap }: Awake): void {
+    const isFirst = record.ground === 'new'
+    const isLearnt = this.#versions.isLearnt(record.base)
+    record.ground = isLearnt ? 'base' : 'snapshot'
+    heap.owner = record.id
+    record.diff = this.release(heap, this.groundOf(record))
+    this.#records.write(record)
+    if (isFirst && !isLearnt && record.name !== '' && record.diff.length <= MAX_SAMPLE_BYTES) this.#versions.learn(record.base, record.diff)
   }
 }

@@ -77,11 +77,11 @@ export class Effects {
     this.#store.setBlob(keyOf(TABLE.effect, [id]))
     this.#store.state.openEffects--
     if (lane > 0) this.#store.mark(keyOf(TABLE.freeLane, [lane]))
-    const sleeper = this.#objects.byId(object)
-    if (sleeper === undefined) return
+    const record = this.#objects.byId(object)
+    if (record === undefined) return
     const request = Buffer.concat([Buffer.from(`${nodeRequestHead('result', ownId)}\0`), result])
-    const outcome = this.#objects.run(sleeper, { request, isOwed: true })
-    if (isRefusal(outcome)) this.#objects.giveUp(sleeper, JSON.stringify({ effect: ownId, message: outcome.message, stack: outcome.stack }))
+    const outcome = this.#objects.run(record, { request, isOwed: true })
+    if (isRefusal(outcome)) this.#objects.giveUp(record, JSON.stringify({ effect: ownId, message: outcome.message, stack: outcome.stack }))
   }
 
   #put(id: number, head: Head, body: Uint8Array): void {

@@ -115,11 +115,10 @@ export class Links {
     if (dropped === undefined) return false
     const [key] = this.#store.keys(keyOf(TABLE.slot, [dropped.number]), 1)
     if (key === undefined) return state.droppedLinks.shift() !== undefined
-    const sleeper = this.#objects.byId(Number(String(tree.get(key))))
+    const record = this.#objects.byId(Number(String(tree.get(key))))
     tree.delete(key)
-    this.#objects.blame(sleeper)
-    if (sleeper !== undefined)
-      this.#objects.run(sleeper, { request: nodeRequest('unlink', dropped.id, dropped.silentTicks), isForced: true })
+    this.#objects.blame(record)
+    if (record !== undefined) this.#objects.run(record, { request: nodeRequest('unlink', dropped.id, dropped.silentTicks), isForced: true })
     return true
   }
 
@@ -132,15 +131,15 @@ export class Links {
     const { state, tree } = this.#store
     const [kind, slot, first] = order
     const key = keyOf(TABLE.slot, [link.number, slot])
-    const sleeper = this.#objects.byId(kind === 'attach' ? this.#objectOf(first) : Number(String(tree.get(key) ?? 0)))
+    const record = this.#objects.byId(kind === 'attach' ? this.#objectOf(first) : Number(String(tree.get(key) ?? 0)))
     if (kind === 'detach') tree.delete(key)
-    if (sleeper === undefined) return kind === 'attach' ? this.notify([id, ['end', slot, 'the session has ended', false]]) : undefined
+    if (record === undefined) return kind === 'attach' ? this.notify([id, ['end', slot, 'the session has ended', false]]) : undefined
     if (kind === 'attach') {
-      this.setSlot(sleeper.id, id, slot)
+      this.setSlot(record.id, id, slot)
       state.watchBlocks = (state.watchBlocks % WATCH_BLOCKS) + 1
     }
     const send = (sent: SocketOrder, isForced: boolean): boolean =>
-      !isRefusal(this.#objects.run(sleeper, { request: nodeRequest('order', id, state.watchBlocks * WATCH_BLOCK, sent), isForced }))
+      !isRefusal(this.#objects.run(record, { request: nodeRequest('order', id, state.watchBlocks * WATCH_BLOCK, sent), isForced }))
     if (send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow') || send(['fail', slot, kind === 'call' ? first : 0], true))
       return
     this.notify([id, ['end', slot, 'its object cannot run', false]])

@@ -2,7 +2,7 @@ import { CLASS_REQUEST } from '@dwcp/interface'
 import { NODE_REQUEST_BYTE, trapNotice } from '../module/class-module.js'
 import { AwakeObjects } from './awake-objects.js'
 import type { Outcome, Surroundings, Turn } from './heap.js'
-import { PRESENCE, Records, type Sleeper } from './records.js'
+import { type ObjectRecord, PRESENCE, Records } from './records.js'
 import { failureAnswer, type ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
 import type { Code, Versions } from './versions.js'
@@ -29,13 +29,13 @@ export interface Refusal {
 }
 
 /** Takes the values of a message that a heap has sent to its shard. */
-export type Listener = (sleeper: Sleeper, values: never, body: Buffer) => void
+export type Listener = (record: ObjectRecord, values: never, body: Buffer) => void
 
 /** The rest of a shard, as an object sees it. */
 export interface Hooks {
   readonly listeners: Readonly<Record<string, Listener>>
   /** Offers an object the versions that it has not seen, unless its work under way stands against that. */
-  upgrade(sleeper: Sleeper): void
+  upgrade(record: ObjectRecord): void
 }
 
 const FULL =
@@ -77,11 +77,11 @@ export class Objects {
     this.#around = { ...host, note: (text) => host.note(`{"object":${this.#running},${text.slice(1)}`) }
   }
 
-  byId(id: number | undefined): Sleeper | undefined {
+  byId(id: number | undefined): ObjectRecord | undefined {
     return id === undefined ? undefined : (this.awake.get(id) ?? this.records.read(id))
   }
 
-  named(name: string): Sleeper | undefined {
+  named(name: string): ObjectRecord | undefined {
     const known = this.awake.get(this.#ids.get(name) ?? 0)
     if (known !== undefined && known.presence !== PRESENCE.gone) return known
     const found = this.byId(this.records.idOf(name))
@@ -91,7 +91,7 @@ export class Objects {
   }
 
   /** Makes a record. It leaves nothing behind unless its heap makes the object. */
-  add(name: string, state?: Uint8Array): Sleeper {
+  add(name: string, state?: Uint8Array): ObjectRecord {
     const { state: shard } = this.#store
     const offered = state === undefined ? shard.version : 0
     const id = ++shard.lastNumber
@@ -124,9 +124,9 @@ export class Objects {
   }
 
   /** Tells the host what is worked on, for the case that the thread has to be ended. Without an object, it is a client's request. */
-  blame(sleeper?: Sleeper): void {
-    this.#note = sleeper === undefined ? '' : `{"object":${sleeper.id}}`
-    if (sleeper !== undefined) this.#host.note(this.#note)
+  blame(record?: ObjectRecord): void {
+    this.#note = record === undefined ? '' : `{"object":${record.id}}`
+    if (record !== undefined) this.#host.note(this.#note)
   }
 
   /** Lets the object of a name work, and makes it if it is new. */
@@ -135,44 +135,44 @@ export class Objects {
     if (known !== undefined) return this.run(known, work)
     const refusal = this.#pauseOf(name) ?? (this.#store.isFull ? { message: FULL } : undefined)
     if (refusal !== undefined) return refusal
-    const sleeper = this.add(name)
-    for (const request of this.beginning(name, this.#versions.current)) this.#turn(sleeper, { request, isForced: true })
-    const result = this.#turn(sleeper, work)
-    this.settle(sleeper)
+    const record = this.add(name)
+    for (const request of this.beginning(name, this.#versions.current)) this.#turn(record, { request, isForced: true })
+    const result = this.#turn(record, work)
+    this.settle(record)
     return result
   }
 
   /** Lets an object work, after it has caught up with upgrades, reverts and its env. @returns its reply, or why it has not worked. */
-  run(sleeper: Sleeper, work: Work): Buffer | Refusal {
-    const refusal = (work.isOwed || work.isForced ? undefined : this.#pauseOf(sleeper.name)) ?? this.#catchUp(sleeper)
-    const wasBusy = sleeper.isBusy
-    const result = refusal ?? this.#turn(sleeper, work)
-    if (wasBusy) this.#upgrade(sleeper)
-    this.settle(sleeper)
+  run(record: ObjectRecord, work: Work): Buffer | Refusal {
+    const refusal = (work.isOwed || work.isForced ? undefined : this.#pauseOf(record.name)) ?? this.#catchUp(record)
+    const wasBusy = record.isBusy
+    const result = refusal ?? this.#turn(record, work)
+    if (wasBusy) this.#upgrade(record)
+    this.settle(record)
     return result
   }
 
   /** Fires the timer of an object. One that stops the object is dropped, and one that cannot run now is put off. */
-  fire(sleeper: Sleeper): void {
-    const result = this.run(sleeper, {})
-    if (!isRefusal(result) || !Number.isFinite(sleeper.wakeMs)) return
-    if (result.retryMs === undefined && result.note !== undefined) return this.giveUp(sleeper, result.note)
-    this.records.setWake(sleeper, result.retryMs ?? this.#host.now() + FULL_RETRY_MS)
-    this.touch(sleeper)
+  fire(record: ObjectRecord): void {
+    const result = this.run(record, {})
+    if (!isRefusal(result) || !Number.isFinite(record.wakeMs)) return
+    if (result.retryMs === undefined && result.note !== undefined) return this.giveUp(record, result.note)
+    this.records.setWake(record, result.retryMs ?? this.#host.now() + FULL_RETRY_MS)
+    this.touch(record)
   }
 
   /** Tells an object to drop the timer or the effect of a note. */
-  giveUp(sleeper: Sleeper, note: string): void {
-    this.run(sleeper, { request: trapNotice(note), isForced: true })
+  giveUp(record: ObjectRecord, note: string): void {
+    this.run(record, { request: trapNotice(note), isForced: true })
   }
 
   /** Stores a change of the record that no turn has made. */
-  touch(sleeper: Sleeper): void {
-    if (this.awake.get(sleeper.id) === undefined) this.records.write(sleeper)
+  touch(record: ObjectRecord): void {
+    if (this.awake.get(record.id) === undefined) this.records.write(record)
   }
 
   /** An object that is stopped a few times in a minute has to pause, since it holds up all others each time. */
-  countTrap({ name }: Sleeper): void {
+  countTrap({ name }: ObjectRecord): void {
     const { traps } = this.#store.state
     const timesMs = [...(traps.get(name) ?? []), this.#host.now()].slice(-MAX_TRAPS)
     traps.delete(name)
@@ -181,12 +181,12 @@ export class Objects {
       if (traps.size > MAX_TRAPPED_NAMES || (times.at(-1) ?? 0) + TRAP_WINDOW_MS < this.#host.now()) traps.delete(other)
   }
 
-  logError({ name }: Sleeper, text: string): void {
+  logError({ name }: ObjectRecord, text: string): void {
     this.#host.log(`[error ${JSON.stringify(name.slice(0, 256))}] ${text}`)
   }
 
   /** Lets out what a turn has sent. @returns its last reply. */
-  deliver(sleeper: Sleeper, { sent }: Outcome): Buffer {
+  deliver(record: ObjectRecord, { sent }: Outcome): Buffer {
     let reply: Buffer = NO_BYTES
     for (const [ticket, bytes] of sent) {
       if (ticket >= 0) this.#host.answer(ticket, bytes)
@@ -194,15 +194,15 @@ export class Objects {
       else {
         const [[kind, ...values], body] = readMessage(bytes)
         if (Object.hasOwn(this.#hooks.listeners, kind))
-          Reflect.apply(Object(this.#hooks.listeners[kind]), undefined, [sleeper, values, body])
+          Reflect.apply(Object(this.#hooks.listeners[kind]), undefined, [record, values, body])
       }
     }
     return reply
   }
 
   /** Asks the heap of an object a question of the shard. @returns undefined if that has failed. */
-  ask(sleeper: Sleeper, request: Buffer): unknown {
-    const result = this.#turn(sleeper, { request, isForced: true })
+  ask(record: ObjectRecord, request: Buffer): unknown {
+    const result = this.#turn(record, { request, isForced: true })
     return isRefusal(result) ? undefined : JSON.parse(result.toString('utf8', 1))
   }
 
@@ -211,55 +211,55 @@ export class Objects {
     return [...this.#store.state.traps.values()].filter((timesMs) => (timesMs.at(-MAX_TRAPS) ?? 0) + TRAP_WINDOW_MS > Date.now()).length
   }
 
-  #upgrade(sleeper: Sleeper): void {
-    if (sleeper.offered === this.#store.state.version || sleeper.presence !== PRESENCE.kept) return
-    this.#hooks.upgrade(sleeper)
+  #upgrade(record: ObjectRecord): void {
+    if (record.offered === this.#store.state.version || record.presence !== PRESENCE.kept) return
+    this.#hooks.upgrade(record)
     this.#host.note(this.#note)
   }
 
-  #catchUp(sleeper: Sleeper): Refusal | undefined {
+  #catchUp(record: ObjectRecord): Refusal | undefined {
     const { state } = this.#store
     // What a busy object is about to hear may end its work, so it is asked afterwards.
-    if (!sleeper.isBusy) this.#upgrade(sleeper)
-    if (sleeper.base === 0) {
+    if (!record.isBusy) this.#upgrade(record)
+    if (record.base === 0) {
       const message = 'the upgrade from a shared heap could not carry this object; see dwcp objects, and upgrade again or revert'
       return { message, retryMs: this.#host.now() + TRAP_WINDOW_MS }
     }
-    if (sleeper.rewinds < state.rewinds) this.#turn(sleeper, { request: nodeRequest('rewind'), isForced: true })
-    if (sleeper.envChanges < state.envChanges && this.#versions.code(this.#versions.versionOf(sleeper.base)).importsEnv) {
-      const result = this.#turn(sleeper, { request: `!["takeEnv",${state.env}]` })
+    if (record.rewinds < state.rewinds) this.#turn(record, { request: nodeRequest('rewind'), isForced: true })
+    if (record.envChanges < state.envChanges && this.#versions.code(this.#versions.versionOf(record.base)).importsEnv) {
+      const result = this.#turn(record, { request: `!["takeEnv",${state.env}]` })
       if (isRefusal(result)) return result
     }
-    sleeper.rewinds = state.rewinds
-    sleeper.envChanges = state.envChanges
+    record.rewinds = state.rewinds
+    record.envChanges = state.envChanges
     return undefined
   }
 
-  #turn(sleeper: Sleeper, { request, ticket = -1, isForced = false }: Work): Buffer | Refusal {
+  #turn(record: ObjectRecord, { request, ticket = -1, isForced = false }: Work): Buffer | Refusal {
     const inbox = request === undefined ? [] : [typeof request === 'string' ? Buffer.from(request) : request]
     const turn: Turn = { call: request === undefined ? 'fire' : 'serve', inbox, ticket, nowMs: this.#host.now() }
-    this.#running = sleeper.id
-    const outcome = this.awake.run(sleeper, turn, this.#around, isForced ? isAnything : isDeletion)
+    this.#running = record.id
+    const outcome = this.awake.run(record, turn, this.#around, isForced ? isAnything : isDeletion)
     if (outcome === undefined) return { message: FULL, retryMs: turn.nowMs + FULL_RETRY_MS }
     if (outcome.trap !== undefined) {
       const [message = '', ...frames] = outcome.trap.split('\n')
-      this.countTrap(sleeper)
-      this.logError(sleeper, outcome.trap)
+      this.countTrap(record)
+      this.logError(record, outcome.trap)
       return { message, stack: frames.join('\n'), note: outcome.note }
     }
-    const heap = this.awake.heapOf(sleeper)
-    sleeper.isBusy = heap.isBusy
-    this.records.setWake(sleeper, heap.wakeMs)
-    return this.deliver(sleeper, outcome)
+    const heap = this.awake.heapOf(record)
+    record.isBusy = heap.isBusy
+    this.records.setWake(record, heap.wakeMs)
+    return this.deliver(record, outcome)
   }
 
   /** Deletes a heap that has no object and no work left. */
-  settle(sleeper: Sleeper): void {
-    if (sleeper.presence === PRESENCE.gone && !sleeper.isBusy && !Number.isFinite(sleeper.wakeMs)) {
-      this.awake.discard(sleeper)
-      this.records.remove(sleeper)
-      this.#versions.leaveBase(sleeper.base)
-      this.#versions.countOffered(sleeper.offered, -1)
+  settle(record: ObjectRecord): void {
+    if (record.presence === PRESENCE.gone && !record.isBusy && !Number.isFinite(record.wakeMs)) {
+      this.awake.discard(record)
+      this.records.remove(record)
+      this.#versions.leaveBase(record.base)
+      this.#versions.countOffered(record.offered, -1)
     }
     this.awake.trim()
   }

@@ -99,17 +99,17 @@ export class Readers {
 
   /** @returns the outcomes of the reads that are over. One without events tells its reader to ask alone. */
   #check(reader: Reader, name: string, reads: readonly FeedWait[]): string[] {
-    const sleeper = this.#objects.named(name)
-    this.#objects.blame(sleeper)
-    const result = sleeper && this.#objects.run(sleeper, { request: nodeRequest('reads', reads), isOwed: true })
+    const record = this.#objects.named(name)
+    this.#objects.blame(record)
+    const result = record && this.#objects.run(record, { request: nodeRequest('reads', reads), isOwed: true })
     const isAnswered = result !== undefined && !isRefusal(result) && result[0] === 'J'.charCodeAt(0)
     const outcomes: unknown[] = isAnswered ? JSON.parse(result.toString('utf8', 1)) : reads.map(([number]) => [number])
     return reads.slice(0, outcomes.length).flatMap((read, at) => {
       const numbers = [reader.number, read[0]]
       this.#store.tree.delete(keyOf(TABLE.readToCheck, numbers))
-      if (outcomes[at] === null && sleeper !== undefined) {
-        this.#store.setBlob(keyOf(TABLE.read, numbers), Buffer.from(JSON.stringify([sleeper.id, read])))
-        this.#store.mark(keyOf(TABLE.readOfObject, [sleeper.id, ...numbers]))
+      if (outcomes[at] === null && record !== undefined) {
+        this.#store.setBlob(keyOf(TABLE.read, numbers), Buffer.from(JSON.stringify([record.id, read])))
+        this.#store.mark(keyOf(TABLE.readOfObject, [record.id, ...numbers]))
         return []
       }
       this.#store.setBlob(keyOf(TABLE.read, numbers))

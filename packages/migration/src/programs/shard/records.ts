@@ -6,14 +6,14 @@ import { hasPrefix, keyOf, numberIn, type ShardStore, TABLE, textIn } from './sh
 export const PRESENCE = { gone: 0, trial: 1, kept: 2 } as const
 
 /** The record of one object. */
-export interface Sleeper {
+export interface ObjectRecord {
   readonly id: number
   readonly name: string
   presence: number
   /** Whether it has calls or effects under way. */
   isBusy: boolean
   wakeMs: number
-  /** The base of its lineage, which names its version. With 0, `diff` is the state that a shared heap has left for it. */
+  /** The id of the common heap image that `diff` applies to. With 0, `diff` is the state that a shared heap has left for it. */
   base: number
   /** What `diff` is relative to. It is `new` until the heap has first been saved. */
   ground: (typeof GROUNDS)[number]
@@ -56,7 +56,7 @@ export class Records {
     return key && numberIn(key)
   }
 
-  read(id: number): Sleeper | undefined {
+  read(id: number): ObjectRecord | undefined {
     const bytes = this.#store.getBlob(keyOf(TABLE.object, [id]))
     if (bytes === undefined) return undefined
     const reader = new ByteReader(bytes, (reason) => new Error(`the record of an object is damaged (${reason})`))
@@ -76,7 +76,7 @@ export class Records {
     }
   }
 
-  write({ id, name, presence, ground, isBusy, wakeMs, base, offered, envChanges, rewinds, diff }: Sleeper): void {
+  write({ id, name, presence, ground, isBusy, wakeMs, base, offered, envChanges, rewinds, diff }: ObjectRecord): void {
     const hasTimer = Number.isFinite(wakeMs)
     const key = keyOf(TABLE.name, [], name)
     const writer = new ByteWriter().u8(presence | (GROUNDS.indexOf(ground) << 2) | (isBusy ? 16 : 0) | (hasTimer ? 32 : 0))
@@ -86,33 +86,33 @@ export class Records {
   }
 
   /** The indexes must no longer have it. */
-  remove({ id }: Sleeper): void {
+  remove({ id }: ObjectRecord): void {
     this.#store.setBlob(keyOf(TABLE.object, [id]))
   }
 
-  setPresence(sleeper: Sleeper, presence: number): void {
-    if (presence === sleeper.presence) return
+  setPresence(record: ObjectRecord, presence: number): void {
+    if (presence === record.presence) return
     const { tree, state } = this.#store
-    const key = keyOf(TABLE.name, [], sleeper.name)
+    const key = keyOf(TABLE.name, [], record.name)
     const value = Buffer.alloc(7, presence)
-    state.objects += Number(presence === PRESENCE.kept) - Number(sleeper.presence === PRESENCE.kept)
-    sleeper.presence = presence
-    value.writeUIntBE(sleeper.id, 1, 6)
+    state.objects += Number(presence === PRESENCE.kept) - Number(record.presence === PRESENCE.kept)
+    record.presence = presence
+    value.writeUIntBE(record.id, 1, 6)
     if (presence !== PRESENCE.gone) return tree.set(key, value)
     tree.delete(key)
-    this.setNotUpgraded(sleeper, undefined)
+    this.setNotUpgraded(record, undefined)
   }
 
-  setWake(sleeper: Sleeper, wakeMs: number): void {
-    if (wakeMs === sleeper.wakeMs) return
-    if (Number.isFinite(sleeper.wakeMs)) this.#store.tree.delete(keyOf(TABLE.timer, [sleeper.wakeMs, sleeper.id]))
-    if (Number.isFinite(wakeMs)) this.#store.mark(keyOf(TABLE.timer, [wakeMs, sleeper.id]))
-    sleeper.wakeMs = wakeMs
+  setWake(record: ObjectRecord, wakeMs: number): void {
+    if (wakeMs === record.wakeMs) return
+    if (Number.isFinite(record.wakeMs)) this.#store.tree.delete(keyOf(TABLE.timer, [record.wakeMs, record.id]))
+    if (Number.isFinite(wakeMs)) this.#store.mark(keyOf(TABLE.timer, [wakeMs, record.id]))
+    record.wakeMs = wakeMs
     this.#firstTimer = undefined
   }
 
   /** Notes why an upgrade could not carry an object, or that this is over. */
-  setNotUpgraded({ name }: Sleeper, reason: string | undefined): void {
+  setNotUpgraded({ name }: ObjectRecord, reason: string | undefined): void {
     const key = keyOf(TABLE.notUpgraded, [], name)
     const { state, tree } = this.#store
     state.notUpgraded += Number(reason !== undefined) - Number(tree.get(key) !== undefined)

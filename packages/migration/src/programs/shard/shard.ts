@@ -59,12 +59,12 @@ export class Shard {
     const store = new ShardStore(memory)
     const versions = new Versions(store, code, () => memory.maxBytes)
     const listeners: Record<string, Listener> = {
-      kept: (sleeper) => objects.records.setPresence(sleeper, PRESENCE.kept),
-      trial: (sleeper) => objects.records.setPresence(sleeper, PRESENCE.trial),
-      gone: (sleeper, [feedStart]: [number]) => {
-        objects.records.setPresence(sleeper, PRESENCE.gone)
+      kept: (record) => objects.records.setPresence(record, PRESENCE.kept),
+      trial: (record) => objects.records.setPresence(record, PRESENCE.trial),
+      gone: (record, [feedStart]: [number]) => {
+        objects.records.setPresence(record, PRESENCE.gone)
         store.state.feedStart = Math.max(store.state.feedStart, feedStart)
-        this.#readers.wake(sleeper.id)
+        this.#readers.wake(record.id)
       },
       pushed: ({ id }) => this.#readers.wake(id),
       effect: ({ id }, values, body) => this.#effects.add(id, values, body),
@@ -221,11 +221,11 @@ export class Shard {
 
   /** Hears that the thread was ended in the work of an object, as a slow built-in function can make it. */
   #takeNotice({ object, upgrade, ...note }: { object?: number; upgrade?: boolean }): void {
-    const sleeper = this.#objects.byId(object)
-    if (sleeper === undefined) return
-    this.#objects.countTrap(sleeper)
-    if (upgrade && sleeper.offered < this.#store.state.version) this.#upgrades.giveUp(sleeper, STUCK)
-    else if (Object.keys(note).length > 0) this.#objects.giveUp(sleeper, JSON.stringify(note))
+    const record = this.#objects.byId(object)
+    if (record === undefined) return
+    this.#objects.countTrap(record)
+    if (upgrade && record.offered < this.#store.state.version) this.#upgrades.giveUp(record, STUCK)
+    else if (Object.keys(note).length > 0) this.#objects.giveUp(record, JSON.stringify(note))
   }
 
   #setEnv(env: string | undefined): void {
@@ -243,10 +243,10 @@ export class Shard {
     const nowMs = this.#host.now()
     const { atMs, id } = this.#objects.records.firstTimer
     if (atMs <= nowMs) {
-      const sleeper = this.#objects.byId(id)
-      if (sleeper === undefined) throw new Error('a timer has no object')
-      this.#objects.blame(sleeper)
-      this.#objects.fire(sleeper)
+      const record = this.#objects.byId(id)
+      if (record === undefined) throw new Error('a timer has no object')
+      this.#objects.blame(record)
+      this.#objects.fire(record)
     }
     if (state.tickMs !== undefined && state.tickMs <= nowMs) {
       state.tickMs = undefined

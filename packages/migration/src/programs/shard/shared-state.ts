@@ -49,11 +49,11 @@ export function enterSharedState(host: ShardHost, code: Code, { store, objects, 
     link: (values) => links.add(values),
     notice: (values) => links.notify(values),
     object([name, wakeMs]: [string, number | null]) {
-      const sleeper = objects.add(name, Buffer.concat(pieces))
-      objects.records.setPresence(sleeper, PRESENCE.kept)
-      objects.records.setWake(sleeper, wakeMs ?? Number.POSITIVE_INFINITY)
-      objects.records.write(sleeper)
-      ;[pieces, lastId] = [[], sleeper.id]
+      const record = objects.add(name, Buffer.concat(pieces))
+      objects.records.setPresence(record, PRESENCE.kept)
+      objects.records.setWake(record, wakeMs ?? Number.POSITIVE_INFINITY)
+      objects.records.write(record)
+      ;[pieces, lastId] = [[], record.id]
     },
     slot([session, link, slot]: [string, string | null, number]) {
       links.setSession(lastId, [session, true])

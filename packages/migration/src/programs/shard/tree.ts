@@ -116,7 +116,7 @@ export class Tree {
     }
     const inner = isInner(node)
     const entries = entriesOf(node).toSpliced(index, 0, entry)
-    // Keys that ascend leave full nodes behind them.
+    // When appending, split at the end, so that sequential inserts fill their nodes.
     const wantedBytes = index === entries.length - 1 ? NODE_ROOM_BYTES : (usedBytes(node) + bytesOfEntry(entry)) / 2
     let bytes = 0
     const right = entries.splice(entries.findIndex((one) => bytes >= wantedBytes || (bytes += bytesOfEntry(one)) > NODE_ROOM_BYTES))

@@ -3,7 +3,7 @@ import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
 import { nodeRequest, type Objects } from './objects.js'
-import { PRESENCE, type Sleeper } from './records.js'
+import { type ObjectRecord, PRESENCE } from './records.js'
 import type { ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
 import { type Code, type Ground, groundOf, type Versions } from './versions.js'
@@ -54,27 +54,27 @@ export class Upgrades {
   }
 
   /** Offers an object the versions after its last offer, in their order, since `upgraded` knows the fields of the one before it. */
-  catchUp(sleeper: Sleeper): void {
+  catchUp(record: ObjectRecord): void {
     const { store, versions, objects } = this.#parts
     // A new constructor may begin an effect, and then the next version has to wait.
-    while (sleeper.offered < store.state.version && sleeper.presence === PRESENCE.kept && this.#mayLeave(sleeper)) {
-      this.#host.note(`{"object":${sleeper.id},"upgrade":true}`)
-      objects.awake.save(sleeper)
-      const version = versions.after(sleeper.offered)
+    while (record.offered < store.state.version && record.presence === PRESENCE.kept && this.#mayLeave(record)) {
+      this.#host.note(`{"object":${record.id},"upgrade":true}`)
+      objects.awake.save(record)
+      const version = versions.after(record.offered)
       const target = { code: versions.code(version), ground: versions.ground(version), env: store.state.env }
-      const carried = this.#carry(sleeper, target, { ...this.#host, note: SILENCE.note })
-      if (typeof carried === 'string') this.giveUp(sleeper, carried)
-      else this.#adopt(sleeper, version, carried)
+      const carried = this.#carry(record, target, { ...this.#host, note: SILENCE.note })
+      if (typeof carried === 'string') this.giveUp(record, carried)
+      else this.#adopt(record, version, carried)
     }
   }
 
   /** Lets an object keep its code in the place of the next version. */
-  giveUp(sleeper: Sleeper, reason: string): void {
+  giveUp(record: ObjectRecord, reason: string): void {
     const { objects } = this.#parts
-    objects.logError(sleeper, `the upgrade could not carry ${nameOf(sleeper)}, which keeps its former code: ${reason}`)
-    objects.records.setNotUpgraded(sleeper, reason.split('\n')[0])
-    this.#offer(sleeper)
-    objects.touch(sleeper)
+    objects.logError(record, `the upgrade could not carry ${nameOf(record)}, which keeps its former code: ${reason}`)
+    objects.records.setNotUpgraded(record, reason.split('\n')[0])
+    this.#offer(record)
+    objects.touch(record)
   }
 
   /** Begins to carry the objects to a build, which becomes the present one. */
@@ -99,17 +99,17 @@ export class Upgrades {
       return void Object.assign(sweep, { atMs: this.#host.now() + restMs, carriedMs: undefined })
     }
     for (let left = SWEEP_BATCH; sweep !== undefined && left > 0; left--) {
-      const sleeper = objects.byId(objects.records.idAfter(sweep.after))
-      if (sleeper === undefined || sleeper.id > sweep.last) {
+      const record = objects.byId(objects.records.idAfter(sweep.after))
+      if (record === undefined || record.id > sweep.last) {
         const { againAfter: after, last } = sweep
         return void (store.state.sweep = after === undefined ? undefined : { after, last, atMs: upgradedMs + GRACE_MS })
       }
-      sweep.after = sleeper.id
-      if (sleeper.offered === version || sleeper.presence !== PRESENCE.kept) continue
+      sweep.after = record.id
+      if (record.offered === version || record.presence !== PRESENCE.kept) continue
       Object.assign(sweep, { atMs: this.#host.now() + 1, carriedMs: this.#host.now() })
-      this.catchUp(sleeper)
-      if (sleeper.offered < version && this.#host.now() < upgradedMs + GRACE_MS) sweep.againAfter ??= sleeper.id - 1
-      return objects.settle(sleeper)
+      this.catchUp(record)
+      if (record.offered < version && this.#host.now() < upgradedMs + GRACE_MS) sweep.againAfter ??= record.id - 1
+      return objects.settle(record)
     }
   }
 
@@ -125,16 +125,16 @@ export class Upgrades {
     const untilMs = performance.now() + limits.ms
     const reports = new Array<UpgradeReport>()
     const failures = new Array<string>()
-    const attempt = (sleeper: Sleeper | undefined): void => {
-      if (sleeper?.presence !== PRESENCE.kept || sleeper.offered < store.state.version) return
-      if (sleeper.isBusy && sleeper.name !== '') return
-      const carried = this.#carry(sleeper, target, SILENCE)
-      if (typeof carried === 'string' && sleeper.name === '') throw new Error(carried)
-      if (typeof carried === 'string') return void failures.push(`${nameOf(sleeper)} cannot be carried: ${carried.split('\n')[0]}`)
+    const attempt = (record: ObjectRecord | undefined): void => {
+      if (record?.presence !== PRESENCE.kept || record.offered < store.state.version) return
+      if (record.isBusy && record.name !== '') return
+      const carried = this.#carry(record, target, SILENCE)
+      if (typeof carried === 'string' && record.name === '') throw new Error(carried)
+      if (typeof carried === 'string') return void failures.push(`${nameOf(record)} cannot be carried: ${carried.split('\n')[0]}`)
       objects.awake.release(carried.heap, target.ground)
       const { report }: { report: UpgradeReport } = JSON.parse(String(carried.outcomes.at(-1)?.sent.at(-1)?.[1]))
       // Its work under way ends before it is carried.
-      reports.push(sleeper.isBusy ? { ...report, endedTimers: [], endedCalls: [], unawaitedEffects: [] } : report)
+      reports.push(record.isBusy ? { ...report, endedTimers: [], endedCalls: [], unawaitedEffects: [] } : report)
     }
     const main = objects.named('')
     attempt(main)
@@ -161,14 +161,14 @@ export class Upgrades {
   }
 
   /** Whether an object has nothing under way, or has had its time and only work that may be ended. */
-  #mayLeave(sleeper: Sleeper): boolean {
+  #mayLeave(record: ObjectRecord): boolean {
     const { objects, store } = this.#parts
     const { interruptible, upgradedMs } = store.state
-    if (!sleeper.isBusy || this.#host.now() < upgradedMs + GRACE_MS) return !sleeper.isBusy
-    const methods = objects.ask(sleeper, nodeRequest('atWork', upgradedMs))
+    if (!record.isBusy || this.#host.now() < upgradedMs + GRACE_MS) return !record.isBusy
+    const methods = objects.ask(record, nodeRequest('atWork', upgradedMs))
     const lasting = Array.isArray(methods) ? methods.filter((method) => !interruptible.includes(method)).join(', ') : 'its work'
     if (lasting === '') return true
-    objects.records.setNotUpgraded(sleeper, `it waits for ${lasting} to end; to end that, upgrade with it in static interruptible`)
+    objects.records.setNotUpgraded(record, `it waits for ${lasting} to end; to end that, upgrade with it in static interruptible`)
     return false
   }
 
@@ -184,42 +184,42 @@ export class Upgrades {
   }
 
   /** @returns why it has failed, if it has. */
-  #carry(sleeper: Sleeper, { code, ground, env }: Target, around: Surroundings): Carried | string {
+  #carry(record: ObjectRecord, { code, ground, env }: Target, around: Surroundings): Carried | string {
     const { awake } = this.#parts.objects
     const outcomes: Outcome[] = []
     let inbox: Uint8Array[] = []
-    if (sleeper.base === 0) inbox = splitAtZeros(sleeper.diff)
+    if (record.base === 0) inbox = splitAtZeros(record.diff)
     else {
-      const former = awake.load(sleeper)
+      const former = awake.load(record)
       const left = former.run(this.#turn('leave', []), around)
       if (left.trap !== undefined) return left.trap
-      awake.release(former, awake.groundOf(sleeper))
+      awake.release(former, awake.groundOf(record))
       inbox = left.sent.flatMap(([ticket, bytes]) => (ticket < 0 && bytes[0] !== NODE_REQUEST_BYTE ? [bytes] : []))
       outcomes.push(left)
     }
     const heap = awake.borrow(ground, ground.layers)
-    const begun = this.#serve(heap, this.#parts.objects.beginning(sleeper.name, code, env), around)
+    const begun = this.#serve(heap, this.#parts.objects.beginning(record.name, code, env), around)
     const entered = begun.trap === undefined ? heap.run(this.#turn('enter', inbox), around) : begun
     return entered.trap ?? { heap, outcomes: [...outcomes, entered] }
   }
 
-  #adopt(sleeper: Sleeper, version: number, { heap, outcomes }: Carried): void {
+  #adopt(record: ObjectRecord, version: number, { heap, outcomes }: Carried): void {
     const { objects, store, versions } = this.#parts
-    if (!this.#fits(sleeper, version, { heap, outcomes })) return this.giveUp(sleeper, FULL)
-    const formerBase = sleeper.base
-    const base = objects.joinBase(sleeper.name, version, 'carried')
-    Object.assign(sleeper, { base, ground: 'new', isBusy: heap.isBusy, envChanges: store.state.envChanges })
-    objects.records.setNotUpgraded(sleeper, undefined)
-    objects.records.setWake(sleeper, heap.wakeMs)
-    for (const outcome of outcomes) objects.deliver(sleeper, outcome)
-    this.#offer(sleeper)
-    objects.awake.replace(sleeper, heap)
+    if (!this.#fits(record, version, { heap, outcomes })) return this.giveUp(record, FULL)
+    const formerBase = record.base
+    const base = objects.joinBase(record.name, version, 'carried')
+    Object.assign(record, { base, ground: 'new', isBusy: heap.isBusy, envChanges: store.state.envChanges })
+    objects.records.setNotUpgraded(record, undefined)
+    objects.records.setWake(record, heap.wakeMs)
+    for (const outcome of outcomes) objects.deliver(record, outcome)
+    this.#offer(record)
+    objects.awake.replace(record, heap)
     versions.leaveBase(formerBase)
-    this.#parts.onCarried(sleeper.id)
+    this.#parts.onCarried(record.id)
   }
 
   /** An upgrade must not take the room that calls need. So an object that it makes larger has to leave as much as a new one. */
-  #fits({ diff }: Sleeper, version: number, { heap, outcomes }: Carried): boolean {
+  #fits({ diff }: ObjectRecord, version: number, { heap, outcomes }: Carried): boolean {
     const { store, versions } = this.#parts
     const roomBytes = store.roomBytes - 2 * (outcomes.at(-1)?.sentBytes ?? 0) + diff.length
     if (roomBytes - 5 * heap.heapBytes >= store.reserveBytes) return true
@@ -229,11 +229,11 @@ export class Upgrades {
     return roomBytes - 2.5 * length >= (length > 1.1 * diff.length ? store.reserveBytes : 0)
   }
 
-  #offer(sleeper: Sleeper): void {
+  #offer(record: ObjectRecord): void {
     const { versions } = this.#parts
-    const former = sleeper.offered
-    sleeper.offered = versions.after(former)
-    versions.countOffered(sleeper.offered, 1)
+    const former = record.offered
+    record.offered = versions.after(former)
+    versions.countOffered(record.offered, 1)
     versions.countOffered(former, -1)
   }
 
@@ -248,7 +248,7 @@ export class Upgrades {
   }
 }
 
-const nameOf = ({ name }: Sleeper): string => (name === '' ? 'the main object' : `the object ${JSON.stringify(name.slice(0, 256))}`)
+const nameOf = ({ name }: ObjectRecord): string => (name === '' ? 'the main object' : `the object ${JSON.stringify(name.slice(0, 256))}`)
 
 function splitAtZeros(bytes: Uint8Array): Uint8Array[] {
   const parts: Uint8Array[] = []

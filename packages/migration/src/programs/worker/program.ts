@@ -13,9 +13,9 @@ import { SeededRandom } from '../seeded-random.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
 import { instantiateShard, type ShardInstance } from '../shard/shard-instance.js'
 import { type Answer, ClientRequests, type MailboxLimits, type WorkloadRequest } from './client-requests.js'
+import { type CurrentWork, MAX_CURRENT_WORK_BYTES } from './current-work.js'
 import { type HostState, INPUT_DIGEST_BYTES } from './host-state.js'
 import { extendInputDigest, type SliceInput } from './slice-input.js'
-import { MAX_SUSPECT_BYTES, type Suspect } from './suspect.js'
 import { wasiImports } from './wasi.js'
 
 /** With what the host adds, the reason of a failure still fits into its record. */
@@ -50,7 +50,7 @@ export interface ProgramOptions {
    */
   readonly restoring: boolean
   /** Is told what the program works on. */
-  readonly suspect?: Suspect | undefined
+  readonly currentWork?: CurrentWork | undefined
   readonly paging?: PagingOptions | undefined
 }
 
@@ -331,7 +331,7 @@ export class Program {
           this.#answer(this.#clientRequests.answer(ticket, bytes.slice()))
       },
       note: (pointer: number, lengthBytes: number) => {
-        const { buffer, byteOffset, length } = this.#view(pointer >>> 0, Math.min(lengthBytes >>> 0, MAX_SUSPECT_BYTES))
+        const { buffer, byteOffset, length } = this.#view(pointer >>> 0, Math.min(lengthBytes >>> 0, MAX_CURRENT_WORK_BYTES))
         this.#workOn(Buffer.from(buffer, byteOffset, length).toString() || this.opened.at(-1))
       },
       fail: (pointer: number, lengthBytes: number) => {
@@ -370,7 +370,7 @@ export class Program {
 
   #workOn(work: WorkloadRequest | string | undefined): void {
     this.#note = typeof work === 'string' ? work : undefined
-    this.#options.suspect?.set(work)
+    this.#options.currentWork?.set(work)
     this.#options.events.onWork?.()
   }
 

@@ -9,6 +9,7 @@ import { NO_ENV } from '../shard/shard.js'
 import { ShardUpgrade } from '../shard/shard-upgrade.js'
 import type { Answer, WorkloadRequest } from './client-requests.js'
 import { CpuShare } from './cpu-share.js'
+import { CurrentWork } from './current-work.js'
 import { DirtyPages, differingPages } from './dirty-pages.js'
 import { encodeHostState, type HostState } from './host-state.js'
 import { PendingLines } from './pending-lines.js'
@@ -17,7 +18,6 @@ import { type CheckpointBatch, type CheckpointEnd, type Failures, type RecordedS
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
 import { stateDigest } from './state-digest.js'
-import { Suspect } from './suspect.js'
 import { LATER, type LeftState, plainError, type WasmStats, type WorkerMessage, type WorkerSetup } from './worker-protocol.js'
 
 export interface WorkerEvents {
@@ -85,7 +85,7 @@ export class WorkerWorkload {
         limits: setup.limits,
         seed: setup.seed,
         restoring: setup.restoring,
-        suspect: setup.suspect && new Suspect(setup.suspect),
+        currentWork: setup.currentWork && new CurrentWork(setup.currentWork),
         paging: { ...setup.paging, check: { hash: this.#hash, onDamage: endThread } },
         events: {
           onAnswer: (answer) => {

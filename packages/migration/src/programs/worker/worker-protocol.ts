@@ -17,8 +17,8 @@ export interface WorkerSetup {
   /** The memory grows to this length at once. V8 counts a whole memory anew each time it grows, and collects garbage because of that. */
   readonly memoryBytes: number
   readonly recording: boolean
-  /** The memory of a `Suspect`. */
-  readonly suspect?: SharedArrayBuffer | undefined
+  /** The memory of a `CurrentWork`. */
+  readonly currentWork?: SharedArrayBuffer | undefined
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
   /** The files of a class that sleeps. */
   readonly paging?: PagingOptions | undefined

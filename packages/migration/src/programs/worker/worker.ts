@@ -3,23 +3,23 @@ import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
 import { ByteWriter } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import type { WorkloadRequest } from './client-requests.js'
-import { Hatch } from './hatch.js'
 import { BATCH_BYTES, readRequests, writeAnswer, writeRecord } from './request-batches.js'
+import { SharedMailbox } from './shared-mailbox.js'
 import { type Command, type CommandName, type Handlers, WorkerWorkload } from './worker-commands.js'
 import { LATER, plainError, type WorkerMessage } from './worker-protocol.js'
 
-/** The worker returns to its event loop after so many requests through the hatch. */
-const HATCH_REQUESTS = 1000
-/** The hatch opens when one client has sent so many requests in a row, each after the answer to the one before. */
+/** The worker returns to its event loop after so many requests through the mailbox. */
+const MAILBOX_REQUESTS = 1000
+/** The mailbox opens when one client has sent so many requests in a row, each after the answer to the one before. */
 const LONE_REQUESTS = 4
 const NOTHING = new Uint8Array(0)
 
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
 async function serve(port: MessagePort): Promise<void> {
-  const hatch = new Hatch(workerData)
+  const mailbox = new SharedMailbox(workerData)
   let answers: ByteWriter | undefined
-  /** Whether the main thread waits at the hatch. That ends when anything else is posted, which answers must not overtake. */
-  let isAtHatch = false
+  /** Whether the main thread waits at the mailbox. That ends when anything else is posted, which answers must not overtake. */
+  let isAtMailbox = false
   let posted = 0
   const send = (message: WorkerMessage | Uint8Array, transfer: readonly ArrayBuffer[] = []): void => {
     posted++
@@ -28,7 +28,7 @@ async function serve(port: MessagePort): Promise<void> {
   const postAnswers = (): void => {
     if (answers !== undefined && answers.length > 0) send(answers.finish())
     answers = undefined
-    isAtHatch = false
+    isAtMailbox = false
   }
   const post = (message: WorkerMessage, transfer: readonly ArrayBuffer[] = []): void => {
     postAnswers()
@@ -36,15 +36,15 @@ async function serve(port: MessagePort): Promise<void> {
   }
   const workload = new WorkerWorkload(await loadHash(), {
     answered: (id, payload, isLast) => {
-      if (answers === undefined && !isAtHatch) queueMicrotask(postAnswers)
+      if (answers === undefined && !isAtMailbox) queueMicrotask(postAnswers)
       answers ??= new ByteWriter()
       writeAnswer(answers, id, payload)
       // The slice may go on for long with work of its own.
-      if (answers.length >= BATCH_BYTES || (isLast && !isAtHatch)) postAnswers()
+      if (answers.length >= BATCH_BYTES || (isLast && !isAtMailbox)) postAnswers()
     },
     sliced: ({ data, busyMs, replies }) => {
       // Records must reach the log in their order.
-      const isDirect = isAtHatch && hatch.hasHandled(posted)
+      const isDirect = isAtMailbox && mailbox.hasHandled(posted)
       const batch = isDirect ? (answers ??= new ByteWriter()) : new ByteWriter()
       if (isDirect) writeRecord(batch, data, busyMs)
       for (const [id, payload] of replies) writeAnswer(batch, id, payload)
@@ -69,27 +69,27 @@ async function serve(port: MessagePort): Promise<void> {
     last.client = value.client
     obey({ id, name: 'request', value })
   }
-  const serveHatch = (): void => {
-    for (let left = workload.directLoop?.isIdle ? HATCH_REQUESTS : 0; left > 0; left--) {
-      const batch = hatch.take()
+  const serveMailbox = (): void => {
+    for (let left = workload.directLoop?.isIdle ? MAILBOX_REQUESTS : 0; left > 0; left--) {
+      const batch = mailbox.take()
       if (batch === undefined) break
-      isAtHatch = true
+      isAtMailbox = true
       readRequests(batch, request)
       const isIdle = workload.directLoop?.runDue()
-      const given = isAtHatch ? answers?.drain() : undefined
-      const isTaken = hatch.give(given ?? NOTHING)
+      const given = isAtMailbox ? answers?.drain() : undefined
+      const isTaken = mailbox.give(given ?? NOTHING)
       if (!isTaken && given !== undefined) send(given.slice())
       if (!isTaken || !given?.length || !isIdle || last.times === 0) break
     }
-    hatch.close()
+    mailbox.close()
     postAnswers()
   }
   port.on('message', (message) => {
-    hatch.countMessage()
+    mailbox.countMessage()
     if (!isUint8Array(message)) return obey(message)
     readRequests(message, request)
     // This runs after the request's slice.
-    if (last.times >= LONE_REQUESTS) setImmediate(serveHatch)
+    if (last.times >= LONE_REQUESTS) setImmediate(serveMailbox)
   })
 }
 

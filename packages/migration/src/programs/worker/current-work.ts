@@ -4,14 +4,14 @@ import type { RequestName } from './slice-input.js'
 const KIND = { none: 0, request: 1, note: 2 } as const
 const AT = { kind: 0, lengthBytes: 2, sequence: 8, text: 16 } as const
 /** Holds the longest name of a client. */
-export const MAX_SUSPECT_BYTES = 256
+export const MAX_CURRENT_WORK_BYTES = 256
 
 /** What a class is working on, in memory that the main thread can read when the worker no longer responds. */
-export class Suspect {
+export class CurrentWork {
   readonly buffer: SharedArrayBuffer
   readonly #bytes: Buffer
 
-  constructor(buffer: SharedArrayBuffer = new SharedArrayBuffer(AT.text + MAX_SUSPECT_BYTES)) {
+  constructor(buffer: SharedArrayBuffer = new SharedArrayBuffer(AT.text + MAX_CURRENT_WORK_BYTES)) {
     this.buffer = buffer
     this.#bytes = Buffer.from(buffer)
   }

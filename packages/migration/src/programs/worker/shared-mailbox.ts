@@ -17,9 +17,9 @@ const MAX_PENALTY = 256
 
 /**
  * Shared memory through which a lone small request reaches an idle worker and its answer comes back, while the main thread waits.
- * Two messages and the turns of two event loops cost several times as much as such a request. Each thread has its own Hatch.
+ * Two messages and the turns of two event loops cost several times as much as such a request. Each thread has its own SharedMailbox.
  */
-export class Hatch {
+export class SharedMailbox {
   readonly buffer: SharedArrayBuffer
   readonly #cells: Int32Array
   readonly #request: Uint8Array
@@ -48,7 +48,7 @@ export class Hatch {
     Atomics.add(this.#cells, CELL.replies, 1)
   }
 
-  /** On the worker: whether the main thread has handled all that was posted to it, so that the hatch overtakes nothing. */
+  /** On the worker: whether the main thread has handled all that was posted to it, so that the mailbox overtakes nothing. */
   hasHandled(replies: number): boolean {
     return Atomics.load(this.#cells, CELL.replies) === (replies | 0)
   }
@@ -66,7 +66,7 @@ export class Hatch {
     return this.#answer.subarray(0, this.#turn(CELL.answer, ANSWER.wanted, ANSWER.unwanted) ? 0 : cells[CELL.answerBytes])
   }
 
-  /** On the worker: waits a moment for a request. {@link Hatch.give} must follow if there is one. */
+  /** On the worker: waits a moment for a request. {@link SharedMailbox.give} must follow if there is one. */
   take(): Uint8Array | undefined {
     const cells = this.#cells
     Atomics.store(cells, CELL.request, this.#messages)
@@ -77,7 +77,7 @@ export class Hatch {
     return found === FULL ? this.#request.slice(0, cells[CELL.requestBytes]) : undefined
   }
 
-  /** On the worker. {@link Hatch.take} or {@link Hatch.close} must follow. @returns false if the answers have to go as a message. */
+  /** On the worker. {@link SharedMailbox.take} or {@link SharedMailbox.close} must follow. @returns false if the answers have to go as a message. */
   give(answers: Uint8Array): boolean {
     const fits = answers.length <= ROOM_BYTES
     if (fits) this.#answer.set(answers)

@@ -1,4 +1,4 @@
-import { readDuration } from '@dwcp/interface'
+import { MAX_OBJECT_NAME_LENGTH, readDuration } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
 import { LineSchema, LOG_LEVELS, MAX_LINES, PageSchema, readLogs, readPage } from '../logs/read-logs.js'
@@ -7,7 +7,7 @@ import { DEPLOY, type Operations, operation, operationError } from './entry/oper
 import { Amount, Count, Flag, Text } from './entry/schemas.js'
 
 const Filter = {
-  object: v.optional(v.pipe(v.string(), v.maxLength(1024))),
+  object: v.optional(v.pipe(v.string(), v.maxLength(MAX_OBJECT_NAME_LENGTH))),
   level: v.optional(v.picklist(LOG_LEVELS)),
   sinceMs: v.optional(Amount),
 }

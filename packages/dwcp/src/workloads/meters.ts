@@ -1,5 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
+import { CLASS_REQUEST } from '@dwcp/interface'
 import { SOCKETS_METHOD } from '@dwcp/program/wire'
 import type { FigurePoint, WorkloadFigures } from './figure-types.js'
 import type { ReportedProblem } from './health-types.js'
@@ -29,7 +30,7 @@ interface Outcome {
 /** Clients and gateways give up after this time, unless they are told otherwise. */
 const OVERDUE_MS = 30_000
 const NO_MEMBER = Buffer.from('E{"code":"ERR_PROGRAM_NO_MEMBER"')
-const [JSON_CALL, FEED_READ, FEED_WAITS] = Buffer.from('JFW')
+const [JSON_CALL, FEED_READ, FEED_WAITS] = Buffer.from(CLASS_REQUEST.jsonCall + CLASS_REQUEST.feedRead + CLASS_REQUEST.feedWaits)
 /** The name of the method follows that of the object, which is shorter than this. */
 const HEAD_BYTES = 8192
 const SOCKETS = Buffer.from(`","${SOCKETS_METHOD}","`)

@@ -324,11 +324,12 @@ export class WorkloadTable {
       const state = phase === undefined ? 'moved' : 'leaving'
       return { id, state, epoch, owner, ...withoutUndefined({ address: this.#parts.address(owner), phase }) }
     }
-    const kept = this.#durable?.owned(id) && this.#durable.loaded.describe(Object.assign({}, grant, this.#durable.keepers?.status(id)))
-    if (kept && (workload === undefined || kept.durable?.condition === 'failed')) return { id, state: 'waiting', epoch, owner, ...kept }
+    const ofDurable = this.#durable?.owned(id) && this.#durable.loaded.describe(Object.assign({}, grant, this.#durable.keepers?.status(id)))
+    if (ofDurable && (workload === undefined || ofDurable.durable?.condition === 'failed'))
+      return { id, state: 'waiting', epoch, owner, ...ofDurable }
     if (workload === undefined) return { id, state: active ? 'settling' : 'waiting', epoch, owner }
     if (phase === undefined && this.#finished.has(workload))
-      return { id, state: 'ended', epoch, owner, ...kept, reason: FINISHED, cause: 'finished' }
+      return { id, state: 'ended', epoch, owner, ...ofDurable, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
     return {
@@ -337,7 +338,7 @@ export class WorkloadTable {
       epoch,
       owner,
       ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition: workload.condition }),
-      ...kept,
+      ...ofDurable,
     }
   }
 

@@ -45,11 +45,12 @@ export class Replication {
   readonly #copied = new Deferred()
   /** The other keepers, as the group has confirmed them. */
   #confirmed: readonly NodeId[]
-  /** Also has the nodes in orders whose outcome is unknown. */
+  /** Also has the nodes in proposals whose outcome is unknown. */
   #listed: Set<NodeId>
   /** The nodes for whose disks answers wait. */
   readonly #awaited = new Set<NodeId>()
-  #order: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
+  /** The last list of keepers that was proposed to the group. One that has failed is repeated at the next tick. */
+  #proposal: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
   #lastLink = COMPARISON_LINK
   #diskFullMs = 0
   #soundMs = 0
@@ -124,7 +125,7 @@ export class Replication {
     if (this.#cutOffMs > HEARTBEAT_MS && !this.#isAskingGroup) void this.#askGroup()
     if (this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
       for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
-    if (this.#order === 'failed') this.#order = 'to repeat'
+    if (this.#proposal === 'failed') this.#proposal = 'to repeat'
     if (this.#lastReplicas !== this.#replicas) {
       this.#lastReplicas = this.#replicas
       this.#holdIfFewer()
@@ -154,7 +155,7 @@ export class Replication {
   /** Begins to copy to a node that is better than one of the keepers. */
   #improve(): void {
     if (this.#swap && (!this.#links.has(this.#swap.to) || this.#confirmed.includes(this.#swap.to))) this.#swap = undefined
-    const isSettled = this.#order === 'confirmed' && this.#swap === undefined && this.#confirmed.every((node) => this.#isSound(node))
+    const isSettled = this.#proposal === 'confirmed' && this.#swap === undefined && this.#confirmed.every((node) => this.#isSound(node))
     this.#soundMs = isSettled && this.#confirmed.length === this.#replicas ? this.#soundMs + HEARTBEAT_MS : 0
     if (this.#soundMs < SWAP_AFTER_MS || this.#isClosed) return
     this.#soundMs = 0
@@ -173,11 +174,11 @@ export class Replication {
     if (this.#isClosed) return
     // A keeper is tried again as long as it is listed, because it cannot be dropped while the group has no majority.
     for (const node of this.#listed) if (this.#mayConnect(node)) void this.#connect(node)
-    const hasHope = this.#recruit()
-    if (!hasHope || this.#order === 'failed' || this.#confirmed.length >= this.#replicas) this.#copied.resolve()
-    if (this.#order === 'pending' || this.#order === 'failed') return
-    const chosen = this.#choose(hasHope)
-    if (this.#order === 'to repeat' || chosen.length !== this.#listed.size || chosen.some((node) => !this.#listed.has(node)))
+    const expectsMoreReplicas = this.#recruit()
+    if (!expectsMoreReplicas || this.#proposal === 'failed' || this.#confirmed.length >= this.#replicas) this.#copied.resolve()
+    if (this.#proposal === 'pending' || this.#proposal === 'failed') return
+    const chosen = this.#choose(expectsMoreReplicas)
+    if (this.#proposal === 'to repeat' || chosen.length !== this.#listed.size || chosen.some((node) => !this.#listed.has(node)))
       void this.#keep(chosen)
     else if (chosen.filter((node) => this.#isSound(node)).length >= this.#replicas)
       for (const node of [...this.#links.keys()]) if (!this.#listed.has(node) && !this.#isSwappingTo(node)) this.#drop(node)
@@ -194,24 +195,24 @@ export class Replication {
     const free = candidates.filter((node) => this.#mayConnect(node)).toSorted((one, other) => failuresOf(one) - failuresOf(other))
     for (const node of free.slice(0, this.#replicas - useful.length)) void this.#connect(node)
     // The first attempt may fail only because the other node is still loading this code.
-    return this.#order === 'pending' || candidates.some((node) => failuresOf(node) < 2)
+    return this.#proposal === 'pending' || candidates.some((node) => failuresOf(node) < 2)
   }
 
   /** The nodes that should be the other keepers now. */
-  #choose(hasHope: boolean): readonly NodeId[] {
+  #choose(expectsMoreReplicas: boolean): readonly NodeId[] {
     const sound = [...new Set([...this.#listed, ...this.#links.keys()])].filter((node) => this.#isSound(node))
     const isSwapped = (node: NodeId): number => Number(node === this.#swap?.from)
     if (sound.length >= this.#replicas) return sound.sort((one, other) => isSwapped(one) - isSwapped(other)).slice(0, this.#replicas)
     // While answers wait, a failed keeper still has all of them, so it keeps its right to take over.
     const stays = (node: NodeId): boolean =>
-      this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (hasHope || !this.#isLeaving(node)))
+      this.#workload.settings.whenFewer === 'wait' || (!this.#failures.has(node) && (expectsMoreReplicas || !this.#isLeaving(node)))
     return [...new Set([...sound, ...[...this.#listed].filter(stays)])].slice(0, MAX_REPLICAS)
   }
 
   async #keep(chosen: readonly NodeId[]): Promise<void> {
     const { logger, onChange, ownership } = this.#options
     const { owner, workload } = this.#grant
-    this.#order = 'pending'
+    this.#proposal = 'pending'
     try {
       invariant(
         chosen.every((node) => this.#awaited.has(node)),
@@ -220,13 +221,13 @@ export class Replication {
       for (const node of chosen) this.#listed.add(node)
       await ownership.keep(this.#grant, [owner, ...chosen])
     } catch (error) {
-      this.#order = 'failed'
+      this.#proposal = 'failed'
       if (!this.#isClosed) logger.warn({ workload, error }, 'the group has not confirmed the keepers of the workload; trying again')
       return
     }
     if (this.#isClosed) return
     const dropped = [...this.#listed].filter((node) => !chosen.includes(node))
-    this.#order = 'confirmed'
+    this.#proposal = 'confirmed'
     this.#confirmed = chosen
     this.#listed = new Set(chosen)
     this.#holdIfFewer()

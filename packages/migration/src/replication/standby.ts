@@ -11,13 +11,13 @@ const DISCONNECTED_MS = 300
 /** Each keeper tries this much later than the one before it. */
 const STAGGER_MS = 1_000
 /** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. */
-const CALM_MS = 10_000
+const FAILBACK_COOLDOWN_MS = 10_000
 const FIRST_RETRY_MS = 2_000
 const LONGEST_RETRY_MS = 60_000
 /** How long a copy that is not needed stays after the owner's last message. */
 const SPARE_COPY_MS = 10_000
 /** After a power cut, machines come back at different times. A longer wait for another keeper is reported. */
-const PATIENCE_MS = 10_000
+const REPORT_WAIT_AFTER_MS = 10_000
 /** How long a comparison waits for members that are no keepers. */
 const FORMER_KEEPERS_MS = 2_000
 
@@ -25,6 +25,25 @@ export interface NodeState {
   readonly closing: AbortSignal
   isDraining: boolean
 }
+
+/**
+ * What a standby is doing.
+ * - `following`: it writes what the owner sends.
+ * - `checking`: it does the same, and asks the group whether the owner's silence calls for more.
+ * - `taking over`: it asks the group for the next epoch, compares the copies, and resumes the workload.
+ * - `deleting`: it gives its copy up.
+ *
+ * In the last two it fences the owner: it acknowledges nothing and opens no link. Each leads back to `following`.
+ */
+type Step = 'following' | 'checking' | 'taking over' | 'deleting'
+
+/**
+ * What this process has done with the workload in the present epoch.
+ * - `none`: nothing, or it has freed the workload and is to resume it.
+ * - `runs`: it has started the workload. If that is then closed, that is on purpose.
+ * - `failed`: it cannot go on from its copy, and asks the other keepers to take over.
+ */
+type Role = 'none' | 'runs' | 'failed'
 
 /** This node's copy of one workload. It lets the owner write to it, takes the workload over when the owner is gone, and deletes it. */
 export class Standby {
@@ -34,26 +53,33 @@ export class Standby {
   isGone = false
   readonly #options: KeepersContext
   readonly #node: NodeState
+  /** The newest record of the group that this node has heard of. */
   #grant: Grant
+  #step: Step = 'following'
+  #role: Role = 'none'
+  /** This node's end of the owner's last link. It may be closed. */
   #writer: CopyWriter | undefined
   /**
    * Whether this process knows that its copy has every answer: it has run the workload, or an owner has brought the copy up to date.
    * What an earlier process has left may have come back from a snapshot of the disk.
    */
   #isProven = false
+  /** Present while a take-over asks the other keepers what they have. */
   #comparison: CopyComparison | undefined
+  /** Wakes that comparison at each answer, each heartbeat and each new record. */
   readonly #news = new Notifier()
-  #isBusy = false
-  /** While this is set, no link is opened. */
-  #isSilent = false
+  /** When the owner was last heard, or its epoch began. */
   #heardMs: number
+  /** When the connection to the owner ended, unless the owner was heard since. */
   #disconnectedMs = Number.POSITIVE_INFINITY
+  /** When the owner of this epoch first asked to be replaced. */
   #resignedMs = Number.POSITIVE_INFINITY
-  #calmUntilMs = 0
+  /** Until when this node does not take the workload back for the owner's silence. */
+  #noFailbackUntilMs = 0
+  /** When this node may try to resume the workload again, after a failure. */
   #retryAtMs = 0
+  /** How long it waits after the next failure. */
   #retryMs = FIRST_RETRY_MS
-  /** What this process has done with the workload in the present epoch. */
-  #role: 'none' | 'runs' | 'failed' = 'none'
 
   constructor(options: KeepersContext, node: NodeState, grant: Grant) {
     this.#options = options
@@ -68,7 +94,11 @@ export class Standby {
 
   get isOwnerOverdue(): boolean {
     const stored = this.#listed
-    return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isDue(stored)
+    return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isTakeOverDue(stored)
+  }
+
+  get #isFencing(): boolean {
+    return this.#step === 'taking over' || this.#step === 'deleting'
   }
 
   get #listed(): StoredWorkload | undefined {
@@ -99,7 +129,7 @@ export class Standby {
     if (grant.epoch < this.#grant.epoch) return
     if (grant.epoch > this.#grant.epoch || grant.ended !== undefined) {
       void this.#writer?.close()
-      if (this.#role === 'runs' && grant.active && grant.ended === undefined) this.#calmUntilMs = this.#nowMs + CALM_MS
+      if (this.#role === 'runs' && grant.active && grant.ended === undefined) this.#noFailbackUntilMs = this.#nowMs + FAILBACK_COOLDOWN_MS
       this.#role = 'none'
       this.#resignedMs = Number.POSITIVE_INFINITY
       this.#hear()
@@ -114,7 +144,6 @@ export class Standby {
     this.#news.notify()
   }
 
-  /** Notes that the workload runs here. If it is then closed, that is on purpose, and it is not resumed. */
   started(epoch: number): void {
     this.#isProven = true
     if (epoch === this.#grant.epoch) this.#role = 'runs'
@@ -134,7 +163,7 @@ export class Standby {
   }
 
   async retry(): Promise<void> {
-    while (this.#isBusy) await sleep(this.#options.clock, HEARTBEAT_MS, this.#node.closing)
+    while (this.#step !== 'following') await sleep(this.#options.clock, HEARTBEAT_MS, this.#node.closing)
     this.#retryAtMs = 0
     await this.check()
   }
@@ -173,7 +202,7 @@ export class Standby {
   announce(): void {
     const { workload } = this.#grant
     const isLeaving = this.#role === 'failed' || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
-    if (!this.#isOwner || !(isLeaving || this.#isSilent || this.#role === 'runs' || this.#options.isHere(workload))) return
+    if (!this.#isOwner || !(isLeaving || this.#isFencing || this.#role === 'runs' || this.#options.isHere(workload))) return
     const noLink = { ...this.#grant, link: 0 }
     for (const node of this.#otherKeepers)
       if (isLeaving) post(this.#options.transport, node, noLink, { kind: 'resign' })
@@ -186,8 +215,8 @@ export class Standby {
   async check(): Promise<void> {
     const { logger, ownership, store } = this.#options
     const { workload } = this.#grant
-    if (this.#isBusy || !this.#isUnattended()) return
-    this.#isBusy = true
+    if (this.#step !== 'following' || !this.#isUnattended()) return
+    this.#step = 'checking'
     try {
       const stored = await store.find(workload)
       if (!this.#isDue(stored)) return
@@ -195,13 +224,12 @@ export class Standby {
       const grant = await ownership.current(workload)
       if (grant !== undefined) this.update(grant)
       if (!this.#isUnattended() || !this.#isDue(stored)) return
-      this.#isSilent = true
+      this.#step = this.#isKeeper ? 'taking over' : 'deleting'
       await (this.#isKeeper ? this.#takeOver(this.#grant) : this.#delete(stored))
     } catch (error) {
       if (!this.#node.closing.aborted) logger.warn({ workload, error }, 'the fate of a copy could not be settled; trying again')
     } finally {
-      this.#isSilent = false
-      this.#isBusy = false
+      this.#step = 'following'
     }
   }
 
@@ -218,10 +246,10 @@ export class Standby {
   #open(message: Message): void {
     const { isHere, transport } = this.#options
     const { owner, workload } = this.#grant
-    if (this.#isSilent || isHere(workload)) return
+    if (this.#isFencing || isHere(workload)) return
     if (this.#node.isDraining && !this.#isKeeper) return post(transport, owner, message, { kind: 'closed', reason: 'it is being drained' })
     this.isGone = false
-    const follows = (epoch: number): boolean => !this.#isSilent && epoch === this.#grant.epoch && this.#grant.ended === undefined
+    const follows = (epoch: number): boolean => !this.#isFencing && epoch === this.#grant.epoch && this.#grant.ended === undefined
     this.#writer = new CopyWriter({ ...this.#options, follows }, owner, message, this.#writer?.close())
   }
 
@@ -234,23 +262,34 @@ export class Standby {
     return this.#options.replicasOf?.(this.#grant.workload) ?? stored?.settings?.replicas ?? 0
   }
 
+  get #isForbidden(): boolean {
+    return this.#options.isForbidden?.(this.#grant.workload, this.#options.transport.self) === true
+  }
+
   #isDue(stored: StoredWorkload | undefined): boolean {
-    const { ended, epoch, keepers = [], owner, workload } = this.#grant
-    const isForbidden = this.#options.isForbidden?.(workload, this.#options.transport.self) === true
-    const replicas = this.#replicasOf(stored)
-    const takeOverMs = stored?.settings?.takeOverMs ?? 0
-    // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
-    if (!this.#isKeeper && (stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
-    if (ended !== undefined) return true
-    // While keepers are missing, this node may become one again, and then needs only what is new.
-    if (!this.#isKeeper) return (keepers.length > replicas || isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
+    return this.#isKeeper ? this.#isTakeOverDue(stored) : this.#isDeletionDue(stored)
+  }
+
+  /** Asked only on a node that the group lists as a keeper. */
+  #isTakeOverDue(stored: StoredWorkload | undefined): boolean {
+    const { keepers = [], owner } = this.#grant
     if (this.#nowMs < this.#retryAtMs) return false
     if (this.#isOwner) return true
-    if (isForbidden) return false
+    if (this.#isForbidden) return false
     const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
-    const silentAtMs = Math.max(this.#heardMs + takeOverMs, this.#calmUntilMs)
+    const silentAtMs = Math.max(this.#heardMs + (stored?.settings?.takeOverMs ?? 0), this.#noFailbackUntilMs)
     const goneAtMs = stored?.outlivesNode ? silentAtMs : this.#disconnectedMs + DISCONNECTED_MS
     return this.#nowMs >= Math.min(silentAtMs, goneAtMs, this.#resignedMs) + rank * STAGGER_MS
+  }
+
+  /** Asked only on a node that the group does not list, or after the workload's end. */
+  #isDeletionDue(stored: StoredWorkload | undefined): boolean {
+    const { ended, epoch, keepers = [] } = this.#grant
+    // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
+    if ((stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
+    if (ended !== undefined) return true
+    // While keepers are missing, this node may become one again, and then needs only what is new.
+    return (keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
   }
 
   async #takeOver(former: Grant): Promise<void> {
@@ -301,7 +340,7 @@ export class Standby {
           if (newest !== undefined) this.update(await ownership.keep(grant, [transport.self, ...this.#otherKeepers, newest]))
           else if (comparison.isComplete || this.#nowMs >= beganMs + FORMER_KEEPERS_MS) return true
         } else if (objection !== last.objection) last = { objection, sinceMs: this.#nowMs }
-        else if (objection !== reported && this.#nowMs >= last.sinceMs + PATIENCE_MS) {
+        else if (objection !== reported && this.#nowMs >= last.sinceMs + REPORT_WAIT_AFTER_MS) {
           reported = objection
           logger.error({ workload, reason: objection }, 'the workload cannot go on from the disk of this node')
           onWaiting?.(workload, objection)
@@ -317,7 +356,7 @@ export class Standby {
     }
   }
 
-  /** Settles only when the order can no longer take effect. If it did so unconfirmed, the next check goes on as after a restart. */
+  /** Settles only when the proposal can no longer take effect. If it did so unconfirmed, the next check goes on as after a restart. */
   async #succeed({ epoch, workload }: Grant): Promise<Grant | undefined> {
     const { clock, ownership } = this.#options
     const { closing } = this.#node

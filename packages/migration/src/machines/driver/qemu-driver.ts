@@ -17,7 +17,7 @@ import { Arrival } from '../off/arrival.js'
 import { MachineDisks } from '../off/machine-disks.js'
 import { OffMachine } from '../off/off-machine.js'
 import { QemuProcess } from '../qemu-process.js'
-import { planDurability, prepareDurability, requireKeptDrives } from '../replica/durable-start.js'
+import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
 import { machineDurability } from '../replica/machine-durability.js'
 import { KIND, Machine } from '../running/machine.js'
 
@@ -106,7 +106,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
     }
     qemu = await QemuProcess.launch(files, launch)
     requireDefinedDisks(await readDisks(qemu.qmp, record.definition), files, record.definition)
-    await requireKeptDrives(qemu.qmp, record.definition)
+    await requireReplicatedDrives(qemu.qmp, record.definition)
     await image.configure(qemu, secretsOf)
     await writeLineage(files, {
       id: spec.id,

@@ -15,8 +15,8 @@ import { diskNode, type QemuProcess } from '../qemu-process.js'
 import { CATCH_UP_BYTE, type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
 import type { BlockHashes } from './disk-blocks.js'
-import { KeeperFeed } from './keeper-feed.js'
 import { CATCH_UP_PREFIX, type MissingParts, missingWrites } from './missing-writes.js'
+import { ReplicaFeed } from './replica-feed.js'
 import { tapWrites } from './write-tap.js'
 
 /** Asks a keeper for the hashes of its copy, during the catch-up that has this token. */
@@ -60,7 +60,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #stores = new SerialQueue()
   /** The keepers whose last catch-up has used a pipe and failed. */
   readonly #failedPipes = new Set<string>()
-  readonly #feeds = new Map<string, { readonly feed: KeeperFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
+  readonly #feeds = new Map<string, { readonly feed: ReplicaFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
   readonly #gate = new Gate(() => this.#changed.notify())
   /** The keepers that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
@@ -136,7 +136,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     let lastIndex = Number.POSITIVE_INFINITY
     // Until it has the writes that were answered without it, a keeper must not look newer than these disks.
     let requiredIndex = Number.POSITIVE_INFINITY
-    const feed: KeeperFeed = new KeeperFeed({
+    const feed: ReplicaFeed = new ReplicaFeed({
       disk,
       index: () => Math.min(this.#index, lastIndex),
       position: (index) => (index >= requiredIndex ? encodeChange({ kind: 'position', term: this.#epoch, index }) : undefined),
@@ -247,7 +247,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     if (!isAlive) await this.finished
   }
 
-  async #flush(feeds: readonly KeeperFeed[]): Promise<void> {
+  async #flush(feeds: readonly ReplicaFeed[]): Promise<void> {
     const isBehind = (): boolean =>
       [...this.#feeds.values()].some(({ feed }) => feeds.includes(feed) && feed.isStarted && feed.unsyncedBytes > 0)
     for (const feed of feeds) feed.hurry()
@@ -327,7 +327,7 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   async *#catchUp(
     name: string,
-    feed: KeeperFeed,
+    feed: ReplicaFeed,
     { pipe, theirMark }: Pick<MissingParts, 'pipe'> & { readonly theirMark: string | undefined },
     signal: AbortSignal,
   ): AsyncGenerator<Uint8Array> {

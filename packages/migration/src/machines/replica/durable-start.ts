@@ -12,7 +12,7 @@ import { removeCopyRecord } from '../primary/copy-record.js'
 import type { Launch } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
 
-const FromCopy = v.object({ isKept: v.literal(true) })
+const FromCopy = v.object({ isFromCopy: v.literal(true) })
 
 /** The spec alone says whether the machine is durable from now on. */
 export function planDurability(launch: Launch, spec: WorkloadSpec): Launch {
@@ -33,7 +33,7 @@ export async function prepareDurability(files: MachineFiles, definition: Machine
 }
 
 /** @throws `ERR_MACHINE_DEFINITION` if a durable machine has a writable drive of which keepers would get no copy */
-export async function requireKeptDrives(qmp: Qmp, definition: MachineDefinition): Promise<void> {
+export async function requireReplicatedDrives(qmp: Qmp, definition: MachineDefinition): Promise<void> {
   if (definition.durable === undefined) return
   const drive = (await readDrives(qmp, definition)).find(({ isReadOnly, kind }) => kind !== 'disk' && !isReadOnly)
   if (drive === undefined) return

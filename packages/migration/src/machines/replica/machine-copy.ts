@@ -42,8 +42,10 @@ export class MachineCopy implements StateDisk {
   token: string | undefined
   readonly #site: MachineSite
   readonly #id: string
+  /** The machine's directory. */
   readonly #own: MachineFiles
-  readonly #kept: MachineFiles
+  /** The directory beside it, to which another owner writes. */
+  readonly #aside: MachineFiles
   readonly #journal: string
   readonly #turns = new SerialQueue()
   #open: OpenCopy | undefined
@@ -58,8 +60,8 @@ export class MachineCopy implements StateDisk {
     this.#site = site
     this.#id = id
     this.#own = site.filesOf(id)
-    this.#kept = new MachineFiles(`${this.#own.directory}.kept`)
-    this.#journal = join(this.#kept.directory, 'kept.journal')
+    this.#aside = new MachineFiles(`${this.#own.directory}.kept`)
+    this.#journal = join(this.#aside.directory, 'kept.journal')
   }
 
   /** Whether a QEMU has these disks, and so they cannot have come back from a snapshot. */
@@ -72,8 +74,8 @@ export class MachineCopy implements StateDisk {
     return this.#inTurn(async () => {
       const own = await readCopyRecord(this.#own)
       if (own === undefined && existsSync(this.#journal) && this.#open === undefined) await this.#opened().catch(() => undefined)
-      const record = own ?? this.#open?.record ?? (await readCopyRecord(this.#kept))
-      const files = own === undefined ? this.#kept : this.#own
+      const record = own ?? this.#open?.record ?? (await readCopyRecord(this.#aside))
+      const files = own === undefined ? this.#aside : this.#own
       const isUnread = own === undefined && this.#open === undefined && existsSync(this.#journal)
       const isWhole = !isUnread && (await files.missingDisks()).length === 0
       this.record = record && (isWhole ? record : { ...record, position: undefined })
@@ -84,7 +86,7 @@ export class MachineCopy implements StateDisk {
   /** Compares this node's definition with the one for which the copy was made. */
   async whyUnfit(): Promise<string | undefined> {
     // The directory may be changing its name.
-    const made = await this.#kept.readRecord().catch(() => this.#own.readRecord().catch(() => undefined))
+    const made = await this.#aside.readRecord().catch(() => this.#own.readRecord().catch(() => undefined))
     if (made === undefined) return undefined
     try {
       const { name } = made.definition
@@ -147,10 +149,10 @@ export class MachineCopy implements StateDisk {
   }
 
   /** Deletes the copy that was kept for another owner, since the machine's directory has newer disks. */
-  dropKept(): Promise<void> {
+  dropAside(): Promise<void> {
     return this.#inTurn(async () => {
       await this.#close()
-      await remove(this.#kept)
+      await remove(this.#aside)
     })
   }
 
@@ -163,7 +165,7 @@ export class MachineCopy implements StateDisk {
         using _claim = this.#site.claim(this.#id)
         // Only an arrival that has failed can have left disks there.
         await inspectOldCopy(this.#own, this.#id, (await this.#own.readMark())?.run)
-        await replace(this.#own, this.#kept)
+        await replace(this.#own, this.#aside)
       }
       // The disks change from now on, so no bitmap of another QEMU has their differences.
       const record = await readCopyRecord(this.#own)
@@ -183,17 +185,17 @@ export class MachineCopy implements StateDisk {
         if (!isOwner && (await this.#own.readMark()) === undefined) await this.#own.markAsCopy(undefined)
         await removeCopyRecord(this.#own)
       }
-      const isWhole = (await readCopyRecord(this.#kept))?.position !== undefined
+      const isWhole = (await readCopyRecord(this.#aside))?.position !== undefined
       if (isWhole && !hasRunHere && !this.isRunning && (await this.#mayReplaceOwn())) {
         // It may be the last copy, so its disks stay even if its journal is damaged.
         const mark = (await this.#settled())?.record.mark
         await this.#close()
         using _claim = this.#site.claim(this.#id)
-        await this.#kept.markAsCopy(mark)
+        await this.#aside.markAsCopy(mark)
         await rm(this.#journal, { force: true })
-        await replace(this.#own, this.#kept)
+        await replace(this.#own, this.#aside)
         await removeCopyRecord(this.#own)
-      } else await this.#close().then(() => remove(this.#kept))
+      } else await this.#close().then(() => remove(this.#aside))
       this.record = undefined
     })
   }
@@ -205,38 +207,39 @@ export class MachineCopy implements StateDisk {
   /** Checks that this node could boot the machine, and makes disks of the right sizes. */
   async #prepare({ fileBytes, requires, since, token }: v.InferOutput<typeof Head>): Promise<OpenCopy> {
     const id = this.#id
-    const kept = this.#kept
+    const aside = this.#aside
     const { definition } = await this.#site.plan(requires['definition'], requires)
     const { durable: settings } = definition
     if (settings === undefined) throw protocolError('the machine is not durable')
     await requireSameDefinition(definition, requires)
     const arriving = arrivingLineage({ workload: id, kind: 'qemu', version: 0, regions: [], requires })
     const lineage = { ...arriving, generation: arriving.generation - 1 }
-    const paths = kept.disksOf(definition)
+    const paths = aside.disksOf(definition)
     await this.#setAside()
     this.#ownerBytes = fileBytes
     await this.#requireRoom(JOURNAL_BYTES)
     await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
     // The journal is about the disks as they are now.
-    let record = (await readCopyRecord(kept))?.position && (await this.#settled())?.record
+    let record = (await readCopyRecord(aside))?.position && (await this.#settled())?.record
     const sizes = await Promise.all(paths.map(sizeOfDisk))
-    const isSameLayout = String(await kept.definedDisks()) === String(paths) && definition.disks.every(({ size }, at) => size === sizes[at])
-    if (record === undefined || !isSameLayout || (await readLineage(kept))?.identity !== lineage.identity) {
+    const isSameLayout =
+      String(await aside.definedDisks()) === String(paths) && definition.disks.every(({ size }, at) => size === sizes[at])
+    if (record === undefined || !isSameLayout || (await readLineage(aside))?.identity !== lineage.identity) {
       await this.#close()
-      await kept.create()
+      await aside.create()
       record = { id, settings }
-      await writeCopyRecord(kept, record)
-      await kept.writeMark({ disks: 'copy', isArriving: true })
+      await writeCopyRecord(aside, record)
+      await aside.writeMark({ disks: 'copy', isArriving: true })
       await rm(this.#journal, { force: true })
       // Other disks stay, since each block that they have right spares its bytes.
-      for (const path of kept.presentDisks())
+      for (const path of aside.presentDisks())
         if ((await sizeOfDisk(path)) > (definition.disks[paths.indexOf(path)]?.size ?? 0) || (await hasBase(path))) await rm(path)
-      await createDisks(kept, definition, true)
-      await growDisks(kept, definition)
+      await createDisks(aside, definition, true)
+      await growDisks(aside, definition)
     }
     if (since !== undefined && since !== record.mark) throw protocolError('the catch-up builds on another copy than this node has')
-    if ((await kept.readMark())?.isArriving !== true) await kept.writeMark({ disks: 'copy', isArriving: true })
-    await Promise.all([kept.writeRecord({ id, run: requires['run'] ?? '', definition }), writeLineage(kept, lineage)])
+    if ((await aside.readMark())?.isArriving !== true) await aside.writeMark({ disks: 'copy', isArriving: true })
+    await Promise.all([aside.writeRecord({ id, run: requires['run'] ?? '', definition }), writeLineage(aside, lineage)])
     const open = await this.#opened()
     open.record = { ...open.record, settings }
     this.record = open.record
@@ -247,7 +250,7 @@ export class MachineCopy implements StateDisk {
 
   /** Builds on the disks that the machine has left here earlier. It refuses those that an arrival would refuse. */
   async #takeOldCopy(record: CopyRecord, { generation, identity, replaces }: Lineage, run: string | undefined): Promise<void> {
-    if (!this.#own.hasDisks || (await readCopyRecord(this.#kept))?.position !== undefined) return
+    if (!this.#own.hasDisks || (await readCopyRecord(this.#aside))?.position !== undefined) return
     using _claim = this.#site.claim(this.#id)
     const [mark, old] = await Promise.all([this.#own.readMark(), readLineage(this.#own)])
     // A crash can leave the outcome of a move unmarked. The same disks now come from their owner, so they went on there.
@@ -260,7 +263,7 @@ export class MachineCopy implements StateDisk {
     await this.#close()
     // Without a record, a crash would leave a directory that nothing deletes.
     await writeCopyRecord(this.#own, record)
-    await replace(this.#kept, this.#own)
+    await replace(this.#aside, this.#own)
   }
 
   /** Whether the machine's directory has no disks, or only such as an arrival could overwrite. */
@@ -275,8 +278,8 @@ export class MachineCopy implements StateDisk {
   async #requireRoom(spareBytes: number): Promise<void> {
     const { directory } = this.#site
     const { bavail, bsize } = await statfs(directory)
-    const [kept, own] = await Promise.all([roomOf(this.#kept), roomOf(this.#own)])
-    const neededBytes = Math.max(0, this.#ownerBytes - Math.max(kept, own)) + spareBytes
+    const [aside, own] = await Promise.all([roomOf(this.#aside), roomOf(this.#own)])
+    const neededBytes = Math.max(0, this.#ownerBytes - Math.max(aside, own)) + spareBytes
     if (neededBytes <= bavail * bsize) return
     const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
     const message = `it needs ${mib(neededBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`
@@ -300,14 +303,14 @@ export class MachineCopy implements StateDisk {
     if ((await readCopyRecord(this.#own)) === undefined) return
     using _claim = this.#site.claim(this.#id)
     await this.#close()
-    await replace(this.#kept, this.#own)
+    await replace(this.#aside, this.#own)
   }
 
   async #opened(): Promise<OpenCopy> {
     if (this.#open !== undefined) return this.#open
-    const record = await readCopyRecord(this.#kept)
+    const record = await readCopyRecord(this.#aside)
     if (record === undefined) throw machineError('ERR_MACHINE_DISKS', `this node has no copy of ${this.#id}`)
-    this.#open = await OpenCopy.open(this.#kept, record)
+    this.#open = await OpenCopy.open(this.#aside, record)
     return this.#open
   }
 

@@ -73,7 +73,7 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     await replica.begin(epoch, async (node, question, signal) =>
       v.parse(BlockHashesSchema, await requests.request(node, { ...question, workload: id }, { timeoutMs: HASHES_TIMEOUT_MS, signal })),
     )
-    await copy.dropKept()
+    await copy.dropAside()
     await copy.read()
   }
   return {
@@ -108,7 +108,7 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
       const lineage = record?.position && (await copyOf(id).bringBack())
       if (!record || !lineage) throw machineError('ERR_MACHINE_DISKS', `the copy of ${id} on this node is not whole`)
       const boot = { replaces: [], isForced: true, ...(lineage.note !== undefined && { note: lineage.note }) }
-      return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isKept: true } }, true)
+      return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isFromCopy: true } }, true)
     },
     whyUnfit: async (id) => copies.get(id)?.whyUnfit(),
     setAside: async (id) => copies.get(id)?.setAside(),

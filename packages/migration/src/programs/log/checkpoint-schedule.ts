@@ -4,6 +4,8 @@ import type { CheckpointCost } from './instance.js'
 
 /** A program works at least this many times as long as its checkpoints make it pause. */
 const WORK_PER_PAUSE = 19
+/** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
+const UNKNOWN_WORK_SHARE = 0.75
 
 /** Decides when a checkpoint is due, from the program's work and the length of its log. It keeps the figures of the last one. */
 export class CheckpointSchedule {
@@ -27,7 +29,7 @@ export class CheckpointSchedule {
   }
 
   /** Counts for a new worker, whose replay took this long. */
-  restart(replayMs: number): void {
+  restart(replayMs: number = UNKNOWN_WORK_SHARE * this.#settings.replayMs): void {
     this.busyMs = 0
     this.#coveredMs = -replayMs
   }

@@ -1,4 +1,7 @@
+import type { DwcpError } from '@dwcp/interface'
 import { NOTICE_CLIENT, trapNotice } from '../module/class-module.js'
+import { failureRecord } from '../worker/record-format.js'
+import type { RequestName } from '../worker/slice-input.js'
 import type { Instance } from './instance.js'
 
 const MAX_REVIVALS = 3
@@ -8,6 +11,8 @@ const MAX_NOTES = 16
 
 /** Revives failed programs. A class is revived without an order, a few times a minute, and is told what it has failed at. */
 export class Revivals {
+  /** The last trap of the present program, also if it was revived since. */
+  lastTrap: string | undefined
   readonly #reviveInTurn: () => Promise<void>
   readonly #timesMs: number[] = []
   /** A note is kept until the class has answered it, since the next trap may undo the slice that took it. */
@@ -17,6 +22,14 @@ export class Revivals {
   /** @param reviveInTurn - Rejects while the workload is being moved or upgraded. */
   constructor(reviveInTurn: () => Promise<void>) {
     this.#reviveInTurn = reviveInTurn
+  }
+
+  /** Retires an instance that has trapped. @returns the record of the log that says so, with the requests that the slice was shown */
+  noteTrap(instance: Instance, error: DwcpError, inWorker: readonly RequestName[]): Uint8Array {
+    instance.isRetired = true
+    this.lastTrap = error.message
+    this.addNote(error.details['note'] ?? instance.currentWork?.note)
+    return failureRecord(error.message, instance.currentWork?.requests ?? inWorker.slice(-instance.profile.limits.maxClients))
   }
 
   /** Takes the note with which a class has failed, if it has left one. */

@@ -1,4 +1,4 @@
-import { codeOf, Deferred, disposable, SerialQueue, unlessAborted } from '@dwcp/base'
+import { codeOf, Deferred, SerialQueue, unlessAborted } from '@dwcp/base'
 import type {
   AddDiskOptions,
   Digest,
@@ -6,7 +6,6 @@ import type {
   DwcpError,
   ExportControl,
   Grant,
-  LogRecord,
   PrimaryReplica,
   StateChunk,
   UpgradeReport,
@@ -24,8 +23,7 @@ import { asDiskFailure, isDiskFull } from '../log/disk-health.js'
 import { DiskSet } from '../log/disk-set.js'
 import { type Profile, requirementsOf } from '../log/durable-settings.js'
 import type { DurableStats, DurableWorkload, LogShipping, UpgradeOptions } from '../log/durable-types.js'
-import type { Instance, Runtime } from '../log/instance.js'
-import type { LocalDisk } from '../log/local-disk.js'
+import type { Instance } from '../log/instance.js'
 import { recover } from '../log/recovery.js'
 import { predecessorOf } from '../log/revert.js'
 import { Revivals } from '../log/revivals.js'
@@ -34,26 +32,16 @@ import { checkAsDescribed, reloadedAs, unlessStopped } from '../log/stopping.js'
 import { type Change, type Successor, successorOf, tryUpgrade } from '../log/upgrade.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
-import { failureRecord } from '../worker/record-format.js'
 import type { WasmStats } from '../worker/worker-protocol.js'
 import { exportWithLog } from './export-with-log.js'
 import { Shipping } from './log-shipping.js'
 import { OpenRequests } from './open-requests.js'
+import type { DurableProgramOptions } from './program-options.js'
+import { ReportedState } from './reported-state.js'
 import { SleepCycle } from './sleep-cycle.js'
-
-interface DurableProgramOptions {
-  readonly runtime: Runtime
-  readonly disk: LocalDisk
-  readonly epoch: number
-  /** The records behind the disk's checkpoint that the instance has carried out. */
-  readonly records: readonly LogRecord[]
-  onClosed(): void
-}
 
 /** Freeing a memory holds up the whole process. After a migration it waits this long, so that it does not lengthen the pause. */
 const FREE_DELAY_MS = 50
-/** A log that was not replayed here counts as almost due for a checkpoint. One that began at once would hold up the first answers. */
-const UNKNOWN_WORK_SHARE = 0.75
 const ignore = (): void => undefined
 
 /** A durable workload on its owner. It joins a worker to the disks, and replaces the worker after a trap, an upgrade or a sleep. */
@@ -72,23 +60,21 @@ export class DurableProgram implements DurableWorkload {
   readonly #ending = new AbortController()
   readonly #files = new SerialQueue()
   readonly #cycle: SleepCycle
-  readonly #listeners = new Set<() => void>()
+  readonly #reported = new ReportedState()
   readonly #requests = new OpenRequests({
     ending: this.#ending.signal,
     ask: (request, options) => this.#cycle.use((instance) => unlessStopped(instance).workload.request(request, options), true),
     safe: () => this.#disks.safe(),
     full: () => this.#full,
   })
-  #lastTrap: string | undefined
   #manifestProfile: Profile | undefined
   readonly #revivals = new Revivals(() => this.revive())
   readonly #replayedRecords: number
   #closing: Promise<void> | undefined
-  #state: DurableStats['state'] = 'running'
   #move: 'copying' | 'stopped' | undefined
   #isUpgrading = false
   #isStarted = false
-  #isHeld = false
+  #isPaused = false
 
   constructor(instance: Instance | Sleeper, { records, ...options }: DurableProgramOptions) {
     this.id = options.disk.id
@@ -176,9 +162,9 @@ export class DurableProgram implements DurableWorkload {
   durableStats(): DurableStats {
     const { failure } = this.#instance
     return {
-      state: this.#state,
+      state: this.#reported.state,
       error: failure === null ? undefined : wasmError('ERR_WORKLOAD_TRAPPED', failure),
-      lastTrap: this.#lastTrap,
+      lastTrap: this.#revivals.lastTrap,
       checkpointError: this.#schedule.error,
       isStoppedForMove: this.#move === 'stopped',
       isAsleep: this.sleep !== undefined,
@@ -192,8 +178,7 @@ export class DurableProgram implements DurableWorkload {
   }
 
   onChange(listener: () => void): Disposable {
-    this.#listeners.add(listener)
-    return disposable(() => void this.#listeners.delete(listener))
+    return this.#reported.onChange(listener)
   }
 
   requireDisk(name: string): void {
@@ -372,7 +357,7 @@ export class DurableProgram implements DurableWorkload {
         const lent = { ...this.#options, profile: former.profile, log: this.#disks, signal: this.#ending.signal, revivals: this.#revivals }
         successor = await follow(former, { ...lent, checkpointer: this.#checkpointer, holdBack: () => this.#requests.holdBack() })
         if (successor.next !== former) await this.#checkpointer.takeFirst(successor.next)
-        this.#lastTrap = undefined
+        this.#revivals.lastTrap = undefined
         if (successor.next === former) return successor.report
         this.#adopt(successor.next)
         await former.close()
@@ -398,16 +383,16 @@ export class DurableProgram implements DurableWorkload {
   }
 
   #adopt(instance: Instance | Sleeper): void {
-    if (instance instanceof Sleeper || this.sleep !== undefined) for (const listener of this.#listeners) queueMicrotask(listener)
+    if (instance instanceof Sleeper || this.sleep !== undefined) this.#reported.notify()
     this.#cycle.set(instance)
-    this.#isHeld = false
+    this.#isPaused = false
     if (instance instanceof Sleeper) return this.#isStarted ? this.#cycle.start() : undefined
-    this.#schedule.restart(instance.hasBase ? instance.replayMs : UNKNOWN_WORK_SHARE * this.settings.replayMs)
+    this.#schedule.restart(instance.hasBase ? instance.replayMs : undefined)
     instance.startIndex = this.#disks.index
     instance.watch()
     // A move and an orderly stop keep all slices, also those that the disks have not confirmed yet.
-    const isKept = (error: unknown): boolean => this.#move === 'stopped' || codeOf(error) === 'ERR_WORKLOAD_STOPPED'
-    instance.thread.whenSafe = () => this.#disks.safe().then(() => true, isKept)
+    const survives = (error: unknown): boolean => this.#move === 'stopped' || codeOf(error) === 'ERR_WORKLOAD_STOPPED'
+    instance.thread.whenSafe = () => this.#disks.safe().then(() => true, survives)
     instance.thread.onRecord = (data, busyMs) => {
       this.#schedule.busyMs = busyMs
       this.#disks.append(data)
@@ -419,11 +404,7 @@ export class DurableProgram implements DurableWorkload {
       if (end.kind !== 'failed' || (instance.isRetired && instance !== this.#instance)) return
       // Another node may be continuing the log already.
       if (this.#move === 'stopped') return this.fail(end.error)
-      instance.isRetired = true
-      this.#lastTrap = end.error.message
-      this.#revivals.addNote(end.error.details['note'] ?? instance.currentWork?.note)
-      const shown = instance.currentWork?.requests ?? this.#requests.inWorker.slice(-this.#instance.profile.limits.maxClients)
-      const record = failureRecord(end.error.message, shown)
+      const record = this.#revivals.noteTrap(instance, end.error, this.#requests.inWorker)
       void this.#tasks.run(() => this.#cycle.reload(instance, record))
     })
     // If the worker dies, `ended` reports it.
@@ -449,15 +430,12 @@ export class DurableProgram implements DurableWorkload {
   #review(): void {
     if (this.#ending.signal.aborted) return
     const { isFarAhead, logBytes } = this.#disks
-    const isHeld = isFarAhead || logBytes >= 2 * this.settings.logBytes
-    if (isHeld !== this.#isHeld) this.#cycle.instance?.thread.call('hold', isHeld).catch(() => undefined)
-    this.#isHeld = isHeld
+    const isPaused = isFarAhead || logBytes >= 2 * this.settings.logBytes
+    if (isPaused !== this.#isPaused) this.#cycle.instance?.thread.call('hold', isPaused).catch(() => undefined)
+    this.#isPaused = isPaused
     if (this.#isStarted && this.#move !== 'stopped') void this.#checkpointer.takeIfDue()
     const working = this.#full === undefined ? 'running' : 'disk full'
-    const state = this.#instance.failure === null ? working : 'failed'
-    if (state === this.#state) return
-    this.#state = state
-    for (const listener of this.#listeners) queueMicrotask(listener)
+    this.#reported.set(this.#instance.failure === null ? working : 'failed')
   }
 
   #checkSettled(): void {

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, MAX_OBJECT_NAME_LENGTH, type WorkloadId } from '@dwcp/interface'
 import { decodeResult, encodeNamesRead, type NamesRead } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
@@ -9,7 +9,7 @@ import { countIn, UNKNOWN_COUNT, withCount } from '../../../workloads/shard-coun
 import { isLaterShard, shardName } from '../calls/shards.js'
 
 const MAX_NAMES = 10_000
-const NamePart = v.pipe(v.string(), v.maxLength(1024))
+const NamePart = v.pipe(v.string(), v.maxLength(MAX_OBJECT_NAME_LENGTH))
 const Names = v.object({
   names: v.array(v.string()),
   count: Count,

@@ -25,7 +25,7 @@ const MAX_UNDER_WAY = 8
 const GATHERED_BYTES = 512 << 10
 
 /** The changes that one keeper has yet to sync. */
-export class KeeperFeed {
+export class ReplicaFeed {
   /** The keeper has all changes up to this index, and has followed this owner after it was drawn. */
   syncedIndex = -1
   /** The position that the keeper's copy has in this epoch. A batch without changes leaves it as it is. */

@@ -501,6 +501,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
       '@dwcp/sim':
         specifier: workspace:*
         version: link:../sim

@@ -3,7 +3,7 @@ import { existsSync, readdirSync, readFileSync } from 'node:fs'
 import { dirname, join } from 'node:path'
 import ts from 'typescript'
 import { expect, test } from 'vitest'
-import { packages } from './workspace.mjs'
+import { packages, root } from './workspace.mjs'
 
 const SAYS_NOTHING = /(^|[/-])(utils?|helpers?|common|misc|shared|manager|service|impl)\.ts$/
 
@@ -45,6 +45,18 @@ test.each(withFolders)('folders of $name import only those above them', ({ direc
     return targets.filter((target) => folders.indexOf(dirname(target)) > from).map((target) => `${file} imports ${target}`)
   })
   expect(faults).toEqual([])
+})
+
+test.each(['migration/src', 'dwcp/src/kinds'])('programs and machines in %s do not import each other', (folder) => {
+  const importsOf = (kind: string): readonly string[] => {
+    const directory = join(root, 'packages', folder, kind)
+    const files = readdirSync(directory, { recursive: true, encoding: 'utf8' }).filter((file) => file.endsWith('.ts'))
+    return files.flatMap((file) =>
+      ts.preProcessFile(readFileSync(join(directory, file), 'utf8')).importedFiles.map(({ fileName }) => fileName),
+    )
+  }
+  expect(importsOf('programs').filter((one) => one.includes('../machines/'))).toEqual([])
+  expect(importsOf('machines').filter((one) => one.includes('../programs/'))).toEqual([])
 })
 
 test.each(all)('the index of $name holds only re-exports, by name', ({ directory }) => {

@@ -280,6 +280,7 @@ export class KeeperLab {
     this.stores[name].isRunning = this.stores[name].outlivesNode
     this.#guestEpochs.set(name, grant.epoch)
     process.keepers?.lead(workload as unknown as DurableWorkload, grant)
+    workload.gate.open()
     const stopWhenLost = async (): Promise<void> => {
       await process.ownership?.hold(grant)[Symbol.asyncIterator]().next()
       // Fencing must not depend on how soon a former owner stops.

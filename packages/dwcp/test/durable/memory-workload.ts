@@ -1,6 +1,8 @@
 // A store and a workload without threads or files, so that keepers can run in simulated time. The state of the workload is its log.
+
 import { Deferred, Notifier } from '@dwcp/base'
 import type { AddDiskOptions, DurableSettings, LogRecord, StateDisk, StoredWorkload } from '@dwcp/migration/durable'
+import { Gate } from '@dwcp/migration/durable'
 
 export interface Copy {
   readonly settings: DurableSettings
@@ -70,10 +72,9 @@ export class MemoryWorkload {
   readonly #epoch: number
   readonly #terms: number[]
   readonly #disks = new Map<string, StateDisk>()
-  /** How many records each required disk has. */
-  readonly #synced = new Map<string, number>()
+  /** An index is a number of records. */
+  readonly gate: Gate = new Gate()
   readonly #written = new Notifier()
-  #isHeld = false
 
   constructor(store: MemoryStore, epoch: number) {
     if (!store.copy) throw new Error('there is no copy')
@@ -85,13 +86,14 @@ export class MemoryWorkload {
 
   /** The records whose answers may go out. */
   get safe(): readonly number[] {
-    return this.#isHeld ? [] : this.#terms.slice(0, Math.min(...this.#synced.values()))
+    return this.#terms.slice(0, Math.max(0, this.gate.safeIndex))
   }
 
   request(): void {
     if (this.#store.isFull) return
     this.#terms.push(this.#epoch)
     this.#store.copy = { settings: this.settings, terms: [...this.#terms] }
+    void this.gate.pass(this.#terms.length)
     this.#written.notify()
   }
 
@@ -100,16 +102,16 @@ export class MemoryWorkload {
   }
 
   holdAnswers(isHeld: boolean): void {
-    this.#isHeld = isHeld
+    this.gate.hold(isHeld)
   }
 
   requireDisk(name: string): void {
-    if (!this.#synced.has(name)) this.#synced.set(name, 0)
+    this.gate.require(name)
   }
 
   removeDisk(name: string): void {
     this.#disks.delete(name)
-    this.#synced.delete(name)
+    this.gate.forget(name)
   }
 
   async addDisk(name: string, disk: StateDisk, { content, onError }: AddDiskOptions): Promise<void> {
@@ -126,7 +128,7 @@ export class MemoryWorkload {
       if (records.length > 0) await disk.append(records)
       checkIsAdded()
       sent += records.length
-      this.#synced.set(name, sent)
+      this.gate.synced(name, sent)
     }
     const follow = async (): Promise<void> => {
       // This ends when the disk fails or is removed.
@@ -136,6 +138,7 @@ export class MemoryWorkload {
     checkIsAdded()
     this.requireDisk(name)
     await sendRest()
+    this.gate.checkCaughtUp(name)
     follow().catch((error: unknown) => onError?.(error))
   }
 }

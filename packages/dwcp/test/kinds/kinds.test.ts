@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
+import { createCounterDriver, createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { NO_NEEDS, whyNoRoom } from '../../src/fleet/room.ts'
@@ -18,6 +18,37 @@ test('nothing in the folder node names a kind of workload', () => {
   const files = readdirSync(folder).filter((file) => !file.endsWith('.test.ts'))
   expect(files).toContain('runtime.ts')
   expect(files.filter((file) => /wasm|webassembly|qemu/i.test(readFileSync(join(folder, file), 'utf8')))).toEqual([])
+})
+
+test('only the folders below kinds know a kind by its name', () => {
+  const folder = join(import.meta.dirname, '../../src')
+  const files = readdirSync(folder, { recursive: true, encoding: 'utf8' }).filter((file) => /(?<!\.test)\.ts$/.test(file))
+  const naming = files.filter((file) => /MACHINE_KIND|PROGRAM_KIND|[!=]== '(wasm|qemu)'/.test(readFileSync(join(folder, file), 'utf8')))
+  expect(naming).toContain(join('kinds', 'kind-names.ts'))
+  expect(naming.filter((file) => !file.startsWith('kinds'))).toEqual([])
+})
+
+test('a driver is refused if it lacks what it declares', async () => {
+  const nodes = new TestNodes()
+  const driver = createHostingMemoryDriver()
+  const declaring = (more: object) => nodes.start('a', { drivers: [{ ...driver, capabilities: { ...driver.capabilities, ...more } }] })
+  await expect(declaring({ durable: true })).rejects.toThrow('drivers[0].durability')
+  await expect(declaring({ stop: 'in-place' })).rejects.toThrow('needs the capability durable')
+  await expect(declaring({ upgrade: true })).rejects.toThrow('only WebAssembly programs')
+})
+
+test('a durable workload of any driver goes on after a restart of a node without a group', async () => {
+  const nodes = new TestNodes()
+  const options = { drivers: [createCounterDriver()] }
+  const raise = async (node: DwcpNode): Promise<string> => String(Buffer.from((await node.request('w', new Uint8Array(1))).payload))
+  const first = await nodes.start('a', options)
+  await expect(first.run({ kind: 'counter' }, { id: 'w' })).rejects.toThrow('only as a durable workload')
+  await first.run({ kind: 'counter' }, { id: 'w', durable: true })
+  expect(await raise(first)).toBe('1')
+  await first.close()
+  const second = await nodes.start('a', options)
+  expect(await raise(second)).toBe('2')
+  expect(second.workloads()).toMatchObject([{ id: 'w', kind: 'counter', state: 'running' }])
 })
 
 test('a node that announces no kinds runs only programs, and cannot keep a demand for the trusted domain', () => {

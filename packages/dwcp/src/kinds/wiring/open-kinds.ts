@@ -1,10 +1,10 @@
 import { checkArray, checkObject, checkString } from '@dwcp/base'
 import type { HostingDriver, NodeId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
-import { type KindOptions, Kinds } from '../kinds/kinds.js'
-import { type MachineHooks, openMachineDriver } from '../kinds/machines/driver.js'
-import { createProgramDriver } from '../kinds/programs/driver.js'
-import type { Own } from '../owned.js'
+import type { Own } from '../../owned.js'
+import { type KindOptions, Kinds } from '../kinds.js'
+import { type MachineHooks, openMachineDriver } from '../machines/driver.js'
+import { createProgramDriver } from '../programs/driver.js'
 
 const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
 

@@ -2,10 +2,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { untilRoom } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import type { DurableParts } from '../durable/durable-parts.js'
-import type { DurableWorkloads } from '../durable/durable-workloads.js'
-import type { KindOptions } from '../kinds/kinds.js'
-import type { DurablePrograms } from '../kinds/programs/durable/durable-programs.js'
+import type { DurableParts } from '../../durable/durable-parts.js'
+import type { DurableWorkloads } from '../../durable/durable-workloads.js'
+import type { KindOptions } from '../kinds.js'
+import type { DurablePrograms } from '../programs/durable/durable-programs.js'
 
 /** What is known only once the node has joined its fleet. */
 type FleetParts = Pick<DurableParts, 'candidates'> & DurableParts['peers']

@@ -22,6 +22,7 @@ class World {
   readonly places = new Map<string, string>()
   readonly moves: (Action & { readonly atMs: number })[] = []
   placement: Observed['placement'] = {}
+  handOvers: NonNullable<Observed['handOvers']> = new Map()
   cpuMilliOf: (workload: string) => number = () => 0
   nowMs = 0
   nodes: readonly ObservedNode[]
@@ -42,7 +43,7 @@ class World {
     )
     const made = plan(
       this.#specs.map((one) => ({ spec: one, revision: 1 })),
-      { nodes: this.nodes, workloads: new Map(seen), placement: this.placement ?? {}, mayChangeVoters: true },
+      { nodes: this.nodes, workloads: new Map(seen), placement: this.placement ?? {}, handOvers: this.handOvers, mayChangeVoters: true },
       { memos: this.#memos, busy: new Map(), since: this.#since },
       this.nowMs,
     )
@@ -106,6 +107,14 @@ test.each([
     expect(world.run(30_000).moves).toHaveLength(4)
   }
   expect(world.moves.every(({ isOptional }) => isOptional)).toBe(true)
+})
+
+test('the shards of a class are not spread while another cluster has one of them', () => {
+  const world = new World([spec('s', { shards: 3 })], THREE, allOn('a', ['s', 's~2']))
+  world.handOvers = new Map([['s~1', { name: 's~1', state: 'waiting', why: 'it is in the cluster paris' }]])
+  expect(world.run(20_000).moves).toEqual([])
+  world.handOvers = new Map()
+  expect(world.run(20_000).moves).toHaveLength(1)
 })
 
 test('a spec returns to a site that has come back', () => {

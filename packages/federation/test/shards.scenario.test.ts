@@ -64,11 +64,7 @@ test('a hand-over of shards that breaks off starts none empty, keeps the calls b
   await eventually(async () => expect(await call(lab, 'tally', '', 'relayed')).toContain(2))
   expect(running(paris)).toEqual(['tally~1'])
 
-  // The first shard may leave its node while the others are handed over. The order then says that it is to be given again.
-  const report = await node.fleet.migrate('tally', 'cluster:paris').catch((error: Error) => {
-    if (!error.message.includes('is no durable program that runs on')) throw error
-    return eventually(() => node.fleet.migrate('tally', 'cluster:paris'))
-  })
+  const report = await node.fleet.migrate('tally', 'cluster:paris')
   expect(report).toMatchObject({ workload: 'tally', to: 'cluster:paris' })
   await eventually(async () => expect(await call(paris, 'tally', '', 'relayed')).toEqual(OBJECTS.map(() => 2)))
   expect(await addToAll(paris, 'tally')).toEqual(OBJECTS.map(() => 3))

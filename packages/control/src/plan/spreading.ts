@@ -1,3 +1,4 @@
+import { programOfShard } from '@dwcp/core'
 import type { Moves, MovesRound, Placed } from './moves.js'
 import type { Claim, NodeLoad } from './node-load.js'
 import type { Placement } from './placement.js'
@@ -120,9 +121,11 @@ export class Spreading {
 
   /** A machine stays, since its move takes its disks along. */
   #movableBy(keyOf: (placed: Placed) => string | undefined): ReadonlyMap<string, readonly Placed[]> {
-    return this.#moves.restedBy((placed) =>
-      placed.workload.spec.machine === undefined && placed.seen.report?.condition === 'running' ? keyOf(placed) : undefined,
-    )
+    // Shards gather on a border node on their way to another cluster, and a move would make the order fail that takes the rest there.
+    const handedOver = new Set([...(this.#round.observed.handOvers?.keys() ?? [])].map(programOfShard))
+    const isMovable = ({ seen, workload: { spec } }: Placed): boolean =>
+      spec.machine === undefined && seen.report?.condition === 'running' && !((spec.shards ?? 1) > 1 && handedOver.has(spec.name))
+    return this.#moves.restedBy((placed) => (isMovable(placed) ? keyOf(placed) : undefined))
   }
 
   #crowdingOf(spec: string): Crowding {

@@ -438,4 +438,12 @@ export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './wo
 export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export { programOfShard, shardedModule, unshardedModule } from './workloads/shard-count.js'
-export type { WorkloadState, WorkloadStatus } from './workloads/workload-status.js'
+export {
+  deriveStatus,
+  type StatusFacts,
+  statusInWords,
+  WORKLOAD_STATUSES,
+  type WorkloadState,
+  type WorkloadStatus,
+  type WorkloadStatusName,
+} from './workloads/workload-status.js'

@@ -61,7 +61,7 @@ describe('a node that is started again', () => {
     await leave('b', given)
     const listen = { port: 20_000 + Math.floor(Math.random() * 12_000) }
     const b = await node('b', { peers: { a: `127.0.0.1:${listen.port}` } })
-    expect(b.workloads()).toEqual([{ id: 'w', state: 'waiting', epoch: 2, owner: 'b' }])
+    expect(b.workloads()).toEqual([{ id: 'w', status: 'blocked', state: 'waiting', epoch: 2, owner: 'b' }])
     const lost = settled(b, 'ended')
     await node('a', { listen })
     expect(await lost).toMatchObject({ epoch: 2, reason: expect.stringMatching(/^lost/) })

@@ -53,7 +53,13 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
 describe('a node', () => {
   test('runs a program and answers its clients', async () => {
     const a = await node('a')
-    expect(await a.run(await loadWorkload('kv'), { id: 'store' })).toEqual({ id: 'store', state: 'running', epoch: 1, owner: 'a' })
+    expect(await a.run(await loadWorkload('kv'), { id: 'store' })).toEqual({
+      id: 'store',
+      status: 'running',
+      state: 'running',
+      epoch: 1,
+      owner: 'a',
+    })
     const user = await client(a)
     const put = await user.request('store', kv.put('k', Uint8Array.of(1)))
     expect(put.node).toBe('a')
@@ -83,8 +89,8 @@ describe('a node', () => {
     stop = true
     await asking
     expect(answers).toBeGreaterThan(0)
-    expect(b.workloads()).toEqual([{ id: 'chain', state: 'moved', epoch: 3, owner: 'a', address: a.address }])
-    expect(a.workloads()).toEqual([{ id: 'chain', state: 'running', epoch: 3, owner: 'a' }])
+    expect(b.workloads()).toMatchObject([{ id: 'chain', state: 'moved', epoch: 3, owner: 'a', address: a.address }])
+    expect(a.workloads()).toEqual([{ id: 'chain', status: 'running', state: 'running', epoch: 3, owner: 'a' }])
   })
 
   test('says how the state of a workload was encoded', async () => {
@@ -211,7 +217,7 @@ describe('a node', () => {
     const a = await node('a')
     await a.run(await loadWorkload('kv'), { id: 'w' })
     await a.end('w', 'no longer needed')
-    expect(a.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'no longer needed', cause: 'ordered' }])
+    expect(a.workloads()).toEqual([{ id: 'w', status: 'ended', state: 'ended', epoch: 1, reason: 'no longer needed', cause: 'ordered' }])
     expect((await a.run(await loadWorkload('kv'), { id: 'w' })).state).toBe('running')
   })
 
@@ -228,7 +234,9 @@ describe('a node', () => {
     await first.run(await loadWorkload('kv'), { id: 'w' })
     await first.close()
     const second = await node('a')
-    expect(second.workloads()).toEqual([{ id: 'w', state: 'ended', epoch: 1, reason: 'ended with its node', cause: 'node-closed' }])
+    expect(second.workloads()).toEqual([
+      { id: 'w', status: 'ended', state: 'ended', epoch: 1, reason: 'ended with its node', cause: 'node-closed' },
+    ])
     expect(second.workload('w')).toBeUndefined()
   })
 

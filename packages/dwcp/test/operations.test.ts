@@ -89,7 +89,7 @@ test('what a node took with it is down, and what it had moved away is not', asyn
   await a.end('moves')
   expect(await healthOf(a)).toMatchObject({
     down: [{ id: 'stays', node: 'b', isDurable: true }],
-    problems: [{ message: 'node b is gone' }, { message: 'stays is down: it was on b, which is gone' }],
+    problems: [{ message: 'node b is gone' }, { message: 'stays is unreachable: it was on b, which is gone' }],
   })
   await fails(a.fleet.end('stays'), 'ERR_CORE_UNKNOWN_WORKLOAD', 'it was on b, which is gone')
 })

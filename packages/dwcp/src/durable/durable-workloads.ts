@@ -157,6 +157,7 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.#started
     await this.#hooks.requireName(spec)
     const start = async (): Promise<void> => {
+      using _starting = this.#parts.table.mark(id, 'starting')
       // The copy of an ended workload must not be taken for the state of this one.
       if ((await this.stores.find(id)) && (await ownership.current(id))?.ended !== undefined) await this.stores.remove(id)
       let creating: Promise<Grant> | undefined
@@ -264,6 +265,7 @@ export class DurableWorkloads implements AsyncDisposable {
       const grant = this.owned(id)
       if (grant === undefined || (only !== undefined && only !== this.loaded.get(id)))
         throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${id} has just moved or ended`, { details: { workload: id } })
+      using _stopping = this.#parts.table.mark(id, 'stopping')
       this.loaded.ending.add(id)
       using _ending = disposable(() => void this.loaded.ending.delete(id))
       await this.loaded.release(id)

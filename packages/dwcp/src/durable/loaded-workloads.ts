@@ -4,7 +4,8 @@ import { withKind } from '../fleet/room.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import { reasonFor } from '../workloads/end-reason.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { WorkloadStatus } from '../workloads/workload-status.js'
+import { notNowError } from '../workloads/stopped.js'
+import { statusInWords, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableParts } from './durable-parts.js'
 import type { ReplicaStores } from './replica-stores.js'
 import { needsIn } from './settings.js'
@@ -89,7 +90,8 @@ export class LoadedWorkloads {
   require(id: WorkloadId): Primary {
     const workload = this.get(id)
     if (workload !== undefined) return workload
-    throw this.failures.get(id) ?? new DwcpError('ERR_WORKLOAD_STATE', `${id} is recovering; try again when it runs`, { retryable: true })
+    const { table } = this.#parts
+    throw this.failures.get(id) ?? notNowError('ERR_WORKLOAD_STATE', id, table.isDurable(id) ? table.status(id).status : 'unknown')
   }
 
   /** Lets requests and orders reach a workload. */
@@ -192,7 +194,11 @@ export class LoadedWorkloads {
     })
     const down = [...this.failures]
       .filter(([id]) => table.isDurable(id) && table.find(id) === undefined && !this.ending.has(id))
-      .map(([id, error]) => ({ kind: 'workload', workload: id, message: `${id} is down: ${messageOf(error)}` }))
+      .map(([id, error]) => ({
+        kind: 'workload',
+        workload: id,
+        message: `${id} ${statusInWords(table.status(id).status)}: ${messageOf(error)}`,
+      }))
     return [...down, ...unsaved, ...this.#life.stores.problems]
   }
 

@@ -2,6 +2,7 @@
 import type { NodeId, WorkloadDisks, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Name } from '../links/message-parser.js'
+import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 
 /** What a node publishes about the disks that it has of one workload. */
 export interface DiskRecord extends Omit<WorkloadDisks, 'note'> {
@@ -20,6 +21,7 @@ export interface NodeDisks extends DiskRecord {
 export interface OffWorkload {
   readonly id: WorkloadId
   readonly node: NodeId
+  readonly status: WorkloadStatusName
   readonly kind: string
   /** Whether `stop` has turned it off. The control loop then leaves it off until somebody starts it. */
   readonly isStopped: boolean
@@ -73,7 +75,7 @@ export function isUnrelated({ id, identity, standing }: NodeDisks, newest: reado
 
 /** Lists the workloads that are off, each with its newest disks. */
 export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkload[] {
-  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isStopped, kind, node, sizeBytes }) =>
-    isOff ? [{ id, node, kind, isStopped, sizeBytes }] : [],
+  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isStopped, kind, node, problem, sizeBytes }) =>
+    isOff ? [{ id, node, status: deriveStatus({ off: { problem } }), kind, isStopped, sizeBytes }] : [],
   )
 }

@@ -8,8 +8,16 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { EffectUse } from '../workloads/owned-programs.js'
 import { AddressSchema } from '../workloads/request-messages.js'
+import { WORKLOAD_STATUSES, type WorkloadStatusName } from '../workloads/workload-status.js'
 import { type DiskRecord, DiskRecordSchema } from './disk-records.js'
-import type { FleetLinkStatus, FleetMigrationReport, FleetWorkload, NodeResources, RelayedLink, UnreachablePair } from './fleet-types.js'
+import type {
+  FleetLinkStatus,
+  FleetMigrationReport,
+  NodeResources,
+  PublishedWorkload,
+  RelayedLink,
+  UnreachablePair,
+} from './fleet-types.js'
 
 // Unknown fields are ignored in all of these, so that later versions can add some.
 
@@ -54,14 +62,20 @@ export interface NodeMetadata {
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
 export type FleetRecord =
-  | { readonly workload: Omit<FleetWorkload, 'node'> }
+  | { readonly workload: Omit<PublishedWorkload, 'node'> }
   | { readonly disks: DiskRecord }
   | { readonly link: Omit<FleetLinkStatus, 'from'> }
   | { readonly relayed: readonly Omit<RelayedLink, 'from'>[] }
   | { readonly unreachable: readonly Omit<UnreachablePair, 'from'>[] }
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
-  | { readonly warnings: readonly Warning[] }
+  | { readonly warnings: readonly Warning[]; readonly unloaded?: readonly Unloaded[] }
   | { readonly members: readonly NodeId[] }
+
+/** A durable workload that a node owns and has not loaded, so that it has no record of its own. */
+export interface Unloaded {
+  readonly id: WorkloadId
+  readonly status?: WorkloadStatusName | undefined
+}
 
 /** Something that a node has found wrong with itself, or that a package above it has reported. */
 export type Warning = ReportedProblem
@@ -181,10 +195,13 @@ export const REASON_LENGTH_MAX = 512
 const Reason = v.pipe(v.string(), v.maxLength(REASON_LENGTH_MAX))
 
 const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
+/** A status of a later version is left out, so that it is derived from the other fields. */
+const Status = v.fallback(v.optional(v.picklist(WORKLOAD_STATUSES)), undefined)
 export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({
     workload: v.object({
       id: Name,
+      status: Status,
       epoch: Epoch,
       demand: Resources,
       migration: v.exactOptional(
@@ -233,6 +250,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
     warnings: v.array(
       v.object({ kind: Name, message: v.string(), workload: v.exactOptional(v.string()), isShared: v.exactOptional(v.boolean()) }),
     ),
+    unloaded: v.exactOptional(v.array(v.object({ id: Name, status: Status }))),
   }),
   v.object({ disks: DiskRecordSchema }),
   v.object({ members: v.array(Name) }),

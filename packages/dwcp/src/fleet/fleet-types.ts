@@ -3,7 +3,7 @@ import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport
 import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
-import type { WorkloadStatus } from '../workloads/workload-status.js'
+import type { WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'
 import type { OffWorkload } from './disk-records.js'
 import type { Feature } from './features.js'
 
@@ -47,6 +47,7 @@ export interface FleetMember {
 export interface FleetWorkload {
   readonly id: WorkloadId
   readonly node: NodeId
+  readonly status: WorkloadStatusName
   /** Grows with each migration. */
   readonly epoch: number
   readonly demand: NodeResources
@@ -73,6 +74,9 @@ export interface FleetWorkload {
   /** Present for a machine whose definition has `ports`. */
   readonly network?: NonNullable<HostedWorkload['network']>
 }
+
+/** A workload as its node has published it. A node of an older version publishes no status. */
+export type PublishedWorkload = Omit<FleetWorkload, 'status'> & { readonly status?: WorkloadStatusName | undefined }
 
 /** A link that `from` has measured. Links that carry only gossip are not measured. */
 export interface FleetLinkStatus {

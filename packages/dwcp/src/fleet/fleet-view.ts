@@ -7,10 +7,11 @@ import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
+import type { WorkloadStatusName } from '../workloads/workload-status.js'
 import type { NodeDisks } from './disk-records.js'
 import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
-import type { FleetChange, FleetLinkStatus, FleetMember, FleetWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
+import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
 
 /** A node's records by key. The key begins with the list that the record belongs to. */
 export type FleetRecords = ReadonlyMap<string, FleetRecord>
@@ -78,7 +79,7 @@ export class FleetView implements Disposable {
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
   }
 
-  workloads(): readonly FleetWorkload[] {
+  workloads(): readonly PublishedWorkload[] {
     const all = this.#liveRecords().flatMap(([node, record]) => workloadIn(record, node))
     // The target of a migration may be heard before its source.
     const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
@@ -86,12 +87,12 @@ export class FleetView implements Disposable {
   }
 
   /** What the other nodes that are not gone have published. During a migration, two may list the same workload. */
-  workloadsOfOthers(): readonly FleetWorkload[] {
+  workloadsOfOthers(): readonly PublishedWorkload[] {
     return this.#published().filter(({ node }) => this.isMember(node))
   }
 
   /** What the nodes that are listed as gone have published last. */
-  workloadsOfGone(): readonly FleetWorkload[] {
+  workloadsOfGone(): readonly PublishedWorkload[] {
     return this.#published().filter(({ node }) => this.#parts.membership.member(node)?.state === 'gone')
   }
 
@@ -105,6 +106,14 @@ export class FleetView implements Disposable {
   /** What the nodes that are not gone say is wrong with them. */
   warnings(): readonly (Warning & { readonly node: NodeId })[] {
     return this.#liveRecords().flatMap(([node, record]) => ('warnings' in record ? record.warnings.map((one) => ({ ...one, node })) : []))
+  }
+
+  /** What another node says of a workload that it owns and has not loaded. An older one only warns of those that it cannot load. */
+  unloadedOn(node: NodeId, workload: WorkloadId): WorkloadStatusName | undefined {
+    const record = this.#records.get(node)?.get('warnings')
+    if (record === undefined || !('warnings' in record)) return undefined
+    if (record.unloaded) return record.unloaded.find(({ id }) => id === workload)?.status
+    return record.warnings.some(({ message }) => message.startsWith(`${workload} is down: `)) ? 'failed' : undefined
   }
 
   /** The members of the group that another node leads. Undefined unless it is alive and leads one. */
@@ -132,14 +141,19 @@ export class FleetView implements Disposable {
     return oncePerPair(all.filter(({ from, to }) => holds(from, to) && holds(to, from)))
   }
 
-  /** What other nodes have published under the name of a workload. */
-  holders(workload: WorkloadId): readonly FleetWorkload[] {
-    return this.#publishedAs(workload).filter(({ node }) => this.isMember(node))
+  /** What other nodes have published under the name of a workload, whether these are gone or not. */
+  publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
+    return [...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node))
+  }
+
+  /** What the other nodes that are not gone have published under the name of a workload. */
+  holders(workload: WorkloadId): readonly PublishedWorkload[] {
+    return this.publishedAs(workload).filter(({ node }) => this.isMember(node))
   }
 
   /** The node, gone or not, that has published a workload of this name that would outlive it. */
-  outlivingHolder(workload: WorkloadId): FleetWorkload | undefined {
-    return this.#publishedAs(workload).find(({ outlivesNode }) => outlivesNode)
+  outlivingHolder(workload: WorkloadId): PublishedWorkload | undefined {
+    return this.publishedAs(workload).find(({ outlivesNode }) => outlivesNode)
   }
 
   /** The durable workloads that only nodes which are not alive have published, also before this node's start. */
@@ -224,12 +238,8 @@ export class FleetView implements Disposable {
   }
 
   /** The workloads that other nodes have published, whether these are gone or not. */
-  #published(): readonly FleetWorkload[] {
+  #published(): readonly PublishedWorkload[] {
     return [...this.#records].flatMap(([node, records]) => [...records.values()].flatMap((record) => workloadIn(record, node)))
-  }
-
-  #publishedAs(workload: WorkloadId): readonly FleetWorkload[] {
-    return [...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node))
   }
 
   #liveRecords(): readonly (readonly [NodeId, FleetRecord])[] {
@@ -251,7 +261,7 @@ export class FleetView implements Disposable {
   }
 }
 
-const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly FleetWorkload[] =>
+const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly PublishedWorkload[] =>
   record && 'workload' in record ? [{ ...record.workload, node }] : []
 
 function profileOf(

@@ -3,8 +3,8 @@ import { withoutUndefined } from '@dwcp/base'
 import type { Logger, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import type { Network } from '../links/network.js'
-import type { FleetRecord, NodeMetadata, Warning } from './fleet-messages.js'
-import type { FleetWorkload } from './fleet-types.js'
+import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
+import type { PublishedWorkload } from './fleet-types.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
 
 /** How long changes are collected. */
@@ -121,10 +121,14 @@ export class Publisher implements Disposable {
 }
 
 /** The records of a node: its workloads, its warnings, its measured links, and its peers without gossip. */
-export function recordsOf(workloads: readonly Omit<FleetWorkload, 'node'>[], warnings: readonly Warning[], network: Network): FleetRecords {
+export function recordsOf(
+  workloads: readonly Omit<PublishedWorkload, 'node'>[],
+  trouble: Extract<FleetRecord, { warnings: unknown }>,
+  network: Network,
+): FleetRecords {
   const { advisor, greetings, links, peers } = network
   const records = new Map<string, FleetRecord>(workloads.map((workload) => [`workloads/${workload.id}`, { workload }]))
-  if (warnings.length > 0) records.set('warnings', { warnings })
+  if (trouble.warnings.length > 0 || trouble.unloaded) records.set('warnings', trouble)
   for (const [id, fleet] of greetings.fleets) {
     const [address] = peers.lookup(id)
     const [link] = links.isUsed(id) ? links.status(id) : []

@@ -3,6 +3,7 @@ import { LinkedAbort, messageOf, reportThrown, sleepUntilAborted, unlessAborted 
 import { type DoorStatus, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrationProgress } from '@dwcp/migration'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
+import { statusInWords } from '../workloads/workload-status.js'
 import type { DrainOptions, DrainProgress, DrainReport } from './drain-types.js'
 import type { Mover } from './mover.js'
 import type { NodeContext, Runtime } from './runtime.js'
@@ -77,7 +78,8 @@ export class Drain {
       await unlessAborted(signal, Promise.all([migrator.settled(workload), durable.current?.busy(workload)]))
       await this.#parts.disks.local.read(workload)
       if (this.#isMovable(workload)) this.#moved.push(await this.#migrate(workload, signal))
-      else if (table.isDurable(workload)) throw new Error(table.status(workload).reason ?? 'it is recovering')
+      else if (table.isDurable(workload))
+        throw new Error(table.status(workload).reason ?? `it ${statusInWords(table.status(workload).status)}`)
       else this.#seen.delete(workload)
     } catch (error) {
       if (this.#here().includes(workload)) this.#stayed.push({ workload, isDurable: table.isDurable(workload), reason: messageOf(error) })

@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import { settingsFor } from '../durable/settings.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
+import type { FleetStatuses } from '../fleet/fleet-statuses.js'
 import type { Launch } from '../fleet/launches.js'
 import type { WorkloadNames } from '../fleet/workload-names.js'
 import { bytesOf, digestOf } from '../kinds/image.js'
@@ -12,7 +13,7 @@ import { RETRY_MS } from '../limits.js'
 import type { StartedWorkload } from '../scheduling/run-options.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import { nameTaken } from '../workloads/free-name.js'
-import type { WorkloadStatus } from '../workloads/workload-status.js'
+import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
 export interface DurableRunParts
@@ -20,6 +21,7 @@ export interface DurableRunParts
     Pick<Runtime, 'crashRecovery' | 'durable' | 'migrator' | 'ownership' | 'table'> {
   readonly calls: FleetCalls
   readonly names: WorkloadNames
+  readonly statuses: FleetStatuses
 }
 
 interface DurableRun {
@@ -100,23 +102,28 @@ async function locate(
 }
 
 async function askOwner(
-  { calls, closing, durable, network }: DurableRunParts,
+  { calls, closing, durable, network, statuses }: DurableRunParts,
   { launch, signal }: DurableRun,
   { epoch, keepers, owner }: Place,
 ): Promise<WorkloadStatus | undefined> {
   const { workload } = launch
-  const status = { id: workload, owner, ...withoutUndefined({ address: network.peers.lookup(owner)[0] }) }
+  const place = {
+    id: workload,
+    status: statuses.known(workload)[0]?.status ?? deriveStatus({ state: 'moved' }),
+    owner,
+    ...withoutUndefined({ address: network.peers.lookup(owner)[0] }),
+  }
   try {
     const answer = await calls.call(owner, { kind: 'program', workload }, signal)
     if (!v.is(ProgramSchema, answer)) return undefined
     if (!answer.isDurable) throw notDurable(workload, owner)
     await requireProgram(launch, owner, answer.program, closing)
-    return { ...status, state: 'moved', epoch: answer.epoch }
+    return { ...place, state: 'moved', epoch: answer.epoch }
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CORE_NO_ANSWER')) throw error
     // A start script must work while the owner is down, and must not start a second workload.
     if (keepers?.includes(network.transport.self)) await requireProgram(launch, owner, durable.current?.program(workload), closing)
-    return { ...status, state: 'moved', epoch, reason: `${owner} does not answer` }
+    return { ...place, state: 'moved', epoch, reason: `${owner} does not answer` }
   }
 }
 

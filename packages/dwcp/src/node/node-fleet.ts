@@ -9,8 +9,9 @@ import { type JoinAnswer, keepDialling, keepJoined, whyNotJoined } from '../flee
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
-import type { NodeMetadata, Warning } from '../fleet/fleet-messages.js'
-import type { FleetWorkload } from '../fleet/fleet-types.js'
+import type { NodeMetadata, Unloaded, Warning } from '../fleet/fleet-messages.js'
+import { FleetStatuses } from '../fleet/fleet-statuses.js'
+import type { PublishedWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
@@ -24,7 +25,7 @@ import type { LocalDisks } from '../kinds/machines/local-disks.js'
 import { membersOf } from '../membership/group-members.js'
 import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
-import type { WorkloadStatus } from '../workloads/workload-status.js'
+import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import { handOverLead } from './hand-over-lead.js'
 import { Mover } from './mover.js'
 import type { NodeOptions } from './node-options.js'
@@ -36,6 +37,7 @@ import { Starter } from './starter.js'
 /** The parts of a node that deal with its fleet. */
 export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
+  readonly statuses: FleetStatuses
   readonly publisher: Publisher
   readonly scheduler: Scheduler
   readonly starter: Starter
@@ -57,6 +59,8 @@ export interface FleetParts extends AsyncDisposable {
 const JOIN_WAIT_MS = 3_000
 /** How much of a reason or a warning is published. */
 const TEXT_LENGTH_MAX = 512
+/** How many workloads a node names that it has not loaded. After a restart, that may be all that it has. */
+const UNLOADED_LISTED_MAX = 64
 
 export function openFleet(
   context: NodeContext,
@@ -90,7 +94,11 @@ export function openFleet(
     ownMetadata: () => metadataOf(context),
     ownRecords(): FleetRecords {
       const records = new Map([
-        ...recordsOf(workloadsHere(context, runtime), warningsHere(context, state, notJoined()), network),
+        ...recordsOf(
+          workloadsHere(context, runtime),
+          { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(runtime) },
+          network,
+        ),
         ...reach.records(),
       ])
       for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
@@ -133,10 +141,18 @@ export function openFleet(
   const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
+  const statuses = new FleetStatuses({
+    ...runtime,
+    self: options.id,
+    hasGroup: group !== undefined,
+    isConnected: (node) => network.isConnected(node),
+    off: () => disks.off(),
+    view,
+  })
   const targets = new MigrationTargets()
   const scheduler = new Scheduler(options.id, { ...context, ownership, view, calls })
   const shared = { ...context, ...runtime, scheduler, view, publisher, calls, disks }
-  const starter = new Starter(options.id, { ...shared, launches, names })
+  const starter = new Starter(options.id, { ...shared, launches, names, statuses })
   const mover = new Mover(options.id, { ...shared, starter, targets, reputation })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
   const { doors } = own(
@@ -154,6 +170,7 @@ export function openFleet(
   return {
     doors,
     view,
+    statuses,
     publisher,
     scheduler,
     starter,
@@ -233,7 +250,7 @@ export function metadataOf({ flags, group, kinds, network: { homes, relays }, op
 function workloadsHere(
   { room, survivors }: NodeContext,
   { durable: { current }, migrator, ownership, progress, sources, table }: Runtime,
-): readonly Omit<FleetWorkload, 'node'>[] {
+): readonly Omit<PublishedWorkload, 'node'>[] {
   return table.names().map((id) => {
     const workload = table.find(id)
     const to = migrator.destination(id)
@@ -244,20 +261,30 @@ function workloadsHere(
         ? undefined
         : { to, phase, round, ackedBytes, ...(pendingBytes !== undefined && { rawBytes, pendingBytes }) }
     const from = workload && sources.get(workload)
-    const durable = table.isDurable(id) ? durableOf(table.status(id), current?.program(id)) : undefined
+    const grant = ownership.known(id)
+    const own = grant && table.status(id)
+    const durable = own && table.isDurable(id) ? durableOf(own, current?.program(id)) : undefined
     const { demand, kind } = room.needsOf(id)
     const outlivesNode = survivors.outlivesNode(id) || undefined
     return {
       id,
-      epoch: ownership.known(id)?.epoch ?? 0,
+      // One that has outlived an earlier process has no grant until the group answers.
+      status: own?.status ?? deriveStatus({ state: 'settling' }),
+      epoch: grant?.epoch ?? 0,
       demand,
       ...withoutUndefined({ migration, from, kind, outlivesNode, durable, condition: workload?.condition, network: workload?.network }),
     }
   })
 }
 
+function unloadedHere({ durable, ownership, table }: Runtime): { readonly unloaded?: readonly Unloaded[] } {
+  const grants = durable.current === undefined ? [] : ownership.allKnown()
+  const ids = grants.flatMap(({ workload }) => (table.isDurable(workload) && table.find(workload) === undefined ? [workload] : []))
+  return ids.length === 0 ? {} : { unloaded: ids.slice(0, UNLOADED_LISTED_MAX).map((id) => ({ id, status: table.status(id).status })) }
+}
+
 /** Leaves out what changes with each request. */
-function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): FleetWorkload['durable'] {
+function durableOf({ durable, reason }: WorkloadStatus, program: string | undefined): PublishedWorkload['durable'] {
   if (durable === undefined) return undefined
   const { condition, keepers, stoppedBy, wanted } = durable
   return {

@@ -15,7 +15,7 @@ import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
-import type { WorkloadStatus } from '../workloads/workload-status.js'
+import { notNowError } from '../workloads/stopped.js'
 import { fleetOrders } from './fleet-orders.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
@@ -42,7 +42,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
   const { changes, closing, flags, group, kinds, network, room } = context
   const { id } = context.options
   const { close, operations, state } = parts
-  const { mover, publisher, starter, view } = parts.fleet
+  const { mover, publisher, starter, statuses, view } = parts.fleet
   const { durable, migrator, table } = parts.runtime
   const requireGroup = (): NodeGroup => {
     if (group !== undefined) return group
@@ -57,7 +57,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       throw new DwcpError('ERR_CORE_NOT_DURABLE', `${workload} is not durable: end it, and run it with "durable"`, { details })
     }
     if (migrator.phase(workload) === undefined) return
-    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is migrating; wait until that has ended`, { retryable: true, details })
+    throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, table.status(workload).status)
   }
   const setDraining = (isDraining: boolean): void => {
     checkBoolean('isDraining', isDraining)
@@ -76,8 +76,6 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     return last !== undefined && !view.isMember(last)
   }
   const shards = new ShardOrders({ starter, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
-  const statusesOf = (only: WorkloadId | undefined): readonly WorkloadStatus[] =>
-    only === undefined ? table.statuses() : parts.runtime.ownership.known(only) ? [table.status(only)] : []
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
@@ -109,8 +107,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     fleet: {
       name: network.fleet,
       nodes: () => view.nodes(),
-      workloads: () => view.workloads(),
-      off: () => parts.fleet.disks.off(),
+      workloads: () => statuses.published(),
+      off: () => statuses.off(),
       links: () => view.links(),
       relayed: () => view.relayed(),
       unreachable: () => view.unreachable(),
@@ -210,7 +208,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         throw error
       }
     },
-    workloads: (only) => statusesOf(only).map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
+    workloads: (only) =>
+      statuses.known(only).map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
     figures: () => table.names().map((name) => context.counter.meters.figures(name, table.find(name) ?? {})),
     doors: parts.fleet.doors,
     links(peer) {

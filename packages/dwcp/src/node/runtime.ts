@@ -114,6 +114,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     ...common,
     address: (node) => peers.lookup(node)[0],
     phase: (workload) => migrator.phase(workload),
+    isArriving: (workload) => migrator.arrival(workload) !== undefined,
     kind: (workload) => room.needsOf(workload).kind,
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })

@@ -8,6 +8,7 @@ import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet
 import { membersOf } from '../membership/group-members.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
+import { deriveStatus, statusInWords } from '../workloads/workload-status.js'
 import type { OperationParts } from './entry/operation.js'
 import { Text } from './entry/schemas.js'
 
@@ -23,7 +24,7 @@ const PAIRS_LISTED_MAX = 16
 
 export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
   group: v.optional(Group),
-  down: v.array(v.object({ id: Text, node: Text, isDurable: v.boolean() })),
+  down: v.array(v.object({ id: Text, node: Text, status: v.optional(Text), isDurable: v.boolean() })),
   problems: v.array(v.object({ kind: Text, message: v.string(), node: v.optional(Text), workload: v.optional(Text) })),
 }
 
@@ -104,7 +105,7 @@ function downWorkloads(
     .filter((one) => one.durable !== undefined || one.outlivesNode || !view.metadata(one.node)?.isDraining)
     .map((one) => ({ id: one.id, node: one.node, isDurable: one.durable !== undefined }))
   const names = new Set(running.map(({ id }) => id))
-  return [...agreed, ...published].filter(({ id }) => !names.has(id))
+  return [...agreed, ...published].flatMap((one) => (names.has(one.id) ? [] : [{ ...one, status: deriveStatus({ isOwnerSilent: true }) }]))
 }
 
 function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, members: readonly NodeId[]): readonly Problem[] {
@@ -136,20 +137,21 @@ function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
   ]
 }
 
-function downProblem({ id, node }: DownWorkload): Problem {
-  return { kind: 'workload', node, workload: id, message: `${id} is down: it was on ${node}, which is gone` }
+function downProblem({ id, node, status }: DownWorkload): Problem {
+  return { kind: 'workload', node, workload: id, message: `${id} ${statusInWords(status)}: it was on ${node}, which is gone` }
 }
 
 function diskProblems({ id, node, problem }: NodeDisks): readonly Problem[] {
   return problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }]
 }
 
-function workloadProblems({ id, node, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {
-  const problem = (what: string): readonly Problem[] => [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${what}` }]
-  if (migration?.phase === 'settling') return problem(`stands still until ${migration.to} says whether it has taken over`)
-  if (guest?.problem !== undefined) return problem(guest.problem)
-  if (durable === undefined || durable.condition === 'running') return []
+function workloadProblems({ id, node, status, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {
+  const problem = (why: string | undefined): readonly Problem[] => [
+    { kind: 'workload', node, workload: id, message: `${id} on ${node} ${statusInWords(status)}${why === undefined ? '' : `: ${why}`}` },
+  ]
+  if (migration?.phase === 'settling') return problem(`it stands still until ${migration.to} says whether it has taken over`)
+  if (guest?.problem !== undefined) return problem(`it ${guest.problem}`)
+  if (durable === undefined || durable.condition === 'running' || status === 'stopping') return []
   const { condition, keepers, reason, wanted } = durable
-  if (condition === 'short of copies') return problem(`is short of copies: it has ${keepers.length} of ${wanted}`)
-  return problem(`${condition === 'failed' ? 'has' : 'is'} ${condition}${reason === undefined ? '' : `: ${reason}`}`)
+  return problem(condition === 'short of copies' ? `it is short of copies: it has ${keepers.length} of ${wanted}` : reason)
 }

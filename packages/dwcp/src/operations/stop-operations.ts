@@ -7,6 +7,7 @@ import { startMachine, stopMachine } from '../kinds/machines/operations/off-oper
 import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
+import { notNowError } from '../workloads/stopped.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Flag, Text } from './entry/schemas.js'
 
@@ -172,15 +173,14 @@ async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: Operat
     const { durable, reason = 'its disk is full' } = runtime.table.status(workload)
     heldMs = durable?.condition === 'held up' ? heldMs + POLL_MS : 0
     if (heldMs < HELD_UP_MS) continue
-    const message = `${workload} is held up: ${reason}. The order is not confirmed, but may still take effect: give it again afterwards`
-    throw new DwcpError('ERR_WORKLOAD_STATE', message, { details: { workload }, retryable: true })
+    const message = `${workload} is blocked: ${reason}. The order is not confirmed, but may still take effect: give it again afterwards`
+    throw new DwcpError('ERR_WORKLOAD_STATE', message, { details: { workload, status: 'blocked' }, retryable: true })
   }
 }
 
 function requireSettled(workload: WorkloadId, { runtime: { migrator, table } }: OperationContext): void {
-  if (migrator.phase(workload) === undefined && table.status(workload).state !== 'settling') return
-  const options = { details: { workload }, retryable: true }
-  throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, options)
+  const { state, status } = table.status(workload)
+  if (migrator.phase(workload) !== undefined || state === 'settling') throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, status)
 }
 
 /** An older keeper would refuse the checkpoint, which would cost its copy. */

@@ -1,4 +1,5 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
+import type { WorkloadStatusName } from './workload-status.js'
 
 /** Something that an operator must act on. */
 export interface Problem {
@@ -15,6 +16,7 @@ export interface DownWorkload {
   readonly id: WorkloadId
   /** Its last owner. If that is only cut off, the workload may still run there. */
   readonly node: NodeId
+  readonly status: WorkloadStatusName
   readonly isDurable: boolean
 }
 

@@ -2,8 +2,35 @@ import type { Address, EndCause, HostedWorkload, NodeId, WorkloadId } from '@dwc
 import type { MigrationPhase } from '@dwcp/migration'
 import type { DurableStatus } from './durable-types.js'
 
+/** All values of `status`, the most urgent first. docs/reference/states.md says what each means, and what to do. */
+export const WORKLOAD_STATUSES = [
+  'failed',
+  'unreachable',
+  'blocked',
+  'pending',
+  'recovering',
+  'degraded',
+  'unknown',
+  'starting',
+  'stopping',
+  'upgrading',
+  'migrating',
+  'paused',
+  'stopped',
+  'running',
+  'sleeping',
+  'finished',
+  'ended',
+] as const
+
+/** How a workload does, in the one word that all nodes, commands and metrics use for it. A later version may add values. */
+export type WorkloadStatusName = (typeof WORKLOAD_STATUSES)[number]
+
+/** What is being done to a workload. */
+export type Activity = Extract<WorkloadStatusName, 'starting' | 'stopping' | 'upgrading' | 'migrating'>
+
 /**
- * The state of a workload, as far as this node knows:
+ * Where a workload is, as far as this node knows:
  * - `running`: it runs here.
  * - `leaving`: it is here, and a migration is in progress.
  * - `settling`: it was offered to another node that does not say whether it took over, or it was lost with an earlier process and the
@@ -16,9 +43,11 @@ import type { DurableStatus } from './durable-types.js'
  */
 export type WorkloadState = 'running' | 'leaving' | 'settling' | 'moved' | 'ended' | 'waiting'
 
-/** Where one workload is, as far as this node knows. */
+/** How one workload does and where it is, as far as this node knows. */
 export interface WorkloadStatus {
   readonly id: WorkloadId
+  /** How it does, on whichever node it is. The other fields give the details. */
+  readonly status: WorkloadStatusName
   readonly state: WorkloadState
   readonly epoch: number
   readonly owner?: NodeId
@@ -38,3 +67,42 @@ export interface WorkloadStatus {
   /** Present for a durable workload that this node owns. */
   readonly durable?: DurableStatus
 }
+
+/** What decides the status of a workload. The entries of `workloads()` and `fleet.workloads()` are such facts, also those of older nodes. */
+export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'condition' | 'phase' | 'state'>> {
+  /** What its owner has derived. An owner of an older version publishes only the other facts. */
+  readonly status?: WorkloadStatusName | undefined
+  readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'stoppedBy' | 'waitsForKeeper'>
+  readonly migration?: { readonly phase: MigrationPhase }
+  readonly activity?: Activity | undefined
+  /** Whether its owner is suspect or gone. */
+  readonly isOwnerSilent?: boolean
+  /** Present if it is off, and only its disks are left. `problem` says what is wrong with those, or why it is off against all orders. */
+  readonly off?: { readonly problem?: string | undefined }
+}
+
+/** Derives the status of a workload. Nothing else decides what to call one. */
+export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
+  const { activity, cause, condition, durable, isOwnerSilent, migration, off, phase = migration?.phase, state, status } = facts
+  if (off !== undefined) return off.problem === undefined ? 'stopped' : 'failed'
+  if (state === 'ended') return cause === 'finished' || cause === 'stopped' ? cause : 'ended'
+  // What a silent owner has said last may no longer be true.
+  if (isOwnerSilent) return 'unreachable'
+  if (status !== undefined) return status
+  if (phase !== undefined) return phase === 'settling' ? 'blocked' : 'migrating'
+  if (activity !== undefined) return activity
+  if (state === 'moved') return 'unknown'
+  if (durable?.waitsForKeeper) return 'blocked'
+  if (durable?.condition === 'failed' || condition?.problem !== undefined) return 'failed'
+  if (durable?.condition === 'recovering') return 'recovering'
+  if (state === 'settling' || state === 'waiting') return 'blocked'
+  if (durable?.stoppedBy !== undefined || condition?.name === 'off') return 'stopped'
+  if (durable?.condition === 'held up') return 'blocked'
+  if (condition !== undefined) return 'paused'
+  if (durable?.condition === 'short of copies') return 'degraded'
+  return durable?.isAsleep ? 'sleeping' : 'running'
+}
+
+/** Completes a sentence that begins with the name of a workload, as in `is migrating` and `has failed`. */
+export const statusInWords = (status: WorkloadStatusName): string =>
+  `${status === 'failed' || status === 'finished' || status === 'ended' ? 'has' : 'is'} ${status}`

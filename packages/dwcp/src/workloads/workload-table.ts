@@ -1,4 +1,4 @@
-import { messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
+import { disposable, messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -20,7 +20,7 @@ import { reasonFor } from './end-reason.js'
 import { type Answering, answeringOf } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './whereabouts.js'
-import type { WorkloadStatus } from './workload-status.js'
+import { type Activity, deriveStatus, type WorkloadStatus } from './workload-status.js'
 
 /** The durable workloads of this node, which the table answers for. It never stops them, and records no end of theirs. */
 export interface DurableSide {
@@ -58,6 +58,7 @@ interface TableParts {
   readonly address: (node: NodeId) => Address | undefined
   /** The phase of a workload's migration to another node. */
   readonly phase: (workload: WorkloadId) => MigrationPhase | undefined
+  readonly isArriving: (workload: WorkloadId) => boolean
   readonly kind: (workload: WorkloadId) => string | undefined
   readonly declaredStop: (kind: string | undefined) => DriverCapabilities['stop']
   /** Aborted when the node begins to close. */
@@ -84,6 +85,7 @@ export class WorkloadTable {
   readonly #unrecorded = new Map<WorkloadId, string>()
   /** The starts and stops that are under way. */
   readonly #working = new Set<Promise<unknown>>()
+  readonly #marks = new Set<{ readonly id: WorkloadId; readonly activity: Activity }>()
   readonly #closed = new AbortController()
   #durable: DurableSide | undefined
 
@@ -94,6 +96,16 @@ export class WorkloadTable {
 
   answerFor(durable: DurableSide): void {
     this.#durable = durable
+  }
+
+  /** Lets the status of a workload tell what is being done to it, until the result is disposed. The latest of several counts. */
+  mark(id: WorkloadId, activity: Activity): Disposable {
+    const mark = { id, activity }
+    // A start is news only when the workload is added.
+    const tell = (): void => (activity === 'starting' ? undefined : this.#parts.onChange(id))
+    this.#marks.add(mark)
+    tell()
+    return disposable(() => void (this.#marks.delete(mark) && tell()))
   }
 
   /** Starts the new workload that `make` makes. If that fails, its name is free again. */
@@ -184,15 +196,16 @@ export class WorkloadTable {
   async end(id: WorkloadId, reason: string): Promise<void> {
     const entry = this.#local.get(id)
     if (entry === undefined) return this.isDurable(id) ? this.#durable?.end(id, reason) : undefined
+    using _stopping = this.mark(id, 'stopping')
     await this.#free(entry)
     await this.#recordEnd(id, reason)
-    this.#parts.onChange(id)
   }
 
   /** Lets a workload shut down, and then ends it with the reason that `shutDown` returns. If that throws, nothing has changed. */
   async stop(id: WorkloadId, shutDown: () => Promise<string>): Promise<void> {
     const entry = this.#local.get(id)
     if (entry === undefined) return
+    using _stopping = this.mark(id, 'stopping')
     entry.isStopping = true
     try {
       const reason = await shutDown()
@@ -244,6 +257,7 @@ export class WorkloadTable {
     const { closing, ownership } = this.#parts
     closing.throwIfAborted()
     const workload = await make()
+    using _starting = this.mark(workload.id, 'starting')
     let creating: Promise<Grant> | undefined
     try {
       closing.throwIfAborted()
@@ -278,9 +292,11 @@ export class WorkloadTable {
     }
     // The end of a copy that has not begun to run here is not the end of the workload, which its source may take back.
     const { active = false, keepers } = ownership.known(id) ?? {}
+    const isFinal = active && (keepers ? end.kind === 'exited' : end.kind !== 'moved')
+    using _stopping = isFinal ? this.mark(id, 'stopping') : undefined
     await this.#free(entry).catch(report)
-    if (active && (keepers ? end.kind === 'exited' : end.kind !== 'moved')) await this.#recordEndInBackground(id, reasonFor(end))
-    onChange(id)
+    if (isFinal) await this.#recordEndInBackground(id, reasonFor(end))
+    else onChange(id)
   }
 
   #settle(id: WorkloadId): void {
@@ -313,6 +329,19 @@ export class WorkloadTable {
   }
 
   #describe(grant: Grant): WorkloadStatus {
+    const facts = this.#factsOf(grant)
+    return { ...facts, status: deriveStatus({ ...facts, activity: this.#activityOf(facts) }) }
+  }
+
+  #activityOf({ durable, id, state }: Omit<WorkloadStatus, 'status'>): Activity | undefined {
+    const { closing, isArriving } = this.#parts
+    const marked = state === 'moved' ? undefined : [...this.#marks].findLast((one) => one.id === id)?.activity
+    if (this.find(id) === undefined) return isArriving(id) ? 'migrating' : durable && closing.aborted ? 'stopping' : marked
+    // Only a hand-over between clusters makes a loaded durable workload settle without a phase.
+    return durable && state === 'settling' ? 'migrating' : marked === 'starting' ? undefined : marked
+  }
+
+  #factsOf(grant: Grant): Omit<WorkloadStatus, 'status'> {
     const { workload: id, active, ended, epoch, owner } = grant
     const workload = this.find(id)
     const phase = workload && this.#parts.phase(id)

@@ -1,6 +1,6 @@
 import { disposable } from '@dwcp/base'
 import type { Clock, DoorStatus, GuestNetwork, GuestNetworkSite, HostingDriver, Logger, PlacedGuest } from '@dwcp/interface'
-import type { FleetWorkload } from '../../fleet/fleet-types.js'
+import type { PublishedWorkload } from '../../fleet/fleet-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import type { Rights } from '../../fleet/rights.js'
 import type { Network } from '../../links/network.js'
@@ -48,7 +48,7 @@ export function openGuestNetworks(parts: NetworkParts): Omit<GuestNetwork, 'refr
     }
     return false
   }
-  const guestsOf = (wanted: string, workloads: readonly FleetWorkload[], isGone: boolean): readonly PlacedGuest[] =>
+  const guestsOf = (wanted: string, workloads: readonly PublishedWorkload[], isGone: boolean): readonly PlacedGuest[] =>
     workloads.flatMap(({ epoch, id, kind = PROGRAM_KIND, network: ports, node }) =>
       ports && kind === wanted && node !== transport.self && isTrusted(node) ? [{ ...ports, id, node, epoch, isGone }] : [],
     )

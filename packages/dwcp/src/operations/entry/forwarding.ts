@@ -3,6 +3,7 @@ import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
+import { deriveStatus, statusInWords, type WorkloadStatus } from '../../workloads/workload-status.js'
 import { DryRunSchema, isDryRun } from './dry-run.js'
 import { type Operation, type OperationContext, operationError } from './operation.js'
 
@@ -61,22 +62,27 @@ function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: 
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
 async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
   const { disks, names, view } = context.fleet
-  const unknown = (message: string): DwcpError => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload } })
+  const unknown = (message: string, known?: Pick<WorkloadStatus, 'status'>): DwcpError =>
+    new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, ...(known && { status: known.status }) } })
   const namesakes = await findNamesakes(workload, context)
   if (namesakes.length > 1)
     throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
   const off = disks.off().find(({ id }) => id === workload)
-  if (off !== undefined) throw unknown(`no node of the fleet runs ${workload}: it is off, on ${off.node}. Start it first`)
+  if (off !== undefined)
+    throw unknown(`no node of the fleet runs ${workload}: it ${statusInWords(off.status)}, on ${off.node}. Start it first`, off)
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
+  const [known] = context.fleet.statuses.known(workload)
   const fate = context.runtime.ownership.known(workload)?.ended
-  if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`)
-  if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`)
+  if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`, known)
+  if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`, known)
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
-  const why = isOlder ? 'whose older version takes no orders from other nodes' : 'which is gone'
-  const message = `no node of the fleet says that it runs ${workload}: it was on ${last}, ${why}`
-  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last } })
+  const status = deriveStatus({ state: 'moved', isOwnerSilent: !isOlder })
+  const message = isOlder
+    ? `no node of the fleet says that it runs ${workload}: it was on ${last}, whose older version takes no orders from other nodes`
+    : `${workload} ${statusInWords(status)}: it was on ${last}, which is gone`
+  throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status } })
 }
 
 /** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */

@@ -22,6 +22,7 @@ export const NoResult: v.GenericSchema<null> = v.null()
 export const Described = (type: string): v.GenericSchema<unknown, object> => v.pipe(v.object({}), v.description(type))
 const STATUS = {
   id: Text,
+  status: v.optional(Text),
   state: Text,
   epoch: Count,
   owner: v.optional(Text),

@@ -8,6 +8,8 @@ import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../../scheduling/run-options.js'
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
+import { notNowError } from '../../../workloads/stopped.js'
+import { deriveStatus } from '../../../workloads/workload-status.js'
 import type { MachineSpec } from '../../run-spec.js'
 
 type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
@@ -122,7 +124,10 @@ export async function stopMachine(order: MachineStop, context: OperationContext)
   const { workload } = order
   const { local } = context.fleet.disks
   if (local.stopping.has(workload))
-    throw new DwcpError('ERR_CORE_DISKS', `${workload} is being stopped already: wait for that, or end it`, { retryable: true })
+    throw new DwcpError('ERR_CORE_DISKS', `${workload} is stopping already: wait for that, or end it`, {
+      details: { workload, status: 'stopping' },
+      retryable: true,
+    })
   const stopping = stop(order, context)
   local.stopping.set(workload, stopping)
   const outcome = await stopping.finally(() => local.stopping.delete(workload))
@@ -143,8 +148,9 @@ async function stop({ isDeclared, timeoutMs, workload }: MachineStop, context: O
   // A durable machine that is recovering would come on again.
   if (running === undefined) runtime.table.findLoaded(workload)
   const requireAtRest = (): void => {
-    if (runtime.migrator.phase(workload) === undefined && !local.moving.has(workload)) return
-    throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', `${workload} is moving: try again when that is over`, { details, retryable: true })
+    const phase = runtime.migrator.phase(workload)
+    if (phase === undefined && !local.moving.has(workload)) return
+    throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, deriveStatus({ activity: 'migrating', ...withoutUndefined({ phase }) }))
   }
   requireAtRest()
   // This comes first, so that the control loop knows of it when it sees the end.

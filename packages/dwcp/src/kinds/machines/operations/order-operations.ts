@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import type { FleetRequest } from '../../../fleet/fleet-messages.js'
 import { DEPLOY, type Operation, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Amount, Base64, Count, NoResult, Text } from '../../../operations/entry/schemas.js'
+import { notNowError } from '../../../workloads/stopped.js'
 
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
@@ -101,8 +102,6 @@ function orderOf(name: string, workload: WorkloadId, { node, runtime: { table } 
 
 /** A workload that moves, or may have moved, must not be changed: another node may run it already. */
 function requireAtRest(workload: WorkloadId, { runtime: { table } }: OperationContext): void {
-  const { state } = table.status(workload)
-  if (state === 'running') return
-  const message = `${workload} is ${state}: try again when its move is over`
-  throw new DwcpError('ERR_MIGRATION_IN_PROGRESS', message, { details: { workload }, retryable: true })
+  const { state, status } = table.status(workload)
+  if (state !== 'running') throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, status)
 }

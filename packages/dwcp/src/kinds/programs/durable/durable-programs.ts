@@ -178,6 +178,7 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
       const program = programDigest(module)
       if (isDeclared && workload.program === program) return {}
       requireNotStopped(workload)
+      using _upgrading = table.mark(id, 'upgrading')
       const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
       const report = await this.formerStates.upgrade(this.require(id), module, rules.declaredOf(id)?.healthMethod)
       table.changed(id)
@@ -197,6 +198,7 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
       requireNotStopped(this.get(id))
       const state = this.formerState(id)
       await rules.haltUpgrades(id, `${id} was reverted to its state from before this program`)
+      using _upgrading = table.mark(id, 'upgrading')
       await this.formerStates.revert(this.require(id), state)
       logger.warn(
         { workload: id, to: new Date(state.savedMs).toISOString() },

@@ -9,7 +9,7 @@ import type { DeclaredEnv, Rulebook } from '../../../rulebook.js'
 import type { ReportedProblem } from '../../../workloads/health-types.js'
 import { type OwnedProgram, outlineOf } from '../../../workloads/owned-programs.js'
 import { programOfShard } from '../../../workloads/shard-count.js'
-import { requireNotStopped } from '../../../workloads/stopped.js'
+import { notNowError, requireNotStopped } from '../../../workloads/stopped.js'
 import type { WorkloadTable } from '../../../workloads/workload-table.js'
 import { envOfModule, hasNoEnv } from './module-settings.js'
 import { keyIdsIn, SECRETS_PREFIX, storedSecrets } from './secret-shelf.js'
@@ -120,7 +120,7 @@ export class ClassEnv {
     const marks = envOfModule(outlineOf(found))
     if (found !== undefined && marks === undefined) throw hasNoEnv(workload)
     if (attended === undefined || marks === undefined)
-      throw new DwcpError('ERR_WORKLOAD_MOVED', `${workload} is moving or recovering; try again`, { retryable: true })
+      throw notNowError('ERR_WORKLOAD_MOVED', workload, table.has(workload) ? table.status(workload).status : 'migrating')
     const late = (): DwcpError =>
       new DwcpError('ERR_CORE_NO_ANSWER', `${workload} does not answer, as when it has failed; it may still take the change later`)
     using ending = new LinkedAbort(cancel).abortAfter(clock, TIMEOUT_MS, late)

@@ -1,0 +1,89 @@
+import type { Grant, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import type { Migrator } from '@dwcp/migration'
+import { deriveStatus, type StatusFacts, type WorkloadStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
+import type { WorkloadTable } from '../workloads/workload-table.js'
+import type { OffWorkload } from './disk-records.js'
+import type { FleetWorkload, PublishedWorkload } from './fleet-types.js'
+import type { FleetView } from './fleet-view.js'
+
+interface StatusParts {
+  readonly self: NodeId
+  readonly hasGroup: boolean
+  readonly isConnected: (node: NodeId) => boolean
+  readonly off: () => readonly OffWorkload[]
+  readonly migrator: Pick<Migrator, 'arrival'>
+  readonly ownership: OwnershipLedger
+  readonly table: WorkloadTable
+  readonly view: FleetView
+}
+
+/**
+ * Gives a workload the same status in the lists of this node and of its fleet. It gathers the facts about those that are elsewhere: a
+ * group knows the owner first, and gossip, which may be late, tells how the workload does there.
+ */
+export class FleetStatuses {
+  readonly #parts: StatusParts
+
+  constructor(parts: StatusParts) {
+    this.#parts = parts
+  }
+
+  /** The workloads whose owner this node knows, or only one of them. */
+  known(only?: WorkloadId): readonly WorkloadStatus[] {
+    const { ownership, table } = this.#parts
+    const all = only === undefined ? table.statuses() : ownership.known(only) ? [table.status(only)] : []
+    // A machine that is off has no owner, so ownership knows only the end of its last run.
+    const off = new Map(all.some(({ state }) => state === 'ended') ? this.#parts.off().map(({ id, status }) => [id, status]) : [])
+    return all.map((one) => {
+      const grant = one.status === 'unknown' ? ownership.known(one.id) : undefined
+      if (grant !== undefined) return { ...one, status: deriveStatus(this.#factsElsewhere(grant)) }
+      return { ...one, status: (one.state === 'ended' && off.get(one.id)) || one.status }
+    })
+  }
+
+  /** The workloads of all nodes that are not gone. */
+  published(): readonly FleetWorkload[] {
+    return this.#parts.view.workloads().map((one) => ({ ...one, status: this.#statusOf(one) }))
+  }
+
+  /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */
+  off(): readonly OffWorkload[] {
+    const all = this.#parts.off()
+    const opened = all.length === 0 ? [] : this.#parts.view.workloads().filter(({ migration }) => migration !== undefined)
+    return all.map((one) => {
+      const moving = opened.find(({ id, node }) => id === one.id && node === one.node)
+      return moving === undefined ? one : { ...one, status: this.#statusOf(moving) }
+    })
+  }
+
+  #statusOf(published: PublishedWorkload): WorkloadStatusName {
+    const { hasGroup, migrator, ownership, self, view } = this.#parts
+    const { epoch, id, node } = published
+    if (node === self) return deriveStatus(published)
+    // Outside a group, two nodes may each have a workload of one name.
+    const isAgreed = hasGroup && (ownership.known(id)?.epoch ?? -1) >= epoch && view.metadata(node)?.isInGroup
+    const [agreed] = isAgreed ? this.known(id) : []
+    if (agreed !== undefined) return agreed.status
+    return deriveStatus(migrator.arrival(id) ? { activity: 'migrating' } : this.#factsIn(published))
+  }
+
+  #factsElsewhere({ epoch, keepers, owner, workload }: Grant): StatusFacts {
+    const { hasGroup, isConnected, view } = this.#parts
+    const all = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)
+    const current = all.find((one) => one.epoch > epoch || (one.epoch === epoch && one.node === owner))
+    if (current !== undefined) return this.#factsIn(current)
+    // Without a group, nobody tells this node when the workload ends or moves on.
+    if (!hasGroup) return { state: 'moved' }
+    // A member of a version without gossip is known only by its link.
+    if (view.metadata(owner) === undefined ? !isConnected(owner) : !view.isAlive(owner)) return { isOwnerSilent: true }
+    const status = view.unloadedOn(owner, workload)
+    const [former] = all
+    if (status !== undefined || former === undefined) return { state: 'moved', status }
+    if (former.node !== owner && view.isAlive(former.node)) return { activity: 'migrating' }
+    return keepers === undefined ? { state: 'moved' } : { durable: { condition: 'recovering' } }
+  }
+
+  #factsIn(published: PublishedWorkload): StatusFacts {
+    return { ...published, isOwnerSilent: !this.#parts.view.isAlive(published.node) }
+  }
+}

@@ -160,7 +160,7 @@ test('a workload that waits for copies is held up, and neither a stop nor a rest
   for (const name of ['cart-0', 'cart-1'])
     await eventually(async () => expect((await control.explain(name)).why).toMatch(/held up: it answers nothing/))
   await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is held up')
-  await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is held up')
+  await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is blocked')
 })
 
 test('a rollback passes over each revision whose program has halted, and names a change of what runs', LONG, async () => {

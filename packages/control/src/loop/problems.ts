@@ -1,6 +1,6 @@
 import { messageOf, sleepUntilAborted } from '@dwcp/base'
 import type { ReportedProblem } from '@dwcp/core'
-import { Status } from '../operations/read-status.js'
+import { Status, troubleInWords } from '../operations/read-status.js'
 import type { WorkloadState } from '../plan/plan-types.js'
 import { splitShards } from '../store/awaited-shards.js'
 import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
@@ -149,9 +149,10 @@ export class Problems {
     const status = new Status(this.#parts, leader.history)
     const { declared } = this.#parts.contents
     const reports = Array.from(status.plan.workloads.keys(), (workload) => ({ workload, ...status.ofWorkload(workload) }))
-    return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap(({ state, why, workload }) => {
+    return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap((report) => {
+      const { state, why, workload } = report
       const graceMs = GRACE_MS[state]
-      const message = `${workload} ${state === 'failed' || state === 'halted' ? 'has' : 'is'} ${state}: ${why}`
+      const message = `${workload} ${troubleInWords(report)}: ${why}`
       // One that fails again and again goes back and forth between the states, so they share a key.
       return graceMs === undefined ? [] : [{ kind: 'spec', workload, message, isShared: true, key: workload, graceMs }]
     })

@@ -19,7 +19,7 @@ const Maybe = v.optional(v.string())
 const Flag = v.optional(v.boolean())
 const upTo = (min: number, max: number): v.GenericSchema<number> => v.pipe(v.number(), v.integer(), v.minValue(min), v.maxValue(max))
 const Named = { kind: v.string(), name: v.string() }
-const State = { state: v.string(), why: v.string(), node: Maybe }
+const State = { status: Maybe, state: v.string(), why: v.string(), node: Maybe }
 const Differences = v.array(v.object({ key: v.string(), from: Maybe, to: Maybe }))
 const Applied = {
   changes: v.array(v.object({ ...Named, change: v.string(), digest: Maybe, note: Maybe, differences: v.optional(Differences) })),
@@ -117,6 +117,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
             ...State,
             workloads: v.optional(v.number()),
             running: v.optional(v.number()),
+            inStatus: v.optional(v.number()),
             inState: v.optional(v.number()),
             losses: Maybe,
             programs: v.optional(v.array(v.string())),

@@ -7,7 +7,7 @@ import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
 import { Status } from './read-status.js'
 
 const Maybe = v.optional(v.string())
-const Workload = v.object({ name: v.string(), spec: v.string(), state: v.string(), why: v.string(), node: Maybe })
+const Workload = v.object({ name: v.string(), spec: v.string(), status: Maybe, state: v.string(), why: v.string(), node: Maybe })
 const Backup = v.object({
   kind: v.picklist(['backup', 'drill']),
   schedule: Maybe,
@@ -33,10 +33,10 @@ export function overviewOperation(parts: Parts, election: Election, problems: Pr
     }),
     async handle(_args, { signal }) {
       await parts.store.reach(0, signal)
-      const status = new Status(parts, election.leader?.history)
+      const now = new Status(parts, election.leader?.history)
       const workloads = Array.from(parts.contents.declared.values(), ({ name, spec }) => {
-        const { state, why, node } = status.ofWorkload(name)
-        return { name, spec: spec.name, state, why, node }
+        const { status, state, why, node } = now.ofWorkload(name)
+        return { name, spec: spec.name, status, state, why, node }
       })
       return { workloads, backups: backupsOf(parts), store: problems.storeUse }
     },

@@ -1,4 +1,4 @@
-import type { OperationCall } from '@dwcp/core'
+import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core'
 import * as v from 'valibot'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
@@ -18,7 +18,11 @@ export interface SpecStatus {
   readonly kind: string
   readonly name: string
   readonly spec: Spec<string>
-  /** A node is `alive`, `suspect`, `gone`, `draining`, `drained` or `unknown`. */
+  /** How its workloads do: the most urgent of their statuses. Absent for other kinds, and from a member of an older version. */
+  readonly status?: WorkloadStatusName | undefined
+  /** How many of them have that status. */
+  readonly inStatus?: number | undefined
+  /** How far the spec is fulfilled. A node is `alive`, `suspect`, `gone`, `draining`, `drained` or `unknown`. */
   readonly state: string
   readonly why: string
   /** The node of its one workload. */
@@ -35,7 +39,7 @@ export interface SpecStatus {
 }
 
 /** Why a workload is where it is, why not elsewhere, and what it waits for. */
-export interface Explanation extends Pick<SpecStatus, 'name' | 'state' | 'why' | 'node'> {
+export interface Explanation extends Pick<SpecStatus, 'name' | 'status' | 'state' | 'why' | 'node'> {
   /** What its health check has found, or how the calls of its release compare with those before. */
   readonly health?: string | undefined
   /** What each member of the group could do for it. */
@@ -44,7 +48,16 @@ export interface Explanation extends Pick<SpecStatus, 'name' | 'state' | 'why' |
   readonly records: readonly AuditRecord[]
 }
 
-type ShownReport = Omit<WorkloadReport, 'state'> & { readonly state: WorkloadState | 'stopped' }
+type ShownReport = Omit<WorkloadReport, 'state'> & { readonly status: WorkloadStatusName; readonly state: WorkloadState | 'stopped' }
+
+/** What only the loop knows of a declared workload that no node has. In its other states, such a workload is `pending`. */
+const STATUS_WITHOUT_OWNER: Readonly<Partial<Record<ShownReport['state'], WorkloadStatusName>>> = {
+  failed: 'failed',
+  stopped: 'stopped',
+  finished: 'finished',
+  ending: 'ended',
+  'handed over': 'ended',
+}
 
 /** From the worst to the best. */
 const STATES: readonly ShownReport['state'][] = [
@@ -69,6 +82,12 @@ const PoolState = v.object({ state: v.string(), why: v.string() })
 export const recordsFor = (tenant: string | undefined, records: readonly AuditRecord[]): readonly AuditRecord[] =>
   tenant === undefined ? records : records.map((record, index) => ({ ...record, serial: index + 1, previous: '' }))
 
+/** Completes a sentence about a spec that is not fulfilled. A halt concerns its rollout, and not what its workloads do. */
+export function troubleInWords({ state, status }: Pick<SpecStatus, 'state' | 'status'>): string {
+  if (status === undefined || state === 'halted') return `has ${state}`
+  return status === 'running' || status === 'sleeping' ? 'is not as declared' : statusInWords(status)
+}
+
 /** Says how the specs do at one moment. */
 export class Status {
   readonly plan: Plan
@@ -92,6 +111,7 @@ export class Status {
     const rankOf = (one: ShownReport): number => STATES.indexOf(one.state) - (one.state === 'stopped' && one.node === undefined ? 0.5 : 0)
     const worst = reports.reduce((one, other) => (rankOf(other) < rankOf(one) ? other : one))
     const inState = reports.filter(({ state }) => state === worst.state).length
+    const status = WORKLOAD_STATUSES.find((each) => reports.some((one) => one.status === each))
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
@@ -100,6 +120,8 @@ export class Status {
       kind,
       name,
       spec,
+      status,
+      inStatus: reports.filter((one) => one.status === status).length,
       state: worst.state,
       why,
       node,
@@ -123,21 +145,29 @@ export class Status {
     if (declared !== undefined) {
       const own = this.ofWorkload(name)
       // The name of the first shard is also that of the program, which is not well while another shard does not run.
-      const { state, why } = spec !== undefined && own.state === 'running' ? this.of(spec) : own
-      const whole = (state === 'waiting' || state === 'failed') && { state, why }
+      const { status, state, why } = spec !== undefined && own.state === 'running' ? this.of(spec) : own
+      const whole = (state === 'waiting' || state === 'failed') && { status, state, why }
       return { name, ...own, ...whole, ...this.#healthOf([name]), nodes: this.plan.nodesFor(name), records }
     }
     if (spec !== undefined) {
-      const { state, why } = this.of(spec)
+      const { status, state, why } = this.of(spec)
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
-      return { name, state, why, ...this.#healthOf(namesOf(spec)), nodes: this.plan.nodesFor(unwell ?? ''), records }
+      return { name, status, state, why, ...this.#healthOf(namesOf(spec)), nodes: this.plan.nodesFor(unwell ?? ''), records }
     }
     const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD, splitShards(contents.handOvers, node).has(name))
-    if (handOver !== undefined) return { name, ...handOver, nodes: {}, records }
+    if (handOver !== undefined) return { name, status: this.#statusOf(name, handOver.state), ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
-    return { name, state: 'not declared', why: 'no spec names it, so the loop leaves it alone', node: owner, nodes: {}, records }
+    return {
+      name,
+      status: node.workloads(name)[0]?.status,
+      state: 'not declared',
+      why: 'no spec names it, so the loop leaves it alone',
+      node: owner,
+      nodes: {},
+      records,
+    }
   }
 
   /** The workloads of a spec share one release. Of their checks, one that does not run as declared says most. */
@@ -169,7 +199,13 @@ export class Status {
 
   ofWorkload(name: string): ShownReport {
     const { isStopped, ...report } = this.#reportOf(name)
-    return isStopped ? { ...report, state: 'stopped' } : report
+    const state = isStopped ? 'stopped' : report.state
+    return { ...report, status: this.#statusOf(name, state), state }
+  }
+
+  #statusOf(name: string, state: ShownReport['state']): WorkloadStatusName {
+    const { status = 'ended' } = this.#parts.node.workloads(name)[0] ?? {}
+    return status === 'ended' ? (STATUS_WITHOUT_OWNER[state] ?? 'pending') : status
   }
 
   #reportOf(name: string): WorkloadReport {

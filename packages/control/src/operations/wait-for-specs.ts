@@ -5,7 +5,7 @@ import type { Parts } from '../loop/parts.js'
 import type { StoredSpec } from '../plan/plan-types.js'
 import { digestOfSpec } from '../store/contents.js'
 import { isOwnSpec } from '../tenants/rules.js'
-import type { Status } from './read-status.js'
+import { type Status, troubleInWords } from './read-status.js'
 import { unknownSpec } from './write-specs.js'
 
 /** A spec to wait for. With only its kind and name, any spec of that name will do, and so will its deletion. */
@@ -66,12 +66,12 @@ export async function waitForSpecs(
     const costMs = store.clock.monotonicMs() - startMs
     for (const { spec: _, ...one } of all) {
       const key = `${one.kind} ${one.name}`
-      const text = `${one.state} ${one.why} ${one.losses}`
+      const text = `${one.status} ${one.state} ${one.why} ${one.losses}`
       if (told.get(key) !== text) await send(one)
       told.set(key, text)
     }
     const stuck = all.find(({ state }) => STUCK.includes(state))
-    if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} has ${stuck.state}: ${stuck.why}`)
+    if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} ${troubleInWords(stuck)}: ${stuck.why}`)
     if (all.every(({ state }) => SETTLED.includes(state))) return
     await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
     store.closing.throwIfAborted()

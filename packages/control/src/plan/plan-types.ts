@@ -92,7 +92,7 @@ export interface Observed {
   readonly nodes: readonly ObservedNode[]
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
   /** The machines that are off, each with the node that has its newest disks. */
-  readonly off?: readonly OffWorkload[]
+  readonly off?: readonly Omit<OffWorkload, 'status'>[]
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
@@ -154,7 +154,7 @@ export interface History {
   readonly since: ReadonlyMap<string, number>
 }
 
-/** How a declared workload does. With `running` it is as declared, and has all its copies. */
+/** How far a workload is what its spec declares. With `running` it is as declared, and has all its copies. */
 export type WorkloadState =
   | 'running'
   | 'waiting'

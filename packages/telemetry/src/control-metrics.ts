@@ -16,7 +16,7 @@ export const CONTROL_METRICS: readonly Metric[] = [
         query: 'max by (job, state) (dwcp_declared_workloads{state!~"running|finished|stopped|handed over"}) > 0',
         for: '10m',
         severity: 'warning',
-        summary: '{{ $value }} declared workloads are in the state {{ $labels.state }}.',
+        summary: '{{ $value }} workloads are not as declared, and "dwcp specs" says why.',
         section: 'A workload is not well',
       },
     ],

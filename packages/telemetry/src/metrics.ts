@@ -1,4 +1,4 @@
-import { type FlaggedComponent, usesV3 } from '@dwcp/core'
+import { type FlaggedComponent, usesV3, WORKLOAD_STATUSES } from '@dwcp/core'
 import { CONTROL_METRICS } from './control-metrics.js'
 import type { Metric, Series } from './metric.js'
 import { countOf, graph, NODE, p99, rate, seriesOf } from './metric-parts.js'
@@ -115,6 +115,34 @@ export const METRICS: readonly Metric[] = [
     panel: graph('Workloads', 'dwcp_workloads{$nodes}', 'instance'),
   },
   {
+    name: 'dwcp_fleet_workloads',
+    type: 'gauge',
+    help: 'The workloads of the fleet by their status, as this node sees them. Those that have ended or are pending are left out.',
+    labels: ['status'],
+    read({ node, fleet }) {
+      // The fleet does not list a workload that its owner has not loaded, and may list one twice while it changes hands.
+      const owned = node.workloads().filter(({ state, status }) => state !== 'ended' && status !== 'unknown')
+      const all = [...node.fleet.off(), ...fleet.down, ...owned, ...node.fleet.workloads()]
+      const counted = WORKLOAD_STATUSES.filter((status) => status !== 'ended' && status !== 'pending')
+      const statuses = [...new Map(all.map(({ id, status }) => [id, status])).values()]
+      return countOf(
+        counted,
+        statuses.filter((status) => status !== 'ended'),
+      )
+    },
+    panel: graph('Workloads by status', 'max by (status) (dwcp_fleet_workloads{$nodes})', 'status'),
+    alerts: [
+      {
+        name: 'DwcpWorkloadStandsStill',
+        query: 'max by (job, status) (dwcp_fleet_workloads{status=~"failed|blocked|recovering"}) > 0',
+        for: '2m',
+        severity: 'critical',
+        summary: '{{ $value }} workloads give no answers: {{ $labels.status }}.',
+        section: 'A workload is not well',
+      },
+    ],
+  },
+  {
     name: 'dwcp_durable_workloads',
     type: 'gauge',
     help: 'The durable workloads that this node owns.',
@@ -133,14 +161,6 @@ export const METRICS: readonly Metric[] = [
         severity: 'warning',
         summary: `{{ $value }} workloads on ${NODE} have fewer copies than they should.`,
         section: 'A copy is missing',
-      },
-      {
-        name: 'DwcpWorkloadStandsStill',
-        query: 'dwcp_durable_workloads{condition=~"failed|held up|recovering"} > 0',
-        for: '2m',
-        severity: 'critical',
-        summary: `{{ $value }} workloads on ${NODE} give no answers: {{ $labels.condition }}.`,
-        section: 'A workload is not well',
       },
     ],
   },

@@ -1,5 +1,6 @@
 import type { VNode } from 'preact'
 import { byUrgency, toneOf } from '../src/dashboard/spec-tones.js'
+import { shownState } from '../src/specs/shown-state.js'
 import { formatCount } from '../src/units.js'
 import { usePaged } from './paging.js'
 import { Bar, Panel, State } from './panel.js'
@@ -17,9 +18,9 @@ export function Specs({ view: { declared, rows } }: { readonly view: View }): VN
   for (const { spec, node } of rows) if (node !== undefined) places.set(spec, (places.get(spec) ?? new Set<string>()).add(node))
   const nodesOf = ({ kind, name, node }: ListedSpec): readonly string[] =>
     kind === 'workload' && places.has(name) ? [...(places.get(name) ?? [])] : node === undefined ? [] : [node]
-  const sorted = specs.toSorted(
-    (one, other) => byUrgency(one, other) || Number(other.kind === 'workload') - Number(one.kind === 'workload'),
-  )
+  const sorted = specs
+    .map((one) => ({ ...one, state: shownState(one) }))
+    .toSorted((one, other) => byUrgency(one, other) || Number(other.kind === 'workload') - Number(one.kind === 'workload'))
   const { shown, search, pager } = usePaged('specs', sorted, (one) => [one.name, one.kind, one.state, ...nodesOf(one)].join(' '))
   const whyNone = specs.length > 0 ? 'No spec matches the filter.' : 'Nothing is declared. Try: dwcp apply'
   return (

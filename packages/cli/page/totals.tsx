@@ -11,7 +11,6 @@ import type { View } from './view.js'
 export function Totals({ view }: { readonly view: View }): VNode {
   const { nodes, group } = view.fleet
   const alive = nodes.filter(({ state }) => state === 'alive').length
-  const moving = view.rows.filter(({ hosted, state }) => hosted?.migration !== undefined && state !== 'moving').length
   const counts = new Map<string, number>()
   for (const { state } of view.rows) counts.set(state, (counts.get(state) ?? 0) + 1)
   return (
@@ -23,7 +22,6 @@ export function Totals({ view }: { readonly view: View }): VNode {
             const tone = toneOf(state) === 'alive' ? '' : toneOf(state)
             return state !== 'running' && <span key={state} class={`badge ${tone}`}>{`${formatCount(count)} ${state}`}</span>
           })}
-          {moving > 0 && <span class="badge migration">{moving} migrating</span>}
         </span>
       </Fact>
       <Share name="Nodes alive" part={alive} tone={alive < nodes.length ? 'suspect' : 'alive'} whole={nodes.length} format={formatCount} />

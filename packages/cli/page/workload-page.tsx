@@ -2,6 +2,7 @@ import type { FleetWorkload } from '@dwcp/core'
 import type { ComponentChildren, VNode } from 'preact'
 import { useState } from 'preact/hooks'
 import { toneOf } from '../src/dashboard/spec-tones.js'
+import { shownState } from '../src/specs/shown-state.js'
 import { formatBytes } from '../src/units.js'
 import { api } from './connection.js'
 import { Decisions } from './decisions.js'
@@ -111,14 +112,14 @@ export function SpecPage({ view, name }: PageProps): VNode {
   const [order, setOrder] = useState<Order | undefined>(undefined)
   return (
     <>
-      <Title name={name} state={listed?.state}>
+      <Title name={name} state={listed && shownState(listed)}>
         {listed && <Buttons view={view} orders={specOrders(listed, view.rows, history.value?.revisions)} onOrder={setOrder} />}
       </Title>
       {listed === undefined ? (
         <Unknown view={view} what={`No spec is named ${name}.`} />
       ) : (
         <>
-          <Why state={listed.state} texts={[listed.why, explained.value?.health, listed.losses]} />
+          <Why state={shownState(listed)} texts={[listed.why, explained.value?.health, listed.losses]} />
           <div class="columns">
             <div class="stack">
               <Workloads view={view} rows={view.rows.filter(({ spec }) => spec === name)} />

@@ -52,14 +52,14 @@ test('status, lists, checks and log follow a group that loses its members', { ti
 
   await c.close()
   const problems =
-    '! member c does not answer\n! ledger is down: it was on c, which is gone\n! orders on a is short of copies: it has 2 of 3\n'
+    '! member c does not answer\n! ledger is unreachable: it was on c, which is gone\n! orders on a is degraded: it is short of copies: it has 2 of 3\n'
   const fleet = await vi.waitFor(async () => {
     const said = await on('b', 'fleet', '--check')
     expect(said.stdout).toContain(`\n\n${problems}`)
     return said
   }, WAIT)
   expect(fleet).toMatchObject({ status: 1, stderr: 'dwcp: ERR_CLI_UNHEALTHY: member c does not answer (and 2 more)\n' })
-  expect(fleet.stdout).toMatch(/^ledger +c .* down\norders +a .* short of copies; copies 2\/3 on a, b$/m)
+  expect(fleet.stdout).toMatch(/^ledger +c .* unreachable\norders +a .* degraded; copies 2\/3 on a, b$/m)
   await vi.waitFor(async () => expect((await on('a', 'ps')).stdout).toContain(problems.replaceAll('!', '  !')), WAIT)
   expect([(await on('a', 'ps')).status, (await on('a', 'ps', '--check')).status]).toEqual([0, 1])
   await vi.waitFor(
@@ -82,7 +82,7 @@ test('status, lists, checks and log follow a group that loses its members', { ti
   await a.close()
   await logging
   expect(logged).toMatch(/Z info {3}node c is in the fleet\n[^]*Z warn {3}node c is gone; it ran ledger\n/)
-  expect(logged).toMatch(/Z warn {3}orders runs here \(epoch \d+\), copies 2\/3 on a, b\n/)
+  expect(logged).toMatch(/Z warn {3}orders is degraded here \(epoch \d+\), copies 2\/3 on a, b\n/)
 })
 
 test('the node of an application that cannot be asked is not taken for none', async () => {

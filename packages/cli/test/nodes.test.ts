@@ -93,7 +93,7 @@ test('a workload is moved, asked and ended from another shell', async () => {
     ['b', [expect.objectContaining({ id: 'hash-chain', state: 'running' })]],
   ])
   const ps = (await run('ps')).stdout
-  expect(ps).toMatch(/hash-chain {2}moved +2 {2}to b/)
+  expect(ps).toMatch(/hash-chain {2}(running|unknown) +2 {2}on b/)
   expect(ps).toMatch(/b {2}127\.0\.0\.1:\d+/)
 
   // The way back uses the name of a peer, and the output for a person.

@@ -44,5 +44,5 @@ test('two clusters exchange their cards, list each other, and auto goes to the p
   await lab.prints('cart has ended: it was handed over to the cluster 75')
   expect((await lab.dwcp('migrate', 'cart', '--to', 'auto')).stderr).toContain('any more: it was handed over to the cluster 75')
   expect((await paris.dwcp('request', 'cart', '--hex', '03', '--identity', join(home, '75-id'))).status).toBe(0)
-  expect(lab.printed() + paris.printed()).not.toContain('recovered')
+  expect(lab.printed() + paris.printed()).not.toContain('recovering')
 })

@@ -78,7 +78,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   'a workload that can be placed nowhere': {
     kinds: ['spec'],
-    message: 'cart is waiting: no node can take it',
+    message: 'cart is pending: no node can take it',
     async fail({ control }) {
       await control.apply([LARGE])
       return () => control.apply([{ ...LARGE, demand: undefined }], { wait: true })

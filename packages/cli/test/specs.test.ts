@@ -29,7 +29,7 @@ test('specs are applied, listed, explained and deleted, and the audit log has it
   await prints('apply FILE --wait', 'cart runs on a')
   await prints('control pause', 'the loop is paused')
   await prints('end cart', 'cart has ended')
-  await prints('get cart', /cart +starting .*the loop is paused/)
+  await prints('get cart', /cart +pending .*the loop is paused/)
   await prints('control resume', 'the loop runs')
   await prints('apply FILE --wait --json', '"state":"running"')
   await prints('explain cart', /a: it has the workload[^]*local@a +end cart[^]*loop +start cart on a +it has ended/)

@@ -3,6 +3,7 @@ import type { FleetMigrationReport } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
 import type { FleetView } from '../control/fleet-view.js'
+import { withStatuses } from '../control/older-statuses.js'
 import { cliError } from '../errors.js'
 import { reachNode } from '../state-directory.js'
 import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
@@ -11,7 +12,7 @@ const POLL_MS = 1000
 const RECONNECT_MS = 500
 const ANSWER_TIMEOUT_MS = 10_000
 
-const asFleet = (answer: unknown): FleetView => answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links')
+const asFleet = (answer: unknown): FleetView => withStatuses(answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links'))
 
 async function askForFleet(caller: ControlCaller, signal: AbortSignal): Promise<FleetView> {
   using limit = new LinkedAbort(signal).abortAfter(systemClock, ANSWER_TIMEOUT_MS, () =>

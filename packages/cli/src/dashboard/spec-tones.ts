@@ -2,11 +2,25 @@
 export type Tone = 'gone' | 'suspect' | 'alive'
 
 const BY_URGENCY: readonly Tone[] = ['gone', 'suspect', 'alive']
-const BROKEN = ['failed', 'halted', 'gone', 'unlinked', 'down', 'crashed']
-const WELL = ['running', 'finished', 'stopped', 'handed over', 'declared', 'written', 'passed', 'linked', 'alive', 'drained']
+const BROKEN = ['failed', 'gone', 'unlinked', 'unreachable']
+const WELL = [
+  'running',
+  'sleeping',
+  'finished',
+  'stopped',
+  'ended',
+  'handed over',
+  'declared',
+  'written',
+  'passed',
+  'linked',
+  'alive',
+  'drained',
+]
 
 /** The colour of the state of a spec or a workload. What waits or is under way is amber, and so is a state of a later version. */
-export const toneOf = (state: string): Tone => (BROKEN.includes(state) ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect')
+export const toneOf = (state: string): Tone =>
+  BROKEN.includes(state) || state.endsWith('halted') ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect'
 
 /** Puts first what needs attention. */
 export const byUrgency = (one: { readonly state: string }, other: { readonly state: string }): number =>

@@ -1,5 +1,6 @@
 import type { FleetWorkload } from '@dwcp/core'
 import type { FleetView } from '../control/fleet-view.js'
+import { shownState } from '../specs/shown-state.js'
 import { byUrgency } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */
@@ -7,6 +8,8 @@ export interface DeclaredState {
   readonly name: string
   /** The name of the spec that declares it. */
   readonly spec: string
+  /** Absent if the member has an older version. */
+  readonly status?: string | undefined
   readonly state: string
   readonly why: string
   readonly node?: string | undefined
@@ -15,6 +18,8 @@ export interface DeclaredState {
 /** A workload as the page lists it, whether it runs, is down, is off or is only declared. */
 export interface WorkloadRow {
   readonly name: string
+  readonly status: string
+  /** The text of its badge, which also tells of a rollout that has halted. */
   readonly state: string
   readonly why?: string | undefined
   readonly node?: string | undefined
@@ -29,33 +34,42 @@ export interface WorkloadRow {
 
 const collator = new Intl.Collator('en', { numeric: true })
 
-/** Whether its program runs. The states `halted` and `upgrading` are about its rollout, so there its node has the say. */
-export const isRunning = ({ hosted, state }: WorkloadRow): boolean =>
-  (hosted !== undefined && ['halted', 'upgrading'].includes(state) ? stateOf(hosted).state : state) === 'running'
+/** Whether it answers calls. */
+export const isRunning = ({ status }: WorkloadRow): boolean => ['running', 'sleeping', 'degraded'].includes(status)
 
 /** Joins what the nodes and the loop say. What needs attention comes first. Two nodes may have a workload of one name. */
 export function workloadRows({ workloads, down = [], off = [] }: FleetView, declared: readonly DeclaredState[]): readonly WorkloadRow[] {
-  const seen: readonly WorkloadRow[] = [
-    ...workloads.map((hosted) => ({ name: hosted.id, node: hosted.node, kind: hosted.kind, hosted, ...stateOf(hosted) })),
-    ...down.map(({ id, node }) => ({ name: id, node, state: 'down', why: `it was on ${node}, which is gone` })),
-    ...off.map(({ id, node, kind, isStopped }) => ({ name: id, node, kind, state: isStopped ? 'stopped' : 'off', isAtRest: true })),
+  // One that moves while it is off is among the workloads.
+  const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
+  const seen: readonly Omit<WorkloadRow, 'state'>[] = [
+    ...workloads.map((hosted) => ({
+      name: hosted.id,
+      node: hosted.node,
+      status: hosted.status,
+      kind: hosted.kind,
+      hosted,
+      ...detailsOf(hosted),
+    })),
+    ...down.map(({ id, node, status }) => ({ name: id, node, status, why: `it was on ${node}, which is gone` })),
+    ...resting.map(({ id, node, status, kind }) => ({ name: id, node, status, kind, isAtRest: true })),
   ]
   const reports = new Map(declared.map((report) => [report.name, report]))
 
   const names = new Set(seen.map(({ name }) => name))
   const joined = seen.map((row) => {
     const report = reports.get(row.name)
-    // The loop is asked less often than the fleet, so the worse of the two states holds. The node knows first of a stop or a start.
-    const isBehind = report?.state === (row.isAtRest ? 'running' : 'stopped')
-    const isLoopRight = report !== undefined && byUrgency(report, row) <= 0 && row.state !== 'down' && !isBehind
-    return { ...row, spec: report?.spec, ...(isLoopRight && { state: report.state, why: report.why }) }
+    // The loop is asked less often than the fleet, so its reason may be about an earlier status.
+    const isCurrent = report !== undefined && (report.state === 'halted' || (report.status ?? report.state) === row.status)
+    const state = shownState({ state: report?.state ?? '', status: row.status })
+    return { ...row, state, spec: report?.spec, ...(isCurrent && { why: report.why }) }
   })
-  return [...joined, ...declared.filter(({ name }) => !names.has(name))].toSorted(
-    (one, other) => byUrgency(one, other) || collator.compare(one.name, other.name),
-  )
+  const unseen = declared
+    .filter(({ name }) => !names.has(name))
+    .map((one) => ({ ...one, status: one.status ?? one.state, state: shownState(one) }))
+  return [...joined, ...unseen].toSorted((one, other) => byUrgency(one, other) || collator.compare(one.name, other.name))
 }
 
-function stateOf({ condition, durable }: FleetWorkload): Pick<WorkloadRow, 'state' | 'why' | 'isAtRest'> {
-  if (durable?.stoppedBy !== undefined) return { state: 'stopped', why: 'its state and its copies are kept', isAtRest: true }
-  return { state: condition?.name ?? durable?.condition ?? 'running', why: condition?.problem ?? durable?.reason }
+function detailsOf({ condition, durable }: FleetWorkload): Pick<WorkloadRow, 'why' | 'isAtRest'> {
+  if (durable?.stoppedBy !== undefined) return { why: durable.reason ?? 'its state and its copies are kept', isAtRest: true }
+  return { why: condition?.problem ?? durable?.reason ?? condition?.name }
 }

@@ -43,8 +43,10 @@ export function addFleetCommand(program: Command): void {
       using node = await reachFleet(dir)
       const { caller, view } = node
       try {
-        if (watch) await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(event) })
-        else print(view)
+        if (watch) {
+          const { withStatuses } = await import('../control/older-statuses.js')
+          await caller.call('fleet-watch', {}, { signal, onEvent: (event) => isFleetView(event) && print(withStatuses(event)) })
+        } else print(view)
         if (check) checkProblems(view.self, view.problems)
       } catch (error) {
         if (!signal.aborted) throw error
@@ -57,9 +59,9 @@ function fleetLines(view: FleetView): readonly string[] {
   // One that moves while it is off is among the workloads.
   const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
   const rows = [
-    ...down.map(({ id, node }) => [id, node, '—', '—', 'down']),
+    ...down.map(({ id, node, status }) => [id, node, '—', '—', status]),
     ...workloads.map(workloadRow),
-    ...resting.map((one) => [one.id, one.node, '—', '—', `off; ${offText(one)}`]),
+    ...resting.map((one) => [one.id, one.node, '—', '—', `${one.status}; ${offText(one)}`]),
     ...unrelatedDisks.map(({ id, node, sizeBytes }) => [
       id,
       node,
@@ -119,6 +121,7 @@ function relayRows(links: readonly RelayedLink[]): readonly (readonly string[])[
 function workloadRow({
   id,
   node,
+  status,
   demand: { cpuMilli, memoryBytes },
   durable,
   kind,
@@ -126,13 +129,11 @@ function workloadRow({
   condition,
 }: FleetWorkload): readonly string[] {
   const notes = [
+    status,
     kind,
-    condition?.name,
-    durable?.stoppedBy && 'stopped',
-    durable?.condition === 'running' ? undefined : durable?.condition,
-    durable?.isAsleep && 'asleep',
+    condition?.name === status ? undefined : condition?.name,
     durable && `copies ${copiesText(durable)}`,
-    migration && `moving to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
+    migration && `to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
   ]
   return [
     id,

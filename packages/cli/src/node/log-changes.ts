@@ -41,12 +41,11 @@ async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSig
   }
 }
 
-function levelOf({ condition, cause, durable, reason, state }: WorkloadStatus): LogLevel {
-  if (durable?.condition === 'failed' || condition?.problem !== undefined) return 'error'
-  // Each hand-over between clusters pauses its workload, with a reason. The federation warns if that lasts.
-  const isUnwell =
-    (state === 'settling' && reason === undefined) || durable?.condition === 'held up' || durable?.condition === 'short of copies'
-  return isUnwell || cause === 'lost' ? 'warn' : 'info'
+function levelOf({ cause, state, status }: WorkloadStatus): LogLevel {
+  // The owner logs the trouble of a workload that is elsewhere.
+  if (state === 'moved') return 'info'
+  if (status === 'failed') return 'error'
+  return status === 'blocked' || status === 'degraded' || cause === 'lost' ? 'warn' : 'info'
 }
 
 async function logMembers({ fleet }: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {

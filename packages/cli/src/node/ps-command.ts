@@ -49,25 +49,24 @@ function print(
   if (workloads.length + resting.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
-    const rows = workloads.map(({ id: name, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
-      const what = [shards === undefined ? kind : `one of ${shards} shards`, durable?.isAsleep && 'asleep'].filter(Boolean).join(', ')
-      const more = phase ?? reason ?? (state === 'moved' ? `to ${owner ?? 'another node'}` : what)
-      const shown = state === 'running' ? (guest?.name ?? (durable?.stoppedBy ? 'stopped' : state)) : state
-      const condition =
-        durable === undefined || durable.condition === 'running' ? shown : `${durable.stoppedBy ? 'stopped, ' : ''}${durable.condition}`
-      return [name, condition, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
+    const rows = workloads.map(({ id: name, status, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
+      const what = [shards === undefined ? kind : `one of ${shards} shards`, guest?.name !== status && guest?.name]
+        .filter(Boolean)
+        .join(', ')
+      const more = phase ?? reason ?? (state === 'moved' ? `on ${owner ?? 'another node'}` : what)
+      return [name, status, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
     })
     for (const one of resting) {
       const { epoch = '—', reason } = all.find(({ id: name }) => name === one.id) ?? {}
       rows.push([
         one.id,
-        'off',
+        one.status,
         String(epoch),
         ...(hasCopies ? ['—'] : []),
         [offText(one), one.isStopped ? undefined : reason].filter(Boolean).join('; '),
       ])
     }
-    output.lines(formatTable(['workload', 'state', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
+    output.lines(formatTable(['workload', 'status', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
   }
   if (doors.length > 0) {
     const rows = doors.map((door) => [door.workload, portsText(door), String(door.connections)])

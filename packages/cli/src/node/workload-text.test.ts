@@ -1,21 +1,22 @@
+import { deriveStatus, type WorkloadStatus } from '@dwcp/core'
 import { expect, test } from 'vitest'
 import { workloadText } from './workload-text.js'
 
-test('every state of a workload is a sentence', () => {
-  const of = (state: Parameters<typeof workloadText>[0]['state'], more = {}): string => workloadText({ id: 'w', state, epoch: 2, ...more })
+const of = (state: WorkloadStatus['state'], more = {}): string =>
+  workloadText({ id: 'w', state, epoch: 2, ...more, status: deriveStatus({ state, ...more }) })
+
+test('every status of a workload is a sentence', () => {
   expect(of('running')).toBe('w runs here (epoch 2)')
-  expect(of('leaving', { phase: 'copying' })).toBe('w is leaving: copying')
-  expect(of('leaving')).toBe('w is leaving: preparing')
+  expect(of('running', { condition: { name: 'paused' } })).toBe('w is paused here (epoch 2)')
+  expect(of('leaving', { phase: 'copying' })).toBe('w is migrating: copying')
   expect(of('settling')).toContain('nothing runs until its target answers')
-  expect(of('settling', { reason: 'it is paused for a hand-over' })).toBe('w: it is paused for a hand-over')
   expect(of('moved', { owner: 'b' })).toBe('w has moved to b (epoch 2)')
   expect(of('ended', { reason: 'enough' })).toBe('w has ended: enough')
-  expect(of('waiting')).toBe('w waits: its source may take it back')
+  expect(of('waiting')).toBe('w is blocked: its source may take it back')
 })
 
 test('revive is not suggested for a workload that waits for a keeper', () => {
   const durable = { condition: 'failed', keepers: ['a', 'b'], wanted: 2, unsafeBytes: 0, checkpointAgeMs: 0 } as const
-  const status = { id: 'w', state: 'waiting', epoch: 2, reason: 'start b' } as const
-  expect(workloadText({ ...status, durable })).toContain('dwcp revive w')
-  expect(workloadText({ ...status, durable: { ...durable, waitsForKeeper: true } })).toBe('start b')
+  expect(of('waiting', { durable })).toContain('dwcp revive w')
+  expect(of('waiting', { reason: 'start b', durable: { ...durable, waitsForKeeper: true } })).toBe('w is blocked: start b')
 })

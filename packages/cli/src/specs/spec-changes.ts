@@ -10,6 +10,7 @@ import { listenForInterruption } from '../interruption.js'
 import type { Output } from '../output.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { addControlFlags } from './reach-control.js'
+import { shownState } from './shown-state.js'
 
 /** The flags that `addWaitFlags` adds. */
 export interface WaitFlags extends DirectoryFlags {
@@ -76,7 +77,7 @@ export async function follow(
     output.line(
       state === 'running'
         ? `${output.palette.green('✓')} ${name} runs${node === undefined ? '' : ` on ${node}`}${shareOf(status)}`
-        : `${name}: ${state}${shareOf(status)}: ${why}`,
+        : `${name}: ${shownState(status)}${shareOf(status)}: ${why}`,
     )
     if (losses !== undefined && !told.has(name + losses)) output.line(`  ${output.palette.yellow(`in its upgrade: ${losses}`)}`)
     told.add(name + losses)
@@ -85,6 +86,6 @@ export async function follow(
   await control.wait(specs, { signal: ending.signal, onProgress }).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
 }
 
-/** How many workloads of a spec are in its state, if it has several. An older node counts only those that run. */
-export const shareOf = ({ inState, running, state, workloads = 1 }: Omit<SpecStatus, 'spec'>): string =>
-  workloads > 1 ? ` (${inState ?? running} of ${workloads}${inState === undefined && state !== 'running' ? ' run' : ''})` : ''
+/** How many workloads of a spec have the status that it shows, if it has several. An older node counts only those that run. */
+export const shareOf = ({ inStatus, inState, running, state, workloads = 1 }: Omit<SpecStatus, 'spec'>): string =>
+  workloads > 1 ? ` (${inStatus ?? inState ?? running} of ${workloads}${inState === undefined && state !== 'running' ? ' run' : ''})` : ''

@@ -6,6 +6,7 @@ import { formatTable } from '../table.js'
 import { addDeleteCommand } from './delete-command.js'
 import { addHistoryCommands } from './history-commands.js'
 import { addControlFlags, withControl } from './reach-control.js'
+import { shownState } from './shown-state.js'
 import { addWaitFlags, followChanges, shareOf, type WaitFlags } from './spec-changes.js'
 
 export function addSpecCommands(program: Command): void {
@@ -62,7 +63,7 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
     const rows = list.specs.map((one) => {
       const source =
         one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.program, one.programs)) : undefined
-      return [one.kind, one.name, one.state + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
+      return [one.kind, one.name, shownState(one) + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })
     output.lines(
       rows.length === 0
@@ -83,8 +84,8 @@ function programsOf(named: string | undefined, running: readonly string[] | unde
 function explain(name: string, flags: DirectoryFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const explanation = await control.explain(name)
-    const { health, node, nodes, records, state, why } = explanation
-    output.line(`${output.palette.bold(name)}: ${state}${node === undefined ? '' : `, on ${node}`}: ${why}`)
+    const { health, node, nodes, records, why } = explanation
+    output.line(`${output.palette.bold(name)}: ${shownState(explanation)}${node === undefined ? '' : `, on ${node}`}: ${why}`)
     if (health !== undefined) output.line(`  health: ${health}`)
     for (const [id, reason] of Object.entries(nodes)) output.line(`  ${id}: ${reason}`)
     if (records.length > 0) output.line()

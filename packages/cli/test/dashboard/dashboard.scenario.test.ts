@@ -71,7 +71,14 @@ function viewOf(ids: readonly string[], ...workloads: readonly object[]): FleetV
       isDraining: false,
       reputation: 1,
     })),
-    workloads: workloads.map((each) => ({ id: 'w', node: ids[0] ?? '', epoch: 1, demand: { cpuMilli: 0, memoryBytes: 0 }, ...each })),
+    workloads: workloads.map((each) => ({
+      id: 'w',
+      node: ids[0] ?? '',
+      status: 'running',
+      epoch: 1,
+      demand: { cpuMilli: 0, memoryBytes: 0 },
+      ...each,
+    })),
     links: [],
   }
 }
@@ -229,7 +236,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     const api = node.records.find(({ url }) => url !== undefined)?.url ?? ''
     await page.goto((await startDashboard('g', api)).url)
     await see('[aria-label=Specs] tr', /cart.*running.*g/)
-    await see('[aria-label=Specs] tr', /far.*waiting/)
+    await see('[aria-label=Specs] tr', /far.*pending/)
     await see('[aria-label=Decisions] article', /start cart by loop/)
     await page.getByRole('link', { name: 'cart' }).first().click()
     await see('[aria-label=Logs]', 'need the role deployer')
@@ -243,9 +250,9 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
 
   test('an incident is named, and what is down, short of copies, relayed or unreachable is marked', async () => {
     const view: FleetView = {
-      ...viewOf(['a', 'b', 'c'], { durable: { condition: 'short of copies', keepers: ['a'], wanted: 2 } }),
+      ...viewOf(['a', 'b', 'c'], { status: 'degraded', durable: { condition: 'short of copies', keepers: ['a'], wanted: 2 } }),
       group: { hasMajority: false, voters: ['a', 'b'], answering: ['a'] },
-      down: [{ id: 'ledger', node: 'b', isDurable: true }],
+      down: [{ id: 'ledger', node: 'b', status: 'unreachable', isDurable: true }],
       problems: [{ kind: 'member', message: 'member <i>b</i> does not answer' }],
       relayed: [{ from: 'a', to: 'b', relay: 'p' }],
       unreachable: [{ from: 'c', to: 'a', reason: 'there is no relay' }],
@@ -253,9 +260,9 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 120_000 }, () => {
     await using _socket = await openControlSocket(home, { fleet: async () => view, 'fleet-watch': async () => undefined })
     await page.goto((await startDashboard('.')).url)
     await see('[aria-label=Problems]', 'member <i>b</i> does not answer')
-    await see('.totals', /1 down.*1 of 2 voters answer no majority/)
-    await see('tr:has-text("ledger")', 'down')
-    await see('tr', /short of copies.*1\/2 on a/)
+    await see('.totals', /1 unreachable.*1 of 2 voters answer no majority/)
+    await see('tr:has-text("ledger")', 'unreachable')
+    await see('tr', /degraded.*1\/2 on a/)
     await page.locator('nav').getByText('Nodes').click()
     await see('main:has(.picture .relayed):has(.picture .unreachable) .details', /Relayed links to\s*b by p\s*Cannot reach\s*c/)
   })

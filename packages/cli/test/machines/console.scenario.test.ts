@@ -63,7 +63,7 @@ test.skipIf(problem !== undefined)(
     expect((await a.dwcp('pause', 'db')).stdout).toContain('db is paused')
     expect((await b.dwcp('ps', '--check')).stdout).toMatch(/db +paused/)
     await expect.poll(async () => (await a.dwcp('fleet')).stdout, WAIT).toMatch(/db +b .*paused/)
-    await b.prints('stands still: paused')
+    await b.prints('is paused here')
     // The node that it comes back to has an older history.
     expect((await b.dwcp('migrate', 'db', '--to', 'a', '--exceed-downtime')).stdout).toContain('db is paused on a')
     expect(await history()).toBe('one é\ntwo\n')

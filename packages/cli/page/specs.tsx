@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
+import { shownState } from '../src/control/shown-state.js'
 import { byUrgency, toneOf } from '../src/dashboard/spec-tones.js'
-import { shownState } from '../src/specs/shown-state.js'
 import { formatCount } from '../src/units.js'
 import { usePaged } from './paging.js'
 import { Bar, Panel, State } from './panel.js'

@@ -443,6 +443,7 @@ export {
   type StatusFacts,
   statusInWords,
   WORKLOAD_STATUSES,
+  type WorkloadActivity,
   type WorkloadState,
   type WorkloadStatus,
   type WorkloadStatusName,

@@ -1,6 +1,6 @@
 import type { FleetWorkload } from '@dwcp/core'
 import type { FleetView } from '../control/fleet-view.js'
-import { shownState } from '../specs/shown-state.js'
+import { shownState } from '../control/shown-state.js'
 import { byUrgency } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */

@@ -5,12 +5,12 @@ import { systemClock } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import type { DryRunFlags } from '../control/dry-run.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
+import { shownState } from '../control/shown-state.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import type { Output } from '../output.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { addControlFlags } from './reach-control.js'
-import { shownState } from './shown-state.js'
 
 /** The flags that `addWaitFlags` adds. */
 export interface WaitFlags extends DirectoryFlags {

@@ -1,12 +1,12 @@
 import type { AuditRecord } from '@dwcp/control'
 import type { Command } from '../command.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
+import { shownState } from '../control/shown-state.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
 import { addDeleteCommand } from './delete-command.js'
 import { addHistoryCommands } from './history-commands.js'
 import { addControlFlags, withControl } from './reach-control.js'
-import { shownState } from './shown-state.js'
 import { addWaitFlags, followChanges, shareOf, type WaitFlags } from './spec-changes.js'
 
 export function addSpecCommands(program: Command): void {

@@ -113,7 +113,7 @@ export class FleetView implements Disposable {
     const record = this.#records.get(node)?.get('warnings')
     if (record === undefined || !('warnings' in record)) return undefined
     if (record.unloaded) return record.unloaded.find(({ id }) => id === workload)?.status
-    return record.warnings.some(({ message }) => message.startsWith(`${workload} is down: `)) ? 'failed' : undefined
+    return record.warnings.some((one) => one.kind === 'workload' && one.workload === workload) ? 'failed' : undefined
   }
 
   /** The members of the group that another node leads. Undefined unless it is alive and leads one. */

@@ -27,7 +27,7 @@ export const WORKLOAD_STATUSES = [
 export type WorkloadStatusName = (typeof WORKLOAD_STATUSES)[number]
 
 /** What is being done to a workload. */
-export type Activity = Extract<WorkloadStatusName, 'starting' | 'stopping' | 'upgrading' | 'migrating'>
+export type WorkloadActivity = Extract<WorkloadStatusName, 'starting' | 'stopping' | 'upgrading' | 'migrating'>
 
 /**
  * Where a workload is, as far as this node knows:
@@ -74,7 +74,7 @@ export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'con
   readonly status?: WorkloadStatusName | undefined
   readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'stoppedBy' | 'waitsForKeeper'>
   readonly migration?: { readonly phase: MigrationPhase }
-  readonly activity?: Activity | undefined
+  readonly activity?: WorkloadActivity | undefined
   /** Whether its owner is suspect or gone. */
   readonly isOwnerSilent?: boolean
   /** Present if it is off, and only its disks are left. `problem` says what is wrong with those, or why it is off against all orders. */

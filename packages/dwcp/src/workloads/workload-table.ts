@@ -20,7 +20,7 @@ import { reasonFor } from './end-reason.js'
 import { type Answering, answeringOf } from './held-calls.js'
 import { OwnedPrograms } from './owned-programs.js'
 import type { WorkloadLocation } from './whereabouts.js'
-import { type Activity, deriveStatus, type WorkloadStatus } from './workload-status.js'
+import { deriveStatus, type WorkloadActivity, type WorkloadStatus } from './workload-status.js'
 
 /** The durable workloads of this node, which the table answers for. It never stops them, and records no end of theirs. */
 export interface DurableSide {
@@ -85,7 +85,7 @@ export class WorkloadTable {
   readonly #unrecorded = new Map<WorkloadId, string>()
   /** The starts and stops that are under way. */
   readonly #working = new Set<Promise<unknown>>()
-  readonly #marks = new Set<{ readonly id: WorkloadId; readonly activity: Activity }>()
+  readonly #marks = new Set<{ readonly id: WorkloadId; readonly activity: WorkloadActivity }>()
   readonly #closed = new AbortController()
   #durable: DurableSide | undefined
 
@@ -99,7 +99,7 @@ export class WorkloadTable {
   }
 
   /** Lets the status of a workload tell what is being done to it, until the result is disposed. The latest of several counts. */
-  mark(id: WorkloadId, activity: Activity): Disposable {
+  mark(id: WorkloadId, activity: WorkloadActivity): Disposable {
     const mark = { id, activity }
     // A start is news only when the workload is added.
     const tell = (): void => (activity === 'starting' ? undefined : this.#parts.onChange(id))
@@ -333,10 +333,9 @@ export class WorkloadTable {
     return { ...facts, status: deriveStatus({ ...facts, activity: this.#activityOf(facts) }) }
   }
 
-  #activityOf({ durable, id, state }: Omit<WorkloadStatus, 'status'>): Activity | undefined {
-    const { closing, isArriving } = this.#parts
+  #activityOf({ durable, id, state }: Omit<WorkloadStatus, 'status'>): WorkloadActivity | undefined {
     const marked = state === 'moved' ? undefined : [...this.#marks].findLast((one) => one.id === id)?.activity
-    if (this.find(id) === undefined) return isArriving(id) ? 'migrating' : durable && closing.aborted ? 'stopping' : marked
+    if (!this.find(id)) return this.#parts.isArriving(id) ? 'migrating' : durable && this.#parts.closing.aborted ? 'stopping' : marked
     // Only a hand-over between clusters makes a loaded durable workload settle without a phase.
     return durable && state === 'settling' ? 'migrating' : marked === 'starting' ? undefined : marked
   }

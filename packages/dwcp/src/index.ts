@@ -438,13 +438,5 @@ export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './wo
 export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'
 export { programOfShard, shardedModule, unshardedModule } from './workloads/shard-count.js'
-export {
-  deriveStatus,
-  type StatusFacts,
-  statusInWords,
-  WORKLOAD_STATUSES,
-  type WorkloadActivity,
-  type WorkloadState,
-  type WorkloadStatus,
-  type WorkloadStatusName,
-} from './workloads/workload-status.js'
+export type { StatusFacts, WorkloadActivity, WorkloadState, WorkloadStatus, WorkloadStatusName } from './workloads/workload-status.js'
+export { deriveStatus, statusInWords, WORKLOAD_STATUSES } from './workloads/workload-status.js'

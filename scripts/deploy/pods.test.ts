@@ -135,7 +135,7 @@ test('none is when the pod that made the authority loses its volume without warn
     await dwcp('dwcp-1', 'trust revoke dwcp-0')
     // What had no other copy must not begin anew unnoticed.
     await expect.poll(() => dwcp('dwcp-0', 'ps'), SLOW).toMatch(/single +failed/)
-    await expect.poll(() => dwcp('dwcp-1', 'fleet'), SLOW).toContain('single is unreachable')
+    await expect.poll(() => dwcp('dwcp-1', 'fleet'), SLOW).toContain('single has failed')
     await dwcp('dwcp-0', 'end single')
   })
   await dwcp('dwcp-0', 'trust add -', await dwcp('dwcp-1', 'trust share dwcp-0'))

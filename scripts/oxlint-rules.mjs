@@ -30,12 +30,14 @@ const noPacking = {
   meta: { fixable: 'code' },
   create: (context) => ({
     VariableDeclarator(node) {
-      const { id, init, parent } = node
+      const { id, parent } = node
+      const init = node.init?.type === 'TSAsExpression' ? node.init.expression : node.init
       if (id.type !== 'ArrayPattern' || init?.type !== 'ArrayExpression') return
       if (init.elements.some((value) => value?.type === 'SpreadElement')) return
       const textOf = (part) => context.sourceCode.getText(part)
       const isPlain = (name) => name !== null && name.type !== 'AssignmentPattern' && name.type !== 'RestElement'
-      const isFixable = !id.typeAnnotation && id.elements.length === init.elements.length && id.elements.every(isPlain)
+      const isTyped = id.typeAnnotation || (init !== node.init && textOf(node.init.typeAnnotation) !== 'const')
+      const isFixable = !isTyped && id.elements.length === init.elements.length && id.elements.every(isPlain)
       const separator = parent.parent.type === 'ForStatement' ? ', ' : `\n${parent.kind} `
       const unpacked = () => id.elements.map((name, at) => `${textOf(name)} = ${textOf(init.elements[at])}`).join(separator)
       const fix = isFixable ? (fixer) => fixer.replaceText(node, unpacked()) : undefined

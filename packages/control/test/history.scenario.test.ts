@@ -159,7 +159,7 @@ test('a workload that waits for copies is held up, and neither a stop nor a rest
   expect((await control.apply([{ ...spec, replicas: 1 }])).changes[0]?.note).toContain('answers nothing until the group has 2 members')
   for (const name of ['cart-0', 'cart-1'])
     await eventually(async () => expect((await control.explain(name)).why).toMatch(/held up: it answers nothing/))
-  await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is held up')
+  await expect(node.operations.call('backup.restore-in-place', { workload: 'cart' })).rejects.toThrow('while it is blocked')
   await expect(node.operations.call('stop', { workload: 'cart-0' })).rejects.toThrow('cart-0 is blocked')
 })
 

@@ -65,7 +65,8 @@ async function faultyPair([kind, atBytes]: NonNullable<Link['fault']>): Promise<
 }
 
 async function pipes({ bytesPerSecond, fault, isSealed = false, lanes = 1 }: Link = {}): Promise<readonly [sender: Pipe, receiver: Pipe]> {
-  const [sending, receiving] = [[], []] as [Lane[], Lane[]]
+  const sending: Lane[] = []
+  const receiving: Lane[] = []
   for (let lane = 0; lane < lanes; lane++) {
     const [near, far] = await (fault && lane === 0 ? faultyPair(fault) : socketPair())
     const there = randomBytes(32)

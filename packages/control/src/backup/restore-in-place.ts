@@ -212,7 +212,7 @@ async function stepFor(
   const { node, store } = parts
   const name = part.workload
   const held = node.fleet.workloads().find(({ durable, id }) => id === name && durable?.condition === 'held up')
-  if (held) throw backupError(`${name} cannot be restored in place while it is held up: ${held.durable?.reason ?? 'its disk is full'}`)
+  if (held) throw backupError(`${name} cannot be restored in place while it is blocked: ${held.durable?.reason ?? 'its disk is full'}`)
   const owner = await store
     .use(signal, () => node.backups.replaceableOn?.(name) ?? Promise.resolve(undefined))
     .catch((error: unknown) => {

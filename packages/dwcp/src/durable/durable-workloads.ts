@@ -184,7 +184,11 @@ export class DurableWorkloads implements AsyncDisposable {
         throw error
       }
     }
-    await this.inTurn(id, start).finally(() => givenUp && unlessLate(clock, GIVE_UP_MS, givenUp))
+    try {
+      await this.inTurn(id, start)
+    } finally {
+      if (givenUp !== undefined) await unlessLate(clock, GIVE_UP_MS, givenUp)
+    }
     await this.keepers?.copied(id)
   }
 

@@ -21,7 +21,9 @@ describe.each([false, true])('with a group: %s', (isGroup) => {
     await runAndWrite(a, 1)
     expect(await stop(b)).toEqual({ node: 'a', outcome: 'plug pulled' })
     expect(await stop(b)).toEqual({ node: 'a', outcome: 'was off' })
-    expect(b.node.fleet.off()).toEqual([{ id: 'vm', node: 'a', kind: 'qemu', isStopped: true, sizeBytes: expect.any(Number) }])
+    expect(b.node.fleet.off()).toEqual([
+      { id: 'vm', node: 'a', status: 'stopped', kind: 'qemu', isStopped: true, sizeBytes: expect.any(Number) },
+    ])
     await expect(start(a, { on: 'b' })).rejects.toMatchObject(refusal(/newest disks of vm are on a/))
     for (const options of [{}, { on: 'auto' }]) {
       expect(await start(b, options)).toMatchObject({ owner: 'a' })

@@ -25,7 +25,7 @@ test.skipIf(host.problem !== undefined)(
     await answer(a)
     await a.onDisk('flush')
     await killHost(a)
-    await expect.poll(problems, SOON).toMatchObject(problem('workload', /vm is down: .*"memroy"/))
+    await expect.poll(problems, SOON).toMatchObject(problem('workload', /vm has failed: .*"memroy"/))
     await keeper.define(good)
     await whole(keeper)
     await expectSameDisks(keeper, a.directory)

@@ -19,7 +19,8 @@ const BLOCK = new Uint8Array(64 * 1024)
  * Flow sizes follow a Pareto distribution of shape 1/2 that ends at 30 MB: most flows are small, and a few carry most of the bytes (as
  * Alizadeh et al. 2010 found).
  */
-const [LEAST_BYTES, MOST_BYTES] = [20_000, 30e6] as const
+const LEAST_BYTES = 20_000
+const MOST_BYTES = 30e6
 const MEAN_BYTES = 2 * Math.sqrt(LEAST_BYTES * MOST_BYTES) - LEAST_BYTES
 
 answerParent({

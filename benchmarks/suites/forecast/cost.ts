@@ -1,7 +1,8 @@
 import { startPeer } from '../../harness/process.js'
 import type { Case } from '../../harness/suite.js'
 
-const [LINKS, SHORT_LINKS] = [10_000, 100] as const
+const LINKS = 10_000
+const SHORT_LINKS = 100
 const SEED = 11
 
 /** Measures the forecasters of 10,000 links in one process. Each in turn gets a sample and makes a forecast. */

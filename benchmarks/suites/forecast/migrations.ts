@@ -13,7 +13,9 @@ import { follow, mobileTraces, NO_TRACES, ratesLike } from './recorded-rates.js'
 
 const NODE = new URL('../migration/node-process.js', import.meta.url)
 /** How many traces are used, how many of them at once (each with two labs), and how many migrations run over each. */
-const [TRACES, AT_ONCE, MOVES] = [8, 2, 4] as const
+const TRACES = 8
+const AT_ONCE = 2
+const MOVES = 4
 /** The average rate to which each trace is scaled. */
 const BYTES_PER_SECOND = 5e6
 const LINK = { rttMs: 40, queueMs: 100 } as const

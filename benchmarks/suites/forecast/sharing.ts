@@ -10,7 +10,8 @@ const LINK = { rttMs: 20, rateBitsPerSecond: 200e6, queueMs: 50 } as const
 /** The workload changes a quarter of its memory again and again: 1.6 MB/s, on a link that carries 25 MB/s. */
 const WORKLOAD = { pages: 4096, changingPages: 1024, pagesPerSecond: 400, seed: 3, randomWords: 128 } as const
 const DOWNTIME_MS = 250
-const [MOVES, SHORT_MOVES] = [15, 1] as const
+const MOVES = 15
+const SHORT_MOVES = 1
 const SETTLE_MS = 8_000
 
 /**

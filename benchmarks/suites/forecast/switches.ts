@@ -8,11 +8,13 @@ const SECONDS = 120
 /**
  * The average rate of a link and the size of a workload. While it runs, the workload changes its memory at one of the rates in `CHANGING`.
  */
-const [BYTES_PER_SECOND, STATE_BYTES] = [5e6, 40e6] as const
+const BYTES_PER_SECOND = 5e6
+const STATE_BYTES = 40e6
 const CHANGING = [1e6, 2e6] as const
 const BUDGET_MS = 250
 /** Every switch is assumed to take two round trips and some time on the nodes, besides the transfer of what is left. */
-const [RTT_MS, NODES_MS] = [40, 25] as const
+const RTT_MS = 40
+const NODES_MS = 25
 /** The time between two migrations over one link. */
 const PAUSE_MS = 20_000
 

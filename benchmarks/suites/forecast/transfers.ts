@@ -9,7 +9,10 @@ import { openLinkEnds } from './link-ends.js'
 import type { SendObject } from './link-process.js'
 import { follow, mobileTraces, NO_TRACES, ratesLike } from './recorded-rates.js'
 
-const [TRANSFERS, AT_ONCE, WARM_UP_SECONDS, SECONDS] = [72, 12, 30, 60] as const
+const TRANSFERS = 72
+const AT_ONCE = 12
+const WARM_UP_SECONDS = 30
+const SECONDS = 60
 const LINK = { rttMs: 60, queueMs: 200 } as const
 /** The average rate to which each trace is scaled. */
 const BYTES_PER_SECOND = 1.25e6

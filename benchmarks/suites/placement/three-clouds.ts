@@ -5,7 +5,8 @@ import type { Case, Contender, Measurement } from '../../harness/suite.js'
 import { cloudRows } from './recorded.js'
 
 const SEED = 23
-const [SERVICES, SHORT_SERVICES] = [600, 40] as const
+const SERVICES = 600
+const SHORT_SERVICES = 40
 /** How many instances of each size can be rented in each region. */
 const INSTANCES = 30
 const GIGABYTE = 1e9

@@ -9,7 +9,8 @@ import { PAYLOAD_RATIO } from './live.js'
 import { addedBy } from './queue.js'
 
 /** The bounds of the rate in bits per second, like those of a moving phone. */
-const [LEAST, MOST] = [1e6, 60e6] as const
+const LEAST = 1e6
+const MOST = 60e6
 /** Scales the random change of the rate's logarithm from one second to the next. */
 const STEP = 0.6
 

@@ -10,7 +10,9 @@ const STEPS_AHEAD = 3
 /** The target network becomes a copy of the trained one after this many turns. */
 const TARGET_TURNS = 500
 /** The exponents of prioritised replay: of the priorities (α) and of the correction for them (β). */
-const [PRIORITY_POWER, CORRECTION_POWER, MIN_PRIORITY] = [0.6, 0.5, 0.02] as const
+const PRIORITY_POWER = 0.6
+const CORRECTION_POWER = 0.5
+const MIN_PRIORITY = 0.02
 
 export function firstNetwork(random: () => number): WasteNetwork {
   const weights = Float32Array.from({ length: UNITS * (WASTE_INPUTS + 2) + 1 }, () => 0.7 * (random() - 0.5))

@@ -27,7 +27,8 @@ Fills a cluster many times with variants of the tasks, and learns how much of ea
 
 /** The path is relative to this package, because pnpm runs the program there. */
 const WEIGHTS = join('src', 'scoring', 'waste-weights.ts')
-const [FIRST_FILLINGS, FILLINGS] = [6, 4] as const
+const FIRST_FILLINGS = 6
+const FILLINGS = 4
 const IMITATING_TURNS = 4000
 const LATER_RATIO = 2 / 3
 /** The number of variants that are not used for learning, but to choose the best round. */

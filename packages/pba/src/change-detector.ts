@@ -1,7 +1,8 @@
 /** A link has changed when this many observations in a row are far from the old level and near each other. */
 export const CHANGE_RUN = 4
 /** An observation is far if its distance from the level is `FAR` times the usual one. Smaller distances than `MIN` never count as far. */
-const [FAR, MIN] = [6, 0.2] as const
+const FAR = 6
+const MIN = 0.2
 
 /** Detects when a link has changed for good, because of another path, rate limit or radio. Its past then says nothing about its future. */
 export class ChangeDetector {

@@ -3,7 +3,10 @@ import { GUESSES } from './link-history.js'
 /** The horizons of forecasts, as numbers of observations. A forecast is the mean over that many. */
 export const HORIZONS = [1, 5, 20, 60] as const
 /** The outputs for each horizon: a weight for each simple forecast, and then logarithms of factors. */
-const [POINT, MEDIAN, BELOW, ABOVE] = [GUESSES, GUESSES + 1, GUESSES + 2, GUESSES + 3] as const
+const POINT = GUESSES
+const MEDIAN = GUESSES + 1
+const BELOW = GUESSES + 2
+const ABOVE = GUESSES + 3
 export const DISTRIBUTION_OUTPUTS: number = GUESSES + 4
 
 /** The forecast of the neural network for one quantity and horizon, before it is corrected for this link. */

@@ -51,7 +51,8 @@ const UNKNOWN_MS = {
 const forecastsOf = new WeakMap<Forecaster, LinkForecasts>()
 
 /** Samples beyond these limits are invalid, because no link is so fast or so slow. */
-const [FASTEST_BYTES_PER_SECOND, SLOWEST_MS] = [1e15, 1e9] as const
+const FASTEST_BYTES_PER_SECOND = 1e15
+const SLOWEST_MS = 1e9
 /** Longer pauses are passed to the neural network as this, because it was not trained on longer ones. */
 const LONGEST_SECONDS = 60
 

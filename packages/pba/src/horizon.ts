@@ -19,7 +19,11 @@ const MIN_SCORE = -20
 /**
  * The numbers that are kept of a waiting forecast, after those of each expert: the sum of all values so far, the spread and the interval.
  */
-const [TOTAL, SPREAD, LOW, HIGH, KEPT] = [0, 1, 2, 3, 4] as const
+const TOTAL = 0
+const SPREAD = 1
+const LOW = 2
+const HIGH = 3
+const KEPT = 4
 
 /** The forecast that is mixed with those of the simple rules: mostly that of the neural network. */
 export type MixedForecast = Pick<ForecastDistribution, 'high' | 'low' | 'median' | 'point'>
@@ -153,10 +157,12 @@ export class HorizonForecast {
 }
 
 const STEP = 0.1
-const [MIN, MAX] = [-1.5, 4] as const
+const MIN = -1.5
+const MAX = 4
 const OUTSIDE = 0.1
 /** The least and the largest width of each side, in natural logarithms. */
-const [MIN_WIDTH, MAX_WIDTH] = [0.002, 5] as const
+const MIN_WIDTH = 0.002
+const MAX_WIDTH = 5
 
 /** Returns the width of one side, as a logarithm. @param ratio - The ratio of its ends, by the network. */
 function stretched(ratio: number, stretch: number): number {

@@ -10,7 +10,15 @@ export interface Observation extends PathObservation {
 
 const SMOOTHING = [0.7, 0.4, 0.2, 0.08, 0.03] as const
 /** The indexes of the simple forecasts in {@link LinkHistory.guesses}. */
-const [LAST, MEDIAN, WINDOW, SMOOTHED, MEAN, HIGH, LOW, HARMONIC, HOLT] = [0, 1, 2, 3, 8, 9, 10, 11, 12] as const
+const LAST = 0
+const MEDIAN = 1
+const WINDOW = 2
+const SMOOTHED = 3
+const MEAN = 8
+const HIGH = 9
+const LOW = 10
+const HARMONIC = 11
+const HOLT = 12
 export const GUESSES = 13
 /** The indexes of the simple forecasts that are in common use, by name. */
 export const SIMPLE_GUESSES: Readonly<Record<string, number>> = {

@@ -15,7 +15,8 @@ export const WINDOW_GUESSES = 3
 /** The number of simple forecasts of losses: two exponential means and `LITTLE_LOSS`. */
 export const LOSS_GUESSES = 3
 const LITTLE_LOSS = 1e-4
-const [QUICK, SLOW] = [0.4, 0.1] as const
+const QUICK = 0.4
+const SLOW = 0.1
 export const MIN_SPREAD = 0.01
 const MAX = 3
 /** Shorter round trips are impossible, and are treated as not measured. */

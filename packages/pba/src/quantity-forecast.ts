@@ -12,7 +12,8 @@ export interface ForecastQuantiles extends Quantiles {
  * The neural network does not forecast two observations. Their forecast lies between those for one and for five, but the best simple rule is
  * often another one than for those. So errors over two observations are followed too. `TWO_TRUST` is the initial weight of what lies between.
  */
-const [TWO, TWO_TRUST] = [2, 0.9] as const
+const TWO = 2
+const TWO_TRUST = 0.9
 const [FIRST, ...LONGER] = HORIZONS
 const FORECAST_HORIZONS = [FIRST, TWO, ...LONGER] as const
 

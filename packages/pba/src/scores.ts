@@ -41,7 +41,9 @@ export interface Replay {
 type Forecast = Pick<ReplayedForecast, 'point'> & Partial<ReplayedForecast>
 
 /** The number of observations before the first scored forecast. `SHORT_WARM_UP` is for traces with fewer than `SHORT` observations. */
-const [WARM_UP, SHORT_WARM_UP, SHORT] = [10, 5, 30] as const
+const WARM_UP = 10
+const SHORT_WARM_UP = 5
+const SHORT = 30
 const ROUNDING = 1e-9
 
 /**

@@ -59,7 +59,8 @@ export function examplesOf(traces: readonly Trace[]): readonly Example[] {
 }
 
 /** The weight of each horizon in the loss, and of the quantiles relative to the point. */
-const [HORIZON_SHARES, QUANTILE_SHARE] = [[1, 1, 0.4, 1], 0.3] as const
+const HORIZON_SHARES = [1, 1, 0.4, 1]
+const QUANTILE_SHARE = 0.3
 const distribution = emptyDistribution()
 
 /**

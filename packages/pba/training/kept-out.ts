@@ -12,7 +12,8 @@ export interface KeptOut {
 }
 
 /** The initial stretches of intervals that are tried, and the share of values that intervals should contain, in percent. */
-const [STRETCHES, COVERAGE] = [[0, 0.2, 0.4, 0.6, 0.8], 80] as const
+const STRETCHES = [0, 0.2, 0.4, 0.6, 0.8]
+const COVERAGE = 80
 
 /**
  * Finds the best initial stretch for each horizon, because short traces are too short to learn their own. It is the one with which the

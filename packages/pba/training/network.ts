@@ -16,8 +16,10 @@ export interface TrainingOptions {
 export type Family = readonly Example[]
 
 /** The number of steps that a gradient reaches back, and the number of traces in a batch. */
-const [SPAN, STREAMS] = [64, 8] as const
-const [RATE, DECAY] = [0.004, 0.01] as const
+const SPAN = 64
+const STREAMS = 8
+const RATE = 0.004
+const DECAY = 0.01
 /** From this share of the training on, the weights are averaged, and the mean is the result (Polyak and Juditsky 1992). */
 const AVERAGED_FROM = 0.7
 

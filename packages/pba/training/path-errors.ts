@@ -35,7 +35,8 @@ const FIGURES: Readonly<Record<string, Figure>> = {
     isRelative: false,
   },
 }
-const [WARM_UP, HORIZONS] = [10, [1, 5]] as const
+const WARM_UP = 10
+const HORIZONS = [1, 5]
 
 /** Forecasts the round trips, windows and losses of a trace step by step. @param link - A new object without observations. */
 export function replayPath({ observations }: Trace, link: LinkForecasts): PathErrors {

@@ -43,7 +43,9 @@ export function measurePath({ observations }: Trace): MeasuredPath {
 }
 
 /** The weights in the loss, relative to the rate, which matters most. */
-const [RTT_SHARE, WINDOW_SHARE, LOSS_SHARE] = [0.2, 0.1, 2] as const
+const RTT_SHARE = 0.2
+const WINDOW_SHARE = 0.1
+const LOSS_SHARE = 2
 const distribution = emptyPathDistribution()
 
 /**

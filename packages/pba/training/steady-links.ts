@@ -1,6 +1,7 @@
 import type { Trace } from '../src/traces.js'
 
-const [LINKS, OBSERVATIONS] = [48, 400] as const
+const LINKS = 48
+const OBSERVATIONS = 400
 const NOISE = [0, 0.003, 0.01, 0.03, 0.1] as const
 const SECONDS = [0.1, 1, 1, 5] as const
 

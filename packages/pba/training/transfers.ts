@@ -6,7 +6,9 @@ import type { Trace } from '../src/traces.js'
 /** For each predictor, the errors of the forecast durations of transfers, relative to the real durations. */
 export type TransferErrors = Readonly<Record<string, readonly number[]>>
 
-const [WARM_UP, EVERY, SECONDS] = [30, 10, 60] as const
+const WARM_UP = 30
+const EVERY = 10
+const SECONDS = 60
 
 /** Forecasts transfers that take a minute at the trace's mean rate, at several times. @param link - A new object without observations. */
 export function replayTransfers({ observations }: Trace, link: LinkForecasts): TransferErrors {

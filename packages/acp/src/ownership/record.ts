@@ -9,7 +9,8 @@ export interface OwnershipRecord extends Grant {
 
 const NOBODY = ''
 /** Bits of the byte that says which optional fields follow. */
-const [HAS_ENDED, HAS_KEEPERS] = [1, 2] as const
+const HAS_ENDED = 1
+const HAS_KEEPERS = 2
 export const MAX_KEEPERS = 16
 
 export function writeRecord(to: ByteWriter, { active, ended, epoch, givenBy, keepers, owner, workload }: OwnershipRecord): void {

@@ -13,7 +13,10 @@ const DIGEST_BYTES = 16
  * The state of a block, as bits. KNOWN: its digest is known. SENT: it was sent at least once, and has taken its part of the window.
  * CLAIMED: the receiver says that it has the block from before. PLACED: the receiver has it.
  */
-const [KNOWN, SENT, CLAIMED, PLACED] = [1, 2, 4, 8] as const
+const KNOWN = 1
+const SENT = 2
+const CLAIMED = 4
+const PLACED = 8
 
 /**
  * Sends an object whose source can be read at any offset. Lost blocks are read again, so only the digests of the blocks are kept in memory.

@@ -10,7 +10,10 @@ const RANGE_BLOCKS = 1024
  * bytes. CAME: it has arrived in this transfer. A block from an earlier transfer counts as here only if it is RIGHT and SAME, because the
  * source may have changed.
  */
-const [CLAIMED, RIGHT, SAME, CAME] = [1, 2, 4, 8] as const
+const CLAIMED = 1
+const RIGHT = 2
+const SAME = 4
+const CAME = 8
 
 /** Which blocks of an object are here, and their digests. Its memory grows with the blocks that arrive, not with the announced length. */
 export class ReceivedBlocks {

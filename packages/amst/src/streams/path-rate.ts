@@ -39,7 +39,8 @@ const STREAM_LEAST_BYTES_PER_SECOND = 65_536
  * On a slow path, the smallest rate is this share of a stream's average, and at least LEAST_BYTES_PER_SECOND: the sum must not exceed the
  * path.
  */
-const [LEAST_SHARE, LEAST_BYTES_PER_SECOND] = [0.5, 16_384] as const
+const LEAST_SHARE = 0.5
+const LEAST_BYTES_PER_SECOND = 16_384
 
 interface Tick {
   readonly timeMs: number

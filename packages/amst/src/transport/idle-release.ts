@@ -11,7 +11,10 @@ export const IDLE_LOOKS = 4
 /** How long neither end must have sent anything before a relayed session makes way for a direct one. */
 export const QUIET_MS = 500
 
-const [ASK, AGREE, KEEP, ASK_TO_MOVE] = [0, 1, 2, 3] as const
+const ASK = 0
+const AGREE = 1
+const KEEP = 2
+const ASK_TO_MOVE = 3
 
 export interface IdleReleaseEnvironment {
   readonly session: TcpSession

@@ -25,7 +25,11 @@ export interface FileEntry {
   readonly digest?: Uint8Array
 }
 
-const [UP, DIRECTORY, FILE, SYMLINK, LINK] = [0, 1, 2, 3, 4] as const
+const UP = 0
+const DIRECTORY = 1
+const FILE = 2
+const SYMLINK = 3
+const LINK = 4
 const LINKED = 0x8000
 const PERMISSION_BITS = 0o777
 /** A directory also keeps its set-group-id and sticky bits. Receivers of earlier releases ignore them. */

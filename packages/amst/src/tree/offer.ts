@@ -27,7 +27,8 @@ export interface TreeQuestion {
 }
 
 const VERSION = 1
-const [COMPARES_CONTENTS, RESUMES] = [1, 2] as const
+const COMPARES_CONTENTS = 1
+const RESUMES = 2
 const HEAD_BYTES = 2
 
 export const encodeOffer = ({ comparesContents, directory }: TreeOffer): Buffer =>

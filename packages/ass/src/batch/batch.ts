@@ -27,7 +27,8 @@ export interface Batch extends Header {
 export const MAX_RECORD_BYTES: number = 2 ** 20 + 2 ** 16
 export const DIGEST_BYTES = 32
 const SIGNATURE_BYTES = 64
-const [OPENS, CLOSES] = [1, 2] as const
+const OPENS = 1
+const CLOSES = 2
 
 export function signBatch(header: Header, body: Uint8Array, privateKey: KeyObject): Batch {
   const writer = new ByteWriter().u8(RECORD.batch).raw(Buffer.from(header.author, 'hex')).varint(header.sequence)

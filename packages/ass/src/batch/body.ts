@@ -16,7 +16,10 @@ export interface Body {
   readonly replaced?: Replaced | undefined
 }
 
-const [NEW_SPACE, NEW_KEY, HAS_FIELD, HAS_CONTEXT] = [1, 2, 4, 8] as const
+const NEW_SPACE = 1
+const NEW_KEY = 2
+const HAS_FIELD = 4
+const HAS_CONTEXT = 8
 
 export function encodeBody({ writes, replaced }: Body, batchStamp: number): Uint8Array {
   const writer = new ByteWriter()

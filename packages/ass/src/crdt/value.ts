@@ -13,7 +13,15 @@ export interface Fields {
 const MAX_DEPTH = 32
 /** No value of this size is accepted. Stopping here keeps a list that holds one list many times over from filling the memory. */
 const MAX_ENCODED_BYTES = 2 ** 24
-const [NULL, FALSE, TRUE, INTEGER, FLOAT, TEXT, BYTES, LIST, OBJECT] = [0, 1, 2, 3, 4, 5, 6, 7, 8] as const
+const NULL = 0
+const FALSE = 1
+const TRUE = 2
+const INTEGER = 3
+const FLOAT = 4
+const TEXT = 5
+const BYTES = 6
+const LIST = 7
+const OBJECT = 8
 
 export function isFields(value: unknown): value is Fields {
   if (typeof value !== 'object' || value === null) return false

@@ -15,7 +15,8 @@ export type Cut = ReadonlyMap<string, Write | null>
 /** A checkpoint repeats all of a node's writes. Above this size, it has to free an eighth of them. */
 const CHEAP_CHECKPOINT_BYTES = 2 ** 14
 const TOLERATED_GARBAGE_BYTES = 2 ** 17
-const [CHAINS_WORTH_A_CUT, CHAINS_OVERDUE] = [4, 32] as const
+const CHAINS_WORTH_A_CUT = 4
+const CHAINS_OVERDUE = 32
 const MAX_REPLACED_AUTHORS = 10_000
 
 const nameOf = ({ space, key, field, stamp }: Write): string => JSON.stringify([space.name, space.owner, key, field, stamp])

@@ -1,6 +1,8 @@
 import type { Replay, Trace } from '@dwcp/core/forecast'
 
-const [WIDTH, PANEL, MARGIN] = [960, 140, 24] as const
+const WIDTH = 960
+const PANEL = 140
+const MARGIN = 24
 const MEGABIT_BYTES = 125_000
 
 /** Draws one panel for each trace: the recorded rates, their forecast, and the interval that should contain four of five rates. */

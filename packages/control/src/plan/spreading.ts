@@ -10,7 +10,8 @@ const TARGET_FULL_RATIO = 0.8
 /** By how many workloads two nodes must differ at least before any of other specs is moved between them. */
 const COUNT_GAP_MIN = 3
 /** How many of the busiest nodes, and how many specs of each, one plan tries to even out. */
-const [SOURCES_MAX, SPECS_MAX] = [8, 16] as const
+const SOURCES_MAX = 8
+const SPECS_MAX = 16
 
 /** How many workloads of one spec are on each node, and in each site. */
 interface Crowding {

@@ -66,7 +66,8 @@ export function chooseHost(
     ({ address, internal }) => !internal && (isIPv4(address) || (listensOnIPv6 && !/^fe[89ab]/i.test(address))),
   )
   const near = usable.find(({ address, cidr }) => {
-    const [network, family] = [new BlockList(), isIPv4(address) ? 'ipv4' : 'ipv6'] as const
+    const network = new BlockList()
+    const family = isIPv4(address) ? 'ipv4' : 'ipv6'
     network.addSubnet(address, Number(cidr?.split('/')[1] ?? (isIPv4(address) ? 32 : 128)), family)
     return contacts.some(({ host }) => isIP(host) === isIP(address) && network.check(host, family))
   })

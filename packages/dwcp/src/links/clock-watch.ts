@@ -14,7 +14,9 @@ interface ClockWatchParts {
 /** Nodes of former versions ignore this channel. A message is a kind and a big-endian double, in milliseconds. */
 const CHANNEL = 'clock'
 /** The sender's time of day; the same as an answer; how far the receiver is ahead of the sender. */
-const [TIME, ANSWER, LEAD] = [0, 1, 2] as const
+const TIME = 0
+const ANSWER = 1
+const LEAD = 2
 const LOOK_MS = 5000
 const TOLERATED_MS = 10_000
 

@@ -20,7 +20,9 @@ interface DialBackParts {
 
 /** Nodes of former versions ignore this channel. A message is one byte. */
 const CHANNEL = 'dial-back'
-const [ASK, REACHED, NOT_REACHED] = [0, 1, 2] as const
+const ASK = 0
+const REACHED = 1
+const NOT_REACHED = 2
 /** TCP sends a lost first packet again after one second. */
 const CONNECT_MS = 2000
 

@@ -74,7 +74,8 @@ export async function* piecesOf(
   { offset, lengthBytes }: Span,
   signal?: AbortSignal,
 ): AsyncGenerator<readonly CutChunk[], void, undefined> {
-  const [end, digest] = [offset + lengthBytes, 'xxh3-128'] as const
+  const end = offset + lengthBytes
+  const digest = 'xxh3-128'
   for (let at = offset; at < end; ) {
     const bytes = await source.read(at, Math.min(PIECES_AT_ONCE_BYTES, end - at))
     const isLast = at + bytes.length === end

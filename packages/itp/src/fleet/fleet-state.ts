@@ -7,7 +7,8 @@ import { checkNode } from './validate.js'
 /** How many changes are kept at least. A ranking that has missed older ones is built again. */
 const MIN_CHANGES = 4096
 /** How many combinations of free GPUs are remembered: so many for each node, and so many at least. */
-const [SHAPES_PER_NODE, MIN_SHAPES] = [4, 1 << 16] as const
+const SHAPES_PER_NODE = 4
+const MIN_SHAPES = 1 << 16
 const WHOLE_MILLI = 1000
 /** How much the outcome of one task changes the reputation of its node. */
 const OUTCOME_SHARE = 0.2

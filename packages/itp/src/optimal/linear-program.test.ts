@@ -2,7 +2,8 @@ import { seededRandom } from '@dwcp/base'
 import { expect, test } from 'vitest'
 import { LinearProgram } from './linear-program.js'
 
-const [ITEMS, ROOM] = [30, 1000] as const
+const ITEMS = 30
+const ROOM = 1000
 
 /** Returns the largest worth that fits, by dynamic programming (Bellman 1957). */
 function mostOf(items: readonly { readonly size: number; readonly worth: number }[]): number {

@@ -17,7 +17,8 @@ import { TaskKind } from './task-kind.js'
 /** The most kinds of tasks that are remembered. The oldest one is dropped first. */
 const MAX_KINDS = 2048
 /** The most entries in the rankings of all kinds together. After every `LOOKED_AFTER` tasks, all are cleared if there are more. */
-const [MAX_RANKED, LOOKED_AFTER] = [1 << 22, 1024] as const
+const MAX_RANKED = 1 << 22
+const LOOKED_AFTER = 1024
 /** Round trips and prices are looked up again after this time, because they may change. */
 const GEOGRAPHY_MS = 60_000
 

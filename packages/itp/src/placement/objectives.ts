@@ -45,7 +45,10 @@ export interface Candidate {
 }
 
 /** The amounts for which an objective has the value 0.5. */
-const [HALF_RTT_MS, HALF_MOVE_MS, HALF_USD_PER_HOUR, HALF_GRAMS_PER_HOUR] = [50, 10_000, 1, 200] as const
+const HALF_RTT_MS = 50
+const HALF_MOVE_MS = 10_000
+const HALF_USD_PER_HOUR = 1
+const HALF_GRAMS_PER_HOUR = 200
 
 const penaltyOf = (value: number, half: number): number => value / (value + half)
 

@@ -16,7 +16,8 @@ export const POLICIES: readonly UtilisationPolicy[] = ['first-fit', 'best-fit', 
  * Fragmentation is rounded to this many steps, as by Weng et al., and more coarsely. So the earlier of two nodes gets a task if they differ
  * little.
  */
-const [STEPS, COARSE_STEPS] = [100, 10] as const
+const STEPS = 100
+const COARSE_STEPS = 10
 /** The unit of fragmentation in the sigmoid function, in thousandths of a GPU. */
 const SIGMOID_SCALE = 1000
 /**
@@ -24,7 +25,11 @@ const SIGMOID_SCALE = 1000
  * `MAX_WASTE`), the free share of the node's GPUs, and the size of a node whose GPUs are all free. The last two keep nodes whole for large
  * tasks, above all the largest nodes, which rare tasks need.
  */
-const [SCARCITY_SHARE, WASTE_SHARE, MAX_WASTE, FREE_SHARE, WHOLE_SHARE] = [0.25, 0.2, 0.15, 0.02, 0.1] as const
+const SCARCITY_SHARE = 0.25
+const WASTE_SHARE = 0.2
+const MAX_WASTE = 0.15
+const FREE_SHARE = 0.02
+const WHOLE_SHARE = 0.1
 /** With this power, only nodes close to the largest one count as large. */
 const SIZE_POWER = 8
 

@@ -13,7 +13,9 @@ const SMALL_MILLI = 200
 const GIGABYTE = 2 ** 30
 /** The most combinations of free GPUs for which results are remembered. */
 const MAX_SHAPES = 1 << 16
-const [CPU_STEP_MILLI, MEMORY_STEP_BYTES, MAX_MEMORY_STEPS] = [500, 8 * GIGABYTE, 1024] as const
+const CPU_STEP_MILLI = 500
+const MEMORY_STEP_BYTES = 8 * GIGABYTE
+const MAX_MEMORY_STEPS = 1024
 
 /** Forecasts how much of a node's GPUs will still be idle when the fleet is full. A network computes this from the node's condition. */
 export class WasteForecast {

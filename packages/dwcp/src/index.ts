@@ -330,7 +330,7 @@ export type { NodeExtensions } from './extensions/node-extensions.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
 export type { FlagsStatus } from './flags/flags-file.js'
-export type { OffWorkload } from './fleet/disk-records.js'
+export type { OffWorkload, OffWorkloadStatus } from './fleet/disk-records.js'
 export type { Feature } from './fleet/features.js'
 export type { FlagsOfNode, FleetFlags } from './fleet/flag-exchange.js'
 export type {

@@ -1,4 +1,4 @@
-import type { FleetLinkStatus, FleetMember, FleetWorkload, Health, OffWorkload, RelayedLink, UnreachablePair } from '@dwcp/core'
+import type { FleetLinkStatus, FleetMember, FleetWorkload, Health, OffWorkloadStatus, RelayedLink, UnreachablePair } from '@dwcp/core'
 
 /** The fleet as the node `self` sees it. Nodes of former versions say nothing of its health. */
 export interface FleetView extends Partial<Health> {
@@ -6,9 +6,9 @@ export interface FleetView extends Partial<Health> {
   readonly self: string
   readonly nodes: readonly FleetMember[]
   readonly workloads: readonly FleetWorkload[]
-  readonly off?: readonly OffWorkload[]
+  readonly off?: readonly OffWorkloadStatus[]
   /** The disks under a machine's name that are no copy of its newest. */
-  readonly unrelatedDisks?: readonly Pick<OffWorkload, 'id' | 'node' | 'sizeBytes'>[]
+  readonly unrelatedDisks?: readonly Pick<OffWorkloadStatus, 'id' | 'node' | 'sizeBytes'>[]
   readonly links: readonly FleetLinkStatus[]
   readonly relayed?: readonly RelayedLink[]
   readonly unreachable?: readonly UnreachablePair[]

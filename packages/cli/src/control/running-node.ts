@@ -6,7 +6,7 @@ import type {
   LinkStatus,
   MigrationProgress,
   NodeMigrationReport,
-  OffWorkload,
+  OffWorkloadStatus,
   WorkloadStatus,
 } from '@dwcp/core'
 import type { Address, LinkForecast } from '@dwcp/interface'
@@ -23,7 +23,7 @@ export interface NodeStatus extends Partial<Health> {
   readonly address: Address
   readonly workloads: readonly WorkloadStatus[]
   /** The workloads that are off, and whose newest disks the node has. */
-  readonly off?: readonly OffWorkload[]
+  readonly off?: readonly OffWorkloadStatus[]
   readonly doors?: readonly DoorStatus[]
   /** The node's links, each with a forecast for the next ten seconds. */
   readonly links: readonly (LinkStatus & { readonly forecast?: LinkForecast })[]

@@ -1,5 +1,5 @@
 import { writeAddress } from '@dwcp/base'
-import type { DoorStatus, DurableStatus, OffWorkload, WorkloadStatus } from '@dwcp/core'
+import type { DoorStatus, DurableStatus, OffWorkloadStatus, WorkloadStatus } from '@dwcp/core'
 import { formatBytes } from '../units.js'
 
 export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
@@ -28,6 +28,6 @@ export function portsText({ ports }: DoorStatus): string {
 }
 
 /** What a list says of a workload that is off. */
-export function offText({ kind, sizeBytes }: OffWorkload): string {
+export function offText({ kind, sizeBytes }: OffWorkloadStatus): string {
   return `${kind}, ${sizeBytes > 0 ? `${formatBytes(sizeBytes)} of disks` : 'no disks'}`
 }

@@ -92,7 +92,7 @@ export interface Observed {
   readonly nodes: readonly ObservedNode[]
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
   /** The machines that are off, each with the node that has its newest disks. */
-  readonly off?: readonly Omit<OffWorkload, 'status'>[]
+  readonly off?: readonly OffWorkload[]
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>

@@ -63,7 +63,7 @@ class Planner {
   readonly #idle = new Map<string, Placed>()
   readonly #failed = new Map<string, Placed>()
   /** The disks of the workloads that are off, by their names. */
-  readonly #off = new Map<string, Omit<OffWorkload, 'status'>[]>()
+  readonly #off = new Map<string, OffWorkload[]>()
   readonly #round: MovesRound
   readonly #placement: Placement
   readonly #moves: Moves

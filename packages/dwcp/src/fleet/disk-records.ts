@@ -21,12 +21,16 @@ export interface NodeDisks extends DiskRecord {
 export interface OffWorkload {
   readonly id: WorkloadId
   readonly node: NodeId
-  readonly status: WorkloadStatusName
   readonly kind: string
   /** Whether `stop` has turned it off. The control loop then leaves it off until somebody starts it. */
   readonly isStopped: boolean
   /** The room that its disks take. */
   readonly sizeBytes: number
+}
+
+/** Such a workload as a node lists it. */
+export interface OffWorkloadStatus extends OffWorkload {
+  readonly status: WorkloadStatusName
 }
 
 const Count = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
@@ -74,7 +78,7 @@ export function isUnrelated({ id, identity, standing }: NodeDisks, newest: reado
 }
 
 /** Lists the workloads that are off, each with its newest disks. */
-export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkload[] {
+export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkloadStatus[] {
   return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isStopped, kind, node, problem, sizeBytes }) =>
     isOff ? [{ id, node, status: deriveStatus({ off: { problem } }), kind, isStopped, sizeBytes }] : [],
   )

@@ -2,7 +2,7 @@ import type { Grant, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface
 import type { Migrator } from '@dwcp/migration'
 import { deriveStatus, type StatusFacts, type WorkloadStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
-import type { OffWorkload } from './disk-records.js'
+import type { OffWorkloadStatus } from './disk-records.js'
 import type { FleetWorkload, PublishedWorkload } from './fleet-types.js'
 import type { FleetView } from './fleet-view.js'
 
@@ -10,7 +10,7 @@ interface StatusParts {
   readonly self: NodeId
   readonly hasGroup: boolean
   readonly isConnected: (node: NodeId) => boolean
-  readonly off: () => readonly OffWorkload[]
+  readonly off: () => readonly OffWorkloadStatus[]
   readonly migrator: Pick<Migrator, 'arrival'>
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
@@ -47,7 +47,7 @@ export class FleetStatuses {
   }
 
   /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */
-  off(): readonly OffWorkload[] {
+  off(): readonly OffWorkloadStatus[] {
     const all = this.#parts.off()
     const opened = all.length === 0 ? [] : this.#parts.view.workloads().filter(({ migration }) => migration !== undefined)
     return all.map((one) => {

@@ -4,7 +4,7 @@ import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/u
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'
-import type { OffWorkload } from './disk-records.js'
+import type { OffWorkloadStatus } from './disk-records.js'
 import type { Feature } from './features.js'
 
 /** What a node offers to workloads, or what a workload reserves. */
@@ -163,7 +163,7 @@ export interface NodeFleet {
   /** The workloads of all nodes that are not gone, sorted by name. */
   workloads(): readonly FleetWorkload[]
   /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
-  off(): readonly OffWorkload[]
+  off(): readonly OffWorkloadStatus[]
   /** The measured links of all nodes that are not gone. */
   links(): readonly FleetLinkStatus[]
   /** The relayed links between neighbours in gossip and between nodes that work together, each once. A node reports up to 16. */

@@ -2,18 +2,30 @@
 import type { Clock, DurableSettings, HostedWorkload, MessageTransport, WorkloadId } from '@dwcp/interface'
 import type { Copies, ReplicatedWorkload } from './state-disk.js'
 
-/** @deprecated since 3.2 — use `PrimaryReplica` of `@dwcp/interface`. */
+/**
+ * The disks of a running machine, as they are copied to its keepers.
+ *
+ * @deprecated since 3.2 — use `PrimaryReplica` of `@dwcp/interface`.
+ */
 export interface Replica extends ReplicatedWorkload {
   /** Call this when the keepers of the epoch have been required. */
   open(): void
 }
 
-/** @deprecated since 3.2 — use `HostedWorkload` of `@dwcp/interface`. */
+/**
+ * A machine that has keepers.
+ *
+ * @deprecated since 3.2 — use `HostedWorkload` of `@dwcp/interface`.
+ */
 export interface KeptHostedWorkload extends HostedWorkload {
   readonly replica: Replica
 }
 
-/** @deprecated since 3.2 — use `ReplicaStore` of `@dwcp/interface`. */
+/**
+ * The copies that one node has of durable machines.
+ *
+ * @deprecated since 3.2 — use `ReplicaStore` of `@dwcp/interface`.
+ */
 export interface CopyStore extends Copies, AsyncDisposable {
   /** Whether a checkpoint that begins with this byte is for this store. */
   takes(firstByte: number | undefined): boolean
@@ -29,7 +41,11 @@ export interface CopyStore extends Copies, AsyncDisposable {
   retire(id: WorkloadId, isOwner: boolean): Promise<void>
 }
 
-/** @deprecated since 3.2 — use `Durability` of `@dwcp/interface`. */
+/**
+ * The property `keeping` of the driver of machines.
+ *
+ * @deprecated since 3.2 — use `Durability` of `@dwcp/interface`.
+ */
 export interface Keeping {
   open(parts: { readonly transport: MessageTransport; readonly clock: Clock }): Promise<CopyStore>
   /** The settings with which the disks on this node last ran. Undefined if they were not durable. */

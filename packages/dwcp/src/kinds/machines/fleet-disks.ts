@@ -1,7 +1,7 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type BootOrder, DwcpError, type HostingDriver, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
-import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkload, offWorkloads } from '../../fleet/disk-records.js'
+import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkloadStatus, offWorkloads } from '../../fleet/disk-records.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import { type Launch, specOf } from '../../fleet/launches.js'
@@ -57,7 +57,7 @@ export class FleetDisks {
     return newestOfEach(this.known(), this.#isUntrusted)
   }
 
-  off(): readonly OffWorkload[] {
+  off(): readonly OffWorkloadStatus[] {
     const { group, ownership } = this.#parts
     // A group knows of an end before gossip does, and also of one on a node that was declared dead.
     const hasEnded = (workload: WorkloadId): boolean => group !== undefined && ownership.known(workload)?.ended !== undefined

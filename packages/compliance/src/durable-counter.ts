@@ -84,9 +84,9 @@ function storeOn(disk: Map<string, CounterCopy>, site: DurabilitySite): ReplicaS
       },
     }),
     async create({ id, image, isCheckpoint }, start) {
-      const { count } = isCheckpoint === true && image ? await readCopy(image.stream()) : { count: 0 }
+      const { count = 0, stoppedBy } = isCheckpoint === true && image ? await readCopy(image.stream()) : {}
       const term = await start.claim()
-      disk.set(id, { life: randomUUID(), settings: start.settings, term, index: 0, count, answered: {} })
+      disk.set(id, { life: randomUUID(), settings: start.settings, term, index: 0, count, stoppedBy, answered: {} })
       return boot(id, term)
     },
     boot,

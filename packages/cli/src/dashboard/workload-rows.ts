@@ -38,7 +38,10 @@ const collator = new Intl.Collator('en', { numeric: true })
 export const isRunning = ({ status }: WorkloadRow): boolean => ['running', 'sleeping', 'degraded'].includes(status)
 
 /** Joins what the nodes and the loop say. What needs attention comes first. Two nodes may have a workload of one name. */
-export function workloadRows({ workloads, down = [], off = [] }: FleetView, declared: readonly DeclaredState[]): readonly WorkloadRow[] {
+export function workloadRows(
+  { workloads, down = [], off = [], unloaded = [] }: FleetView,
+  declared: readonly DeclaredState[],
+): readonly WorkloadRow[] {
   // One that moves while it is off is among the workloads.
   const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
   const seen: readonly Omit<WorkloadRow, 'state'>[] = [
@@ -51,6 +54,7 @@ export function workloadRows({ workloads, down = [], off = [] }: FleetView, decl
       ...detailsOf(hosted),
     })),
     ...down.map(({ id, node, status }) => ({ name: id, node, status, why: `it was on ${node}, which is gone` })),
+    ...unloaded.map(({ id, node, status }) => ({ name: id, node, status })),
     ...resting.map(({ id, node, status, kind }) => ({ name: id, node, status, kind, isAtRest: true })),
   ]
   const reports = new Map(declared.map((report) => [report.name, report]))

@@ -59,7 +59,7 @@ function fleetLines(view: FleetView): readonly string[] {
   // One that moves while it is off is among the workloads.
   const resting = off.filter(({ id, kind }) => !workloads.some((one) => one.id === id && one.kind === kind))
   const rows = [
-    ...down.map(({ id, node, status }) => [id, node, '—', '—', status]),
+    ...[...down, ...(view.unloaded ?? [])].map(({ id, node, status }) => [id, node, '—', '—', status]),
     ...workloads.map(workloadRow),
     ...resting.map((one) => [one.id, one.node, '—', '—', `${one.status}; ${offText(one)}`]),
     ...unrelatedDisks.map(({ id, node, sizeBytes }) => [

@@ -26,6 +26,9 @@ import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import { startStopped } from './start-stopped.js'
 
+/** The statuses in which a workload that exists gives no answers. */
+const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable']
+
 interface StartFlags
   extends DirectoryFlags,
     DurableFlags,
@@ -106,7 +109,9 @@ export function addStartCommands(program: Command): void {
         'id',
       )
       if (status.isNew === false)
-        output.line(`${status.id} exists already, on ${status.owner}${status.durable?.stoppedBy ? ', and is stopped' : ''}`)
+        output.line(
+          `${status.id} exists already, on ${status.owner}${status.durable?.stoppedBy ? ', and is stopped' : DOWN_STATUSES.includes(status.status) ? `, and its status is ${status.status}` : ''}`,
+        )
       else
         output.line(
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,

@@ -152,7 +152,7 @@ export class Problems {
     return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap((report) => {
       const { state, why, workload } = report
       const graceMs = GRACE_MS[state]
-      const message = `${workload} ${troubleInWords(report)}: ${why}`
+      const message = troubleInWords(workload, { ...report, why })
       // One that fails again and again goes back and forth between the states, so they share a key.
       return graceMs === undefined ? [] : [{ kind: 'spec', workload, message, isShared: true, key: workload, graceMs }]
     })

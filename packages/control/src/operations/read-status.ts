@@ -82,10 +82,12 @@ const PoolState = v.object({ state: v.string(), why: v.string() })
 export const recordsFor = (tenant: string | undefined, records: readonly AuditRecord[]): readonly AuditRecord[] =>
   tenant === undefined ? records : records.map((record, index) => ({ ...record, serial: index + 1, previous: '' }))
 
-/** Completes a sentence about a spec that is not fulfilled. A halt concerns its rollout, and not what its workloads do. */
-export function troubleInWords({ state, status }: Pick<SpecStatus, 'state' | 'status'>): string {
-  if (status === undefined || state === 'halted') return `has ${state}`
-  return status === 'running' || status === 'sleeping' ? 'is not as declared' : statusInWords(status)
+/** A sentence about a spec that is not fulfilled. A halt concerns its rollout, and not what its workloads do. */
+export function troubleInWords(name: string, { state, status, why }: Pick<SpecStatus, 'state' | 'status' | 'why'>): string {
+  const isWell = status === 'running' || status === 'sleeping'
+  const head = `${name} ${status === undefined || state === 'halted' ? `has ${state}` : isWell ? 'is not as declared' : statusInWords(status)}: `
+  // The reason of a workload that its owner cannot load is such a sentence already.
+  return why.startsWith(head) ? why : head + why
 }
 
 /** Says how the specs do at one moment. */

@@ -71,7 +71,7 @@ export async function waitForSpecs(
       told.set(key, text)
     }
     const stuck = all.find(({ state }) => STUCK.includes(state))
-    if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', `${stuck.name} ${troubleInWords(stuck)}: ${stuck.why}`)
+    if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', troubleInWords(stuck.name, stuck))
     if (all.every(({ state }) => SETTLED.includes(state))) return
     await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
     store.closing.throwIfAborted()

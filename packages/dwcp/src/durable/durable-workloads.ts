@@ -247,6 +247,7 @@ export class DurableWorkloads implements AsyncDisposable {
       if (workload.setStopped === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of ${id} cannot stop it in place`)
       const stoppedBy = decide(former)
       await workload.setStopped(stoppedBy).finally(() => table.changed(id))
+      if (workload.stoppedBy !== stoppedBy) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of ${id} has not set its "stoppedBy"`)
       if (former !== stoppedBy) logger.info({ workload: id, stoppedBy }, `the workload was ${stoppedBy ? 'stopped' : 'started'}`)
     })
   }
@@ -352,7 +353,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Each durable workload begins to run here, however it has come. Its gate opens last, when its keepers are required. */
   async #run(workload: HostedWorkload, { found, grant, kind, start }: Run): Promise<void> {
-    if (!isPrimary(workload)) throw new DwcpError('ERR_CORE_UNSUPPORTED', `${workload.id} cannot have keepers on this node`)
+    if (!isPrimary(workload)) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver has made ${workload.id} without a "replica"`)
     const { replica } = workload
     await this.stores.of(kind).own?.(workload, grant.epoch)
     this.closing.throwIfAborted()

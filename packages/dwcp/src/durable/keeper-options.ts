@@ -4,6 +4,7 @@ import { siteOf } from '../fleet/node-filter.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
+import { isOldCopy } from './workload-marks.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
@@ -39,6 +40,7 @@ export function keeperOptions(
     },
     keepsNoCopies: SPOT_LABEL in room.labels,
     isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
+    isOldCopy,
     members: () => membersOf(group),
     onWaiting(workload, reason) {
       const message = `${workload} does not go on after a restart, because ${reason}`

@@ -98,7 +98,11 @@ export class ReplicaStores implements AsyncDisposable {
     const { kinds, ownership, peers, self } = this.#parts
     const { head, rest } = await splitHead(bytes, 1)
     const [kind] = [...this.#stores].find(([, store]) => store.takes(head[0])) ?? []
-    if (kind === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `no driver of ${self} keeps copies of a workload such as ${id}`)
+    if (kind === undefined)
+      throw new DwcpError(
+        'ERR_CORE_UNSUPPORTED',
+        `no store of ${self} "takes" the checkpoint of ${id}, which begins with the byte ${head[0]}`,
+      )
     if (kinds.require(kind).capabilities.trustedOnly && peers.isUntrusted(ownership.known(id)?.owner ?? ''))
       throw new DwcpError('ERR_CORE_DENIED', `the owner of ${id} is not in the trusted domain`)
     await this.remove(id, kind)

@@ -10,6 +10,8 @@ interface StatusParts {
   readonly self: NodeId
   readonly hasGroup: boolean
   readonly isConnected: (node: NodeId) => boolean
+  /** Whether this node has a copy of a durable workload. */
+  readonly hasCopy: (workload: WorkloadId) => boolean
   readonly off: () => readonly OffWorkloadStatus[]
   readonly migrator: Pick<Migrator, 'arrival'>
   readonly ownership: OwnershipLedger
@@ -48,9 +50,15 @@ export class FleetStatuses {
 
   /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */
   off(): readonly OffWorkloadStatus[] {
-    const all = this.#parts.off()
+    const { hasCopy, hasGroup, ownership } = this.#parts
+    // The disks of a durable workload are not in use while its owner has yet to boot it, or cannot.
+    const isOwned = (grant: Grant | undefined): boolean => hasGroup && grant?.keepers !== undefined && grant.ended === undefined
+    const all = this.#parts.off().filter(({ id }) => !isOwned(ownership.known(id)))
     const opened = all.length === 0 ? [] : this.#parts.view.workloads().filter(({ migration }) => migration !== undefined)
     return all.map((one) => {
+      // Until its group answers, a node does not know who owns such a copy.
+      if (hasCopy(one.id) && ownership.known(one.id) === undefined)
+        return { ...one, status: deriveStatus({ durable: { condition: 'recovering' } }) }
       const moving = opened.find(({ id, node }) => id === one.id && node === one.node)
       return moving === undefined ? one : { ...one, status: this.#statusOf(moving) }
     })

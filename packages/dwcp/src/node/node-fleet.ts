@@ -146,6 +146,7 @@ export function openFleet(
     self: options.id,
     hasGroup: group !== undefined,
     isConnected: (node) => network.isConnected(node),
+    hasCopy: (workload) => runtime.durable.current?.stores.get(workload) !== undefined,
     off: () => disks.off(),
     view,
   })

@@ -17,6 +17,7 @@ const View = v.object({
   nodes: v.array(Described('FleetMember')),
   workloads: v.array(Described('FleetWorkload')),
   off: v.array(Described('OffWorkload')),
+  unloaded: v.optional(v.array(v.object({ id: Text, node: Text, status: Text }))),
   unrelatedDisks: v.array(v.object({ id: Text, node: Text, sizeBytes: Count })),
   links: v.array(Described('FleetLinkStatus')),
   relayed: v.optional(v.array(Described('RelayedLink'))),
@@ -27,7 +28,8 @@ const View = v.object({
 /** The operations on a node's fleet. */
 export const FLEET_OPERATIONS: Operations = {
   fleet: operation({
-    summary: 'Describes the fleet as this node sees it, and what is wrong with it.',
+    summary:
+      'Describes the fleet as this node sees it, and what is wrong with it. `unloaded` has the workloads that have an owner and are in no other list.',
     ...VIEW,
     args: NoArguments,
     result: View,
@@ -66,11 +68,19 @@ async function viewOf(parts: OperationParts) {
   const { disks } = parts.fleet
   const newest = disks.newest()
   const unrelated = disks.known().filter((one) => one.sizeBytes > 0 && isUnrelated(one, newest))
+  const workloads = fleet.workloads()
+  const listed = new Set([...workloads, ...down].map((one) => one.id))
+  // These have an owner that has not loaded them, or of which gossip has no news.
+  const unloaded = parts.node
+    .workloads()
+    .filter((one) => one.state !== 'ended' && one.status !== 'unknown' && !listed.has(one.id))
+    .map((one) => ({ id: one.id, node: one.owner ?? id, status: one.status }))
   return {
     name: fleet.name,
     self: id,
     nodes: fleet.nodes(),
-    workloads: fleet.workloads(),
+    workloads,
+    unloaded,
     off: fleet.off(),
     unrelatedDisks: unrelated.map((one) => ({ id: one.id, node: one.node, sizeBytes: one.sizeBytes })),
     links: fleet.links(),

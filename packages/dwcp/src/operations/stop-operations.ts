@@ -104,7 +104,7 @@ function hasOwner(workload: WorkloadId, { fleet, runtime }: OperationContext): b
 
 /** Whether nothing runs under a name that is known all the same: that of a machine that is off, or of a spec that says `stopped`. */
 function isIdleName(workload: WorkloadId, context: OperationContext): boolean {
-  const isOff = context.fleet.disks.off().some(({ id }) => id === workload)
+  const isOff = context.fleet.statuses.off().some(({ id }) => id === workload)
   return isOff || (context.context.rules.declaredOf(workload)?.stopped === true && !hasOwner(workload, context))
 }
 

@@ -24,6 +24,7 @@ interface Process {
 }
 
 const REQUEST_EVERY_MS = 100
+const OLD_COPY = new Error('the copy is an old one')
 
 /** Three members with the workload "w". After every step it checks that no answer is contradicted, and that each keeper has them all. */
 export class KeeperLab {
@@ -36,6 +37,8 @@ export class KeeperLab {
   readonly members: Set<string> = new Set(NAMES)
   /** Why the workload waits for another keeper's copy. */
   waiting: string | undefined
+  /** While this is set, no copy may be resumed, as if the group had seen a later state than each. */
+  areCopiesOld = false
   /** The node that is better than any other keeper. */
   better: Name | undefined
   readonly random: () => number
@@ -252,6 +255,7 @@ export class KeeperLab {
       candidates: () => [...this.members],
       members: () => [...this.members],
       betterKeeper: (_, [from]) => (from && this.better && ![name, from].includes(this.better) ? { from, to: this.better } : undefined),
+      isOldCopy: (error) => error === OLD_COPY,
       onWaiting: (_, reason) => (this.waiting = reason),
       isHere: () => process.isLoading === true || process.workload !== undefined,
       resume: (grant) => this.#resume(name, process, grant),
@@ -275,6 +279,7 @@ export class KeeperLab {
 
   async #resume(name: Name, process: Process, grant: Grant): Promise<void> {
     await this.stores[name].sync()
+    if (this.areCopiesOld) throw OLD_COPY
     const workload = new MemoryWorkload(this.stores[name], grant.epoch)
     process.workload = workload
     this.stores[name].isRunning = this.stores[name].outlivesNode

@@ -132,6 +132,20 @@ test.each<[string, Name, Name]>([
   expect([lab.grant?.owner, lab.waiting]).toEqual([whole, undefined])
 })
 
+test('the node with the newest of old copies keeps the workload, and goes on as soon as it may', async () => {
+  const lab = await new KeeperLab(20).open({ replicas: 2 })
+  await powerCut(lab, 'a')
+  lab.areCopiesOld = true
+  for (const name of NAMES) lab.start(name)
+  await lab.pass(10_000)
+  const { owner } = lab.grant as Grant
+  await lab.pass(130_000, () => lab.grant?.owner !== owner)
+  expect([owner === 'a', lab.grant?.owner]).toEqual([false, owner])
+  lab.areCopiesOld = false
+  void lab.processes.get(owner as Name)?.keepers?.retry('w')
+  await lab.answers(3000)
+})
+
 test('a keeper that was dropped just before the power cut has the newest copy, which wins', async () => {
   const lab = await new KeeperLab(15).open()
   await lab.pass(1000)

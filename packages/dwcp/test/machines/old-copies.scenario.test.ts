@@ -43,7 +43,11 @@ describe.skipIf(host.problem !== undefined)('after all hosts were down, a durabl
     await a.node.run({ machine: 'vm' }, { durable: { takeOverMs: 1000, replicas } })
     await whole(a)
     await answer(a)
-    const restores = await Promise.all(sites.map(snapshot))
+    // The copy of the owner is the oldest, so a keeper takes over before the mark is read.
+    const restores = [await snapshot(a)]
+    await a.onDisk('write -P 6 0 4k')
+    await answer(a)
+    restores.push(...(await Promise.all(sites.slice(1).map(snapshot))))
     await workUntilMarked(a)
     const powerCut = async (owner: Site, meanwhile: () => Promise<unknown>): Promise<void> => {
       await Promise.all(sites.map((site) => (site === owner ? killHost(site) : site.node.close())))
@@ -62,7 +66,10 @@ describe.skipIf(host.problem !== undefined)('after all hosts were down, a durabl
     const down = await ownerWith('failed')
     expect(down.node.workloads('vm')[0]?.reason).toContain('is an old one, since the group has seen a later state')
     expect(await Promise.all(sites.map((site) => site.status().catch(() => 'off')))).toEqual(['off', 'off', 'off'])
-    await expect.poll(() => a.node.operations.call('revive', { workload: 'vm' }), SOON).toMatchObject({ id: 'vm' })
+    await expect(a.node.operations.call('start', { workload: 'vm' })).rejects.toThrow('revive vm')
+    const listed = { off: [], unloaded: [{ id: 'vm', node: down.node.id, status: 'failed' }] }
+    for (const { node } of sites) await expect.poll(() => node.operations.call('fleet'), SOON).toMatchObject(listed)
+    await a.node.operations.call('revive', { workload: 'vm' })
     const owner = await ownerWith('running')
     await owner.expectRunning()
     await answer(owner)

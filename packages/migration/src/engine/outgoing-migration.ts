@@ -148,9 +148,12 @@ export class OutgoingMigration {
     }
   }
 
-  #describe(): Promise<WorkloadManifest> {
+  async #describe(): Promise<WorkloadManifest> {
+    const { workload } = this.#parts
     this.#notify('preparing')
-    return this.#parts.workload.describe()
+    const manifest = await workload.describe()
+    if (!('replica' in workload) || workload.replica === undefined || isDurable(manifest)) return manifest
+    throw new TypeError(`${workload.id} is durable, so its manifest needs the entry "durable" in "requires"`)
   }
 
   async #prepare(grant: Grant, manifest: WorkloadManifest, migration: string, signal: AbortSignal): Promise<PreparedTarget> {

@@ -33,6 +33,8 @@ export interface KeepersOptions {
   readonly isHere: (workload: WorkloadId) => boolean
   /** Recovers the workload, calls {@link Keepers.lead} and starts it. If this rejects, another keeper takes over. */
   readonly resume: (grant: Grant) => Promise<void>
+  /** Whether an error of `resume` says that the copy lacks answers. It is the newest, so this node keeps the workload. @defaultValue none does */
+  readonly isOldCopy?: (error: unknown) => boolean
   /** Called with the reason while a workload that this node owns waits long for another keeper's copy, and without one afterwards. */
   readonly onWaiting?: (workload: WorkloadId, reason: string | undefined) => void
   /** Called when {@link Keepers.status} has changed. */

@@ -42,8 +42,9 @@ type Step = 'following' | 'checking' | 'taking over' | 'deleting'
  * - `none`: nothing, or it has freed the workload and is to resume it.
  * - `runs`: it has started the workload. If that is then closed, that is on purpose.
  * - `failed`: it cannot go on from its copy, and asks the other keepers to take over.
+ * - `outdated`: its copy is too old, and no other is newer. It stays the owner, so that an operator knows where to give an order.
  */
-type Role = 'none' | 'runs' | 'failed'
+type Role = 'none' | 'runs' | 'failed' | 'outdated'
 
 /** This node's copy of one workload. It lets the owner write to it, takes the workload over when the owner is gone, and deletes it. */
 export class Standby {
@@ -154,12 +155,12 @@ export class Standby {
     this.#role = 'none'
   }
 
-  /** Leaves the workload to the other keepers. If none of them takes it, this node tries again later. */
+  /** Leaves the workload to the other keepers, unless its copy is outdated. If none of them takes it, this node tries again later. */
   failed(epoch: number, error: unknown): void {
     this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot go on from the disk of this node')
     this.#retryAtMs = this.#nowMs + this.#retryMs
     this.#retryMs = Math.min(2 * this.#retryMs, LONGEST_RETRY_MS)
-    if (epoch === this.#grant.epoch) this.#role = 'failed'
+    if (epoch === this.#grant.epoch) this.#role = this.#options.isOldCopy?.(error) ? 'outdated' : 'failed'
   }
 
   async retry(): Promise<void> {
@@ -202,7 +203,8 @@ export class Standby {
   announce(): void {
     const { workload } = this.#grant
     const isLeaving = this.#role === 'failed' || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
-    if (!this.#isOwner || !(isLeaving || this.#isFencing || this.#role === 'runs' || this.#options.isHere(workload))) return
+    const isStaying = this.#role === 'runs' || this.#role === 'outdated'
+    if (!this.#isOwner || !(isLeaving || isStaying || this.#isFencing || this.#options.isHere(workload))) return
     const noLink = { ...this.#grant, link: 0 }
     for (const node of this.#otherKeepers)
       if (isLeaving) post(this.#options.transport, node, noLink, { kind: 'resign' })

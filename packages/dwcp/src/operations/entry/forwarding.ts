@@ -69,7 +69,7 @@ async function findOwner(workload: WorkloadId, context: OperationContext, isForO
     throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
-  const off = disks.off().find(({ id }) => id === workload)
+  const off = context.fleet.statuses.off().find(({ id }) => id === workload)
   if (off !== undefined)
     throw unknown(`no node of the fleet runs ${workload}: it ${statusInWords(off.status)}, on ${off.node}. Start it first`, off)
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node

@@ -79,9 +79,9 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     return this.#store.disk(id)
   }
 
-  /** A checkpoint begins with the length of a frame. The store itself refuses one that is empty. */
+  /** A checkpoint begins with the length of a frame, which is below 512 MiB. The store itself refuses one that is empty. */
   takes(firstByte = 0): boolean {
-    return firstByte < 128
+    return firstByte < 32
   }
 
   async create(spec: WorkloadSpec, start: DurableStart): Promise<HostedWorkload> {

@@ -92,6 +92,8 @@ test.skipIf(!isInstalled && process.env['CI'] !== 'true')('Prometheus answers th
     Buffer.from(kv.count()).toString('hex'),
     ...(await certify(home, 'app', 0)),
   ]
+  // A rate needs a sample from before the only call.
+  await expect.poll(() => query(`dwcp_workload_call_duration_seconds_count{instance="${apiA}"} == 0`), WAIT).not.toEqual([])
   expect(await run(...request)).toMatchObject({ status: 0 })
   expect(promtool(await (await fetch(`http://${apiA}/metrics`)).text(), 'metrics')).toMatchObject({ status: 0, stdout: '', stderr: '' })
 

@@ -32,7 +32,7 @@ export function BackupTotal({ overview }: { readonly overview: Overview | undefi
     <Fact name="Last backup">
       <b>{newest === undefined ? 'none' : <Time at={newest} asAge />}</b>{' '}
       <span class="row">
-        {badge('failed', 'gone')} {badge('overdue', 'suspect')}
+        {newest === undefined && <span class="badge suspect">no backup</span>} {badge('failed', 'gone')} {badge('overdue', 'suspect')}
       </span>
     </Fact>
   )

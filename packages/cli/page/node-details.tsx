@@ -6,7 +6,8 @@ import { formatBytes, formatCount } from '../src/units.js'
 import { Bar } from './panel.js'
 import { hrefOf } from './route.js'
 
-export const conditionOf = ({ state, isDraining }: FleetMember): string => (state === 'alive' && isDraining ? 'draining' : state)
+export const conditionOf = ({ disk, state, isDraining }: FleetMember): string =>
+  state !== 'alive' ? state : disk ? `disk ${disk}` : isDraining ? 'draining' : state
 export const formatCores = (cpuMilli: number): string => formatCount(cpuMilli / 1000)
 
 export function reserved({ capacity, free }: FleetMember, resource: keyof NodeResources): number {

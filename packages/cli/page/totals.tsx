@@ -1,6 +1,6 @@
 import type { VNode } from 'preact'
-import { toneOf } from '../src/dashboard/spec-tones.js'
-import { isRunning } from '../src/dashboard/workload-rows.js'
+import { isDown, toneOf } from '../src/dashboard/spec-tones.js'
+import { isAtRisk, isRunning } from '../src/dashboard/workload-rows.js'
 import { formatCount } from '../src/units.js'
 import { BackupTotal, StoreTotal } from './backups.js'
 import { Share } from './node-details.js'
@@ -13,6 +13,8 @@ export function Totals({ view }: { readonly view: View }): VNode {
   const alive = nodes.filter(({ state }) => state === 'alive').length
   const counts = new Map<string, number>()
   for (const { state } of view.rows) counts.set(state, (counts.get(state) ?? 0) + 1)
+  const down = view.rows.filter(({ status }) => isDown(status)).length
+  const atRisk = view.rows.filter(isAtRisk).length
   return (
     <dl class="totals">
       <Fact name="Workloads">
@@ -24,6 +26,14 @@ export function Totals({ view }: { readonly view: View }): VNode {
           })}
         </span>
       </Fact>
+      {down + atRisk > 0 && (
+        <Fact name="Needs attention">
+          <span class="row">
+            {down > 0 && <span class="badge gone" title="They answer nothing.">{`${formatCount(down)} down`}</span>}{' '}
+            {atRisk > 0 && <span class="badge suspect" title="They lack a copy.">{`${formatCount(atRisk)} at risk`}</span>}
+          </span>
+        </Fact>
+      )}
       <Share name="Nodes alive" part={alive} tone={alive < nodes.length ? 'suspect' : 'alive'} whole={nodes.length} format={formatCount} />
       {group && (
         <Fact name="Group">

@@ -448,7 +448,16 @@ export {
 export type { NamedCaller } from './workloads/batch-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { CallCounts, FigurePoint, WorkloadFigures } from './workloads/figure-types.js'
-export type { DownWorkload, FindProblems, GroupHealth, Health, Problem, ReportedProblem } from './workloads/health-types.js'
+export type {
+  DiskFault,
+  DiskStatus,
+  DownWorkload,
+  FindProblems,
+  GroupHealth,
+  Health,
+  Problem,
+  ReportedProblem,
+} from './workloads/health-types.js'
 export type { AnswerEvent, ArrivalEvent, MigrationTrace, NodeCounts } from './workloads/node-counts.js'
 export type { EffectUse } from './workloads/owned-programs.js'
 export type { RequestEvent } from './workloads/request-handler.js'

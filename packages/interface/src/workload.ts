@@ -253,6 +253,8 @@ export interface HostedWorkload extends Workload {
    * sentence that begins with the workload's name.
    */
   readonly condition?: { readonly name: string; readonly problem?: string } | undefined
+  /** Whether its host keeps it from going on, as a process that hangs or a disk that fails does. A keeper then takes a durable one over. */
+  readonly isStuck?: boolean
   /** Takes the one function that is called whenever `condition` has changed. */
   onCondition?(listener: () => void): void
   /** Present if its network ends in its node. The fleet is told this. */

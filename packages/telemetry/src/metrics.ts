@@ -1,5 +1,6 @@
 import { type FlaggedComponent, usesV3, WORKLOAD_STATUSES } from '@dwcp/core'
 import { CONTROL_METRICS } from './control-metrics.js'
+import { DISK_METRICS } from './disk-metrics.js'
 import type { Metric, Series } from './metric.js'
 import { countOf, graph, NODE, p99, rate, seriesOf } from './metric-parts.js'
 import { WORKLOAD_METRICS } from './workload-metrics.js'
@@ -19,6 +20,7 @@ const PROBLEMS = [
   'authority',
   'address',
   'membership',
+  'disk',
   'calls',
   'store',
   'loop',
@@ -324,7 +326,7 @@ export const METRICS: readonly Metric[] = [
       {
         // It takes each kind that has no alert of its own, so that no new kind goes unnoticed.
         name: 'DwcpNodeNeedsAttention',
-        query: 'dwcp_problems{kind!~"majority|member|certificate|authority|store|loop"} > 0',
+        query: 'dwcp_problems{kind!~"majority|member|certificate|authority|store|loop|disk"} > 0',
         for: '5m',
         severity: 'warning',
         summary: `${NODE} has a problem of the kind {{ $labels.kind }}, which "dwcp ps" describes.`,
@@ -371,6 +373,7 @@ export const METRICS: readonly Metric[] = [
     read: ({ tally }) =>
       [...tally.operations].flatMap(([name, counts]) => seriesOf(counts).map(([count, outcome = '']): Series => [count, name, outcome])),
   },
+  ...DISK_METRICS,
   ...WORKLOAD_METRICS,
   ...CONTROL_METRICS,
   {

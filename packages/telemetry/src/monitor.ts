@@ -14,7 +14,8 @@ export interface MonitorPage {
 /** The pages by which a node is watched. It counts until it is disposed. */
 export interface Monitor extends Disposable {
   /**
-   * `/healthz` fails only once the node is closed. `/readyz` also fails while the node is draining, or is a member without a majority.
+   * `/healthz` fails only once the node is closed. `/readyz` also fails while the node is draining, has a failed disk, or is a member
+   * without a majority.
    * With any other problem the node still serves its callers, so `/readyz` succeeds and lists the kinds of the problems on a second line.
    * These two name no node or workload, so that they need no token.
    */
@@ -58,7 +59,9 @@ export function openMonitor(node: DwcpNode, options: MonitorOptions = {}): Monit
       async '/readyz'() {
         const status = await healthOf('status')
         if (status === undefined) return closed
-        if (node.fleet.nodes().some(({ isDraining, isSelf }) => isSelf && isDraining)) return plain('the node is draining')
+        const { disk, isDraining } = node.fleet.nodes().find(({ isSelf }) => isSelf) ?? {}
+        if (isDraining) return plain('the node is draining')
+        if (disk === 'failed') return plain('the disk of the node has failed')
         if (status.group?.hasMajority === false) return plain('the node reaches no majority of its group')
         const kinds = [...new Set(status.problems.map(({ kind }) => kind))]
         return kinds.length === 0 ? plain() : { ...plain(), body: `ok\nproblems: ${kinds.join(', ')}\n` }

@@ -1,4 +1,4 @@
-import type { DwcpNode, Health, WorkloadFigures } from '@dwcp/core'
+import type { DiskStatus, DwcpNode, Health, WorkloadFigures } from '@dwcp/core'
 import { listen } from './channels.js'
 import { Histogram } from './histogram.js'
 
@@ -23,7 +23,7 @@ export interface ControlFigures {
 export interface Sample {
   readonly node: DwcpNode
   /** The health of the node and its group. */
-  readonly status: Health & { readonly certificateEndsMs?: number }
+  readonly status: Health & { readonly certificateEndsMs?: number; readonly disks?: readonly DiskStatus[] }
   readonly fleet: Health
   readonly tally: Tally
   readonly workloads: { readonly listed: readonly WorkloadFigures[]; readonly unlisted: number }

@@ -1,12 +1,12 @@
 import type { Readable, Writable } from 'node:stream'
-import { asError, type ControlArguments, isRecord, onAbort, readJsonLines } from '@dwcp/base'
+import { asError, type ControlArguments, disposable, isRecord, onAbort, readJsonLines } from '@dwcp/base'
 import { callNameOf } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
 import { printNotice } from '../output.js'
 
 export interface CallOptions {
-  /** Aborting it asks the other side to cancel. The call then settles as the operation does. */
+  /** Aborting it asks the other side to cancel. The call then settles as the operation does, if that is soon. */
   readonly signal?: AbortSignal
   readonly onEvent?: (event: Readonly<Record<string, unknown>>) => unknown
 }
@@ -26,6 +26,9 @@ export interface ControlCaller {
 
 /** The longest accepted answer. */
 const MAX_ANSWER_BYTES = 16 * 1024 * 1024
+
+/** How long a call that was cancelled waits to hear how the operation has ended. */
+const CANCEL_MS = 5_000
 
 interface PendingCall {
   readonly onEvent: CallOptions['onEvent']
@@ -75,7 +78,14 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       const { name, refusal } = callNameOf(op, args)
       const answer = new Promise<unknown>((resolve, reject) => waiting.set(id, { onEvent, resolve, reject }))
       output.write(`${JSON.stringify({ id, op: name, args })}\n`)
-      using _cancel = onAbort(signal, () => void output.write(`${JSON.stringify({ cancel: id })}\n`))
+      let timer: NodeJS.Timeout | undefined
+      using _timer = disposable(() => clearTimeout(timer))
+      using _cancel = onAbort(signal, () => {
+        output.write(`${JSON.stringify({ cancel: id })}\n`)
+        const message = `${peer} was told to give up "${op}", and has not yet done so; it may still take effect`
+        const late = new DwcpError('ERR_CLI_INTERRUPTED', message, { cause: signal?.reason, details: { isOutcomeUnknown: true } })
+        timer = setTimeout(() => waiting.get(id)?.reject(late), CANCEL_MS)
+      })
       try {
         return await answer
       } catch (error) {

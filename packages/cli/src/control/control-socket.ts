@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
-import { connectPrivately, isSystemError } from '@dwcp/base'
+import { asError, connectPrivately, HangWatch, isSystemError } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { cliError } from '../errors.js'
 import { type ControlCaller, createCaller } from './call.js'
@@ -9,6 +9,8 @@ import { type ControlCaller, createCaller } from './call.js'
 /** A node opens its socket when it has found its fleet, or has tried that for three seconds. */
 const START_WAIT_MS = 5_000
 const START_POLL_MS = 50
+/** A command gives up on a node whose process stands still for this long. An operation itself may take any time. */
+const SILENCE_MS = 30_000
 
 /** Commands take the URL of `--api` wherever they take a node's directory, which is always absolute. */
 export const isApi = (directory: string): boolean => /^https?:\/\//i.test(directory)
@@ -21,7 +23,18 @@ export async function callNode(directory: string): Promise<ControlCaller> {
   const socket = await connectPrivately(directory).catch(async (cause: unknown) => {
     throw cliError('ERR_CLI_NO_NODE', await whyNoSocket(directory, cause), cause)
   })
-  return createCaller({ input: socket, output: socket }, `the node in ${directory}`)
+  const peer = `the node in ${directory}`
+  const caller = createCaller({ input: socket, output: socket }, peer)
+  const watch: HangWatch = new HangWatch({
+    // Each version refuses an unknown operation at once, whatever else it is doing.
+    ask: () => caller.call('are-you-there').catch(() => undefined),
+    limitMs: SILENCE_MS,
+    reason: () =>
+      cliError('ERR_CLI_NO_ANSWER', `${peer} has not answered for ${SILENCE_MS / 1000} s; what it was told may still take effect`),
+    onChange: () => socket.destroy(asError(watch.signal.reason)),
+  })
+  socket.once('close', () => watch[Symbol.dispose]())
+  return caller
 }
 
 /** Calls a node that may still be starting, as one does that has just logged its first lines. @throws `ERR_CLI_NO_NODE` */

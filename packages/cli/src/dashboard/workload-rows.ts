@@ -1,7 +1,7 @@
 import type { FleetWorkload } from '@dwcp/core'
 import type { FleetView } from '../control/fleet-view.js'
 import { shownState } from '../control/shown-state.js'
-import { byUrgency } from './spec-tones.js'
+import { byUrgency, isDown } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */
 export interface DeclaredState {
@@ -36,6 +36,9 @@ const collator = new Intl.Collator('en', { numeric: true })
 
 /** Whether it answers calls. */
 export const isRunning = ({ status }: WorkloadRow): boolean => ['running', 'sleeping', 'degraded'].includes(status)
+
+/** Whether it lacks a copy and is not down. A stopped workload can lack one too. */
+export const isAtRisk = ({ hosted, status }: WorkloadRow): boolean => hosted?.durable?.condition === 'short of copies' && !isDown(status)
 
 /** Joins what the nodes and the loop say. What needs attention comes first. Two nodes may have a workload of one name. */
 export function workloadRows(

@@ -85,12 +85,12 @@ function fleetLines(view: FleetView): readonly string[] {
 }
 
 function nodeRow(member: FleetMember, view: FleetView): readonly string[] {
-  const { id, address, state, isDraining, isHidden, gossips, version, domain = 'trusted', capacity, free, labels } = member
+  const { id, address, state, disk, isDraining, isHidden, gossips, version, domain = 'trusted', capacity, free, labels } = member
   const hasRoom = state !== 'gone' && free !== undefined && capacity !== undefined
   return [
     id,
     address === undefined ? '—' : writeAddress(address),
-    `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
+    `${state}${isHidden ? ', hidden' : ''}${isDraining ? ', draining' : ''}${disk ? `, disk ${disk}` : ''}${domain === 'trusted' ? '' : `, ${domain}`}${gossips ? '' : ', older version'}`,
     version ?? '—',
     linkText(member, view),
     hasRoom ? `${free.cpuMilli / 1000} of ${capacity.cpuMilli / 1000}` : '—',

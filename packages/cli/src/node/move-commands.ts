@@ -128,7 +128,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     output.lines(report.isOff ? migrationLines(report).slice(0, -1) : [...roundLines(report), ...migrationLines(report)], '  ')
     output.record({ event: 'migrated', ...report })
   } catch (error) {
-    if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
+    if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED') || error.details['isOutcomeUnknown']) throw error
     if (owner !== undefined)
       throw cliError('ERR_CLI_INTERRUPTED', `${owner} was told to give up; dwcp fleet shows where ${workload} is`, error)
     const now = (await statusOf({ caller })).workloads.find(({ id }) => id === workload)

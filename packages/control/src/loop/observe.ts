@@ -101,6 +101,7 @@ function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): 
     isDraining: isDraining || reputation === 0,
     isUntrusted: domain === 'untrusted',
     ...(reputation !== undefined && { reputation }),
+    ...(member?.disk && { disk: member.disk }),
     ...(member?.isHidden && { isHidden: true }),
   }
   return { id, state, isVoter, capacity, labels, kinds, ...marks }

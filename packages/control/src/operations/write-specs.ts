@@ -329,7 +329,11 @@ function changesOf(
     if (spec.whenFewer === 'wait' && needed > members)
       return { spec, change, note: `it answers nothing until the group has ${needed} members for its copies, and there are ${members}` }
     if (followed.includes('replicas') && spec.replicas === undefined)
-      return { spec, change, note: 'without "replicas", it gets as many as it was started with' }
+      return {
+        spec,
+        change,
+        note: 'without "replicas", it gets as many as it was started with, and at least one in a group of three voters',
+      }
     return {
       spec,
       change,

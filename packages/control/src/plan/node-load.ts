@@ -55,7 +55,7 @@ export class NodeLoad implements PlacementNode {
     this.site = siteOf(node)
     this.isRented = POOL_LABEL in node.labels
     this.isSpot = SPOT_LABEL in node.labels
-    this.isOpen = node.state === 'alive' && !node.isDraining && !spec?.drain
+    this.isOpen = node.state === 'alive' && !node.isDraining && node.disk === undefined && !spec?.drain
     this.capacity = greater(
       { cpuMilli: node.capacity.cpuMilli - reserved.cpuMilli, memoryBytes: node.capacity.memoryBytes - reserved.memoryBytes },
       { cpuMilli: 1e-3, memoryBytes: 1 },

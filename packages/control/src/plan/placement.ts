@@ -178,7 +178,7 @@ export class Placement {
   mayUseSpot(workload: Declared): boolean {
     const { isDurable, name, spec } = workload
     const { keepers, report } = this.#round.live(name) ?? {}
-    // It may have been started in a smaller group, where the default was none.
+    // An owner of an older version keeps the default of the smaller group in which it has started the workload.
     const isAlone = spec.replicas === undefined && keepers?.length === 1 && report?.condition === 'running'
     if (!isDurable) return true
     if ((spec.replicas ?? this.#defaultReplicas) === 0 || isAlone) return false

@@ -22,6 +22,8 @@ export interface ObservedNode {
   readonly labels: Readonly<Record<string, string>>
   readonly kinds: readonly string[]
   readonly isDraining?: boolean
+  /** Present while a disk of it takes no writes. */
+  readonly disk?: 'failed' | 'full'
   readonly isUntrusted?: boolean
   /** Whether it needs a relay. It gets a vote only if no other learner can. */
   readonly isHidden?: boolean

@@ -31,6 +31,10 @@ export interface DurableParts {
     supports(node: NodeId, feature: Feature): boolean
     /** Undefined while nothing is known of the node. */
     labelsOf(node: NodeId): Readonly<Record<string, string>> | undefined
+    /** Why a member is no candidate. */
+    whyNoKeeper(workload: WorkloadId, node: NodeId): string | undefined
+    /** It also takes this node's name. */
+    hasFailedDisk(node: NodeId): boolean
     isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
     /** Throws unless the node may send workloads. */

@@ -12,9 +12,13 @@ export const needsGroup = (driver: HostingDriver): boolean => driver.recover !==
  */
 export async function settingsOfStart(launch: Launch, driver: HostingDriver, hasGroup: boolean): Promise<DurableSettings | undefined> {
   if (launch.isOff || (launch.durable === undefined && launch.fields['isDurable'] === false)) return undefined
-  const options = launch.durable ?? (await driver.durability?.settingsOf?.(launch.workload))
+  const former = launch.durable ? undefined : await driver.durability?.settingsOf?.(launch.workload)
+  const options = launch.durable ?? former
   if (options === undefined) return undefined
-  if (hasGroup || !needsGroup(driver)) return (await import('./settings.js')).settingsFor(options, launch.needs)
+  if (hasGroup || !needsGroup(driver)) {
+    const { needsIn, settingsFor } = await import('./settings.js')
+    return settingsFor(options, { ...launch.needs, ...(needsIn(former).hasDefaultReplicas && { hasDefaultReplicas: true }) })
+  }
   const advice = launch.durable ? 'start the node with "group"' : 'start it with --no-durable'
   const message = `a durable ${kindInWords(driver.kind)} needs a group, and this node is a member of none: ${advice}`
   throw new DwcpError('ERR_CORE_NO_GROUP', message)

@@ -32,7 +32,9 @@ export function keeperOptions(
       const to = able(workload).find(isElsewhere)
       return to === undefined ? undefined : { from, to }
     },
-    replicasOf: (workload) => rules.declaredOf(workload)?.replicas,
+    replicasOf: (workload) => loaded.replicasOf(workload),
+    hasFailedDisk: (node) => peers.hasFailedDisk(node),
+    isStuck: (workload) => loaded.get(workload)?.isStuck === true,
     isMisplaced(workload, node) {
       const wanted = rules.declaredOf(workload)?.nodeLabels ?? {}
       const labels = peers.labelsOf(node)

@@ -1,6 +1,8 @@
-import { messageOf, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
+import { HANG_MS, messageOf, withoutUndefined } from '@dwcp/base'
+import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type NodeId, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
+import type { KeepersStatus } from '@dwcp/migration/durable'
 import { withKind } from '../fleet/room.js'
+import { membersOf } from '../membership/group-members.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import { reasonFor } from '../workloads/end-reason.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
@@ -8,13 +10,16 @@ import { notNowError } from '../workloads/stopped.js'
 import { statusInWords, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableParts } from './durable-parts.js'
 import type { ReplicaStores } from './replica-stores.js'
-import { needsIn } from './settings.js'
+import { defaultReplicas, needsIn } from './settings.js'
 import { isOldCopy } from './workload-marks.js'
 
 const WAITS_FOR = {
   copies: 'it answers nothing while it is short of copies ("whenFewer: wait"); start or add a member, or lower "replicas"',
   group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
+  disk: `it answers nothing, since the disk of its node has completed no sync for ${HANG_MS / 1000} s`,
 } as const
+/** For so many members at most, the status says why they have no copy. */
+const REASONS_MAX = 4
 
 /** A durable workload on its owner. */
 export type Primary = HostedWorkload & { readonly replica: PrimaryReplica }
@@ -142,17 +147,25 @@ export class LoadedWorkloads {
     else this.#life.later(id, () => (now === undefined || now.ended !== undefined ? workload.close() : workload.release(now)))
   }
 
+  /** How many other nodes should keep a copy now. Undefined if this node does not know the workload's settings. */
+  replicasOf(id: WorkloadId): number | undefined {
+    const { group, ownership, rules } = this.#parts
+    const declared = rules.declaredOf(id)
+    const settings = declared?.replicas === undefined ? (this.get(id)?.replica ?? this.#life.stores.get(id))?.settings : undefined
+    if (settings === undefined || settings.replicas > 0) return declared?.replicas ?? settings?.replicas
+    if (group === undefined || (declared === undefined && !needsIn(settings).hasDefaultReplicas)) return 0
+    // A group that has become smaller keeps the replica that it has.
+    return (ownership.known(id)?.keepers?.length ?? 0) > 1 ? 1 : defaultReplicas(group.group)
+  }
+
   /** Describes a durable workload that this node owns. */
-  describe({
-    workload: id,
-    keepers = [],
-    waitsFor,
-  }: Grant & { readonly waitsFor?: keyof typeof WAITS_FOR }): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
+  describe(grant: Grant & Partial<KeepersStatus>): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
+    const { workload: id, keepers = [] } = grant
+    const waitsFor = this.#parts.peers.hasFailedDisk(this.#parts.self) ? 'disk' : grant.waitsFor
     const workload = this.get(id)
     const stats = workload?.replica.durableStats()
     const { unsafeBytes = 0, checkpointAgeMs = 0, error = this.failures.get(id) } = stats ?? {}
-    const { settings } = workload?.replica ?? this.#life.stores.get(id) ?? {}
-    const wanted = 1 + (this.#parts.rules.declaredOf(id)?.replicas ?? settings?.replicas ?? 0)
+    const wanted = 1 + (this.replicasOf(id) ?? 0)
     const stoppedBy = workload?.stoppedBy
     const condition = (): DurableStatus['condition'] => {
       if (stats === undefined) return error === undefined ? 'recovering' : 'failed'
@@ -174,6 +187,7 @@ export class LoadedWorkloads {
     if (workload && this.#life.isHeld(workload))
       return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
+    if (durable.condition === 'short of copies') return { durable, ...withoutUndefined({ reason: this.#whyShort(grant) }) }
     const waits = this.#parts.group !== undefined && waitsForKeeper(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,
@@ -212,6 +226,19 @@ export class LoadedWorkloads {
         .catch((error: unknown) => this.#parts.logger.warn({ workload: workload.id, error }, 'the last checkpoint could not be written'))
     })
     await Promise.all(closing)
+  }
+
+  /** Says for each member why it has no copy. */
+  #whyShort({ failures, keepers = [], workload }: Grant & Partial<KeepersStatus>): string | undefined {
+    const { group, peers } = this.#parts
+    const others = (group === undefined ? [] : membersOf(group.group)).filter((node) => !keepers.includes(node))
+    if (others.length === 0) return 'the group has no further member: add one, or lower "replicas"'
+    const tried = others.toSorted((one, other) => Number(failures?.has(other)) - Number(failures?.has(one)))
+    const whyNot = (node: NodeId): string[] => {
+      const why = peers.whyNoKeeper(workload, node) ?? failures?.get(node)
+      return why === undefined ? [] : [`${node}: ${why}`]
+    }
+    return tried.slice(0, REASONS_MAX).flatMap(whyNot).join('; ') || undefined
   }
 
   #remove(id: WorkloadId): void {

@@ -1,3 +1,4 @@
+import type { Group } from '@dwcp/acp'
 import { type DurableSettings, durableSettings } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { type Needs, NeedsSchema } from '../fleet/fleet-messages.js'
@@ -8,6 +9,9 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 export function settingsFor(options: DurableOptions, needs: Needs): DurableSettings {
   return durableSettings({ ...options, note: JSON.stringify(needs) })
 }
+
+/** How many replicas a workload gets for which nobody has named a number. */
+export const defaultReplicas = (group: Group | undefined): number => ((group?.status().members.incoming.length ?? 0) >= 3 ? 1 : 0)
 
 export function needsIn(settings: DurableSettings | undefined): Needs {
   const result = v.safeParse(v.pipe(v.string(), v.parseJson(), NeedsSchema), settings?.note)

@@ -5,7 +5,7 @@ import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
 import { type MessageParser, messageParser, Name } from '../links/message-parser.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
-import type { ReportedProblem } from '../workloads/health-types.js'
+import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
 import type { EffectUse } from '../workloads/owned-programs.js'
 import { AddressSchema } from '../workloads/request-messages.js'
 import { WORKLOAD_STATUSES, type WorkloadStatusName } from '../workloads/workload-status.js'
@@ -31,6 +31,8 @@ export interface Needs {
   readonly kind?: string
   /** As `domain` of `run`. */
   readonly domain?: 'trusted' | 'any'
+  /** Set if its start has named no number of replicas, which then follows the size of the group. */
+  readonly hasDefaultReplicas?: boolean
 }
 
 /** What a node says of itself in its membership record. */
@@ -58,6 +60,8 @@ export interface NodeMetadata {
   readonly isHidden?: boolean
   /** The relays through which it can be reached. */
   readonly homes?: readonly NodeId[]
+  /** Present while a disk of it takes no writes. */
+  readonly disk?: DiskFault
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
@@ -166,6 +170,7 @@ export const NeedsSchema: v.GenericSchema<Needs> = v.object({
   nodeLabels: LabelsSchema,
   kind: v.exactOptional(Name),
   domain: v.exactOptional(v.picklist(['trusted', 'any'])),
+  hasDefaultReplicas: v.exactOptional(v.boolean()),
 })
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
@@ -186,6 +191,7 @@ export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
     relays: v.exactOptional(v.boolean()),
     isHidden: v.exactOptional(v.boolean()),
     homes: v.exactOptional(v.array(Name)),
+    disk: v.exactOptional(v.fallback(v.picklist(['failed', 'full']), 'failed')),
   }),
 )
 

@@ -2,7 +2,7 @@ import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantil
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
 import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
-import type { ReportedProblem } from '../workloads/health-types.js'
+import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
 import type { WorkloadStatus, WorkloadStatusName } from '../workloads/workload-status.js'
 import type { OffWorkloadStatus } from './disk-records.js'
 import type { Feature } from './features.js'
@@ -39,6 +39,8 @@ export interface FleetMember {
   readonly domain?: TrustDomain
   /** A draining node accepts no workloads. */
   readonly isDraining: boolean
+  /** Present while a disk of it takes no writes. It then gets no workloads and no copies. */
+  readonly disk?: DiskFault
   /** How far this node trusts it, from 0 to 1. A node that was proved to lie has 0. */
   readonly reputation: number
 }
@@ -60,7 +62,7 @@ export interface FleetWorkload {
   } & Partial<Pick<MigrationProgress, 'rawBytes' | 'pendingBytes'>>
   /** The node from which it came last. */
   readonly from?: NodeId
-  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed or is held up, and `program` is a digest. */
+  /** How safe it is, if it is durable and its node's version says so. `reason` says why it has failed, is held up or lacks copies, and `program` is a digest. */
   readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'keepers' | 'lastTrap' | 'stoppedBy' | 'wanted'> & {
     readonly reason?: string
     readonly program?: string

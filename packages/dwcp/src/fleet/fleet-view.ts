@@ -79,6 +79,12 @@ export class FleetView implements Disposable {
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
   }
 
+  /** Another node that takes part in gossip. Unlike `nodes`, this does not ask for this node's records, so those may use it. */
+  member(node: NodeId): FleetMember | undefined {
+    const member = this.#parts.membership.member(node)
+    return member && this.#describe(member)
+  }
+
   workloads(): readonly PublishedWorkload[] {
     const all = this.#liveRecords().flatMap(([node, record]) => workloadIn(record, node))
     // The target of a migration may be heard before its source.
@@ -266,10 +272,10 @@ const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly Pub
 
 function profileOf(
   metadata: NodeMetadata | undefined,
-): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining' | 'isHidden' | 'version'> {
+): Pick<FleetMember, 'capacity' | 'free' | 'labels' | 'kinds' | 'isDraining' | 'isHidden' | 'version' | 'disk'> {
   if (metadata === undefined) return { labels: {}, isDraining: false }
-  const { capacity, free, labels, kinds, isDraining, isHidden, version } = metadata
-  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds, isHidden, version }) }
+  const { capacity, free, labels, kinds, isDraining, isHidden, version, disk } = metadata
+  return { capacity, free, labels, isDraining, ...withoutUndefined({ kinds, isHidden, version, disk }) }
 }
 
 /** Both ends may report a pair. Every node keeps the same report, and lists the pairs in the same order. */

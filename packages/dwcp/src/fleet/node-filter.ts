@@ -1,5 +1,6 @@
 import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
 import { kindOrDefault } from '../kinds/kind-names.js'
+import type { DiskFault } from '../workloads/health-types.js'
 
 /** What decides whether a node may get a workload, besides its room. */
 export interface FilteredNode {
@@ -9,6 +10,7 @@ export interface FilteredNode {
   /** Absent for a node of a version that runs only programs. */
   readonly kinds?: readonly string[] | undefined
   readonly isDraining?: boolean | undefined
+  readonly disk?: DiskFault | undefined
   readonly isUntrusted?: boolean | undefined
 }
 
@@ -28,8 +30,9 @@ export interface NodeRequirements {
  * loop, pools and the node itself all ask this.
  */
 export function whyIneligible(node: FilteredNode, needs: NodeRequirements): string | undefined {
-  const { isDraining, kinds, labels, state = 'alive' } = node
+  const { disk, isDraining, kinds, labels, state = 'alive' } = node
   if (state !== 'alive') return `it is ${state}`
+  if (disk !== undefined) return `its disk ${disk === 'full' ? 'is full' : 'has failed'}`
   if (needs.avoidsSpot && SPOT_LABEL in labels) return 'it is a spot machine'
   return whyUnable(kinds, needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
 }

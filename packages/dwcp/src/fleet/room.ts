@@ -19,6 +19,8 @@ interface RoomParts {
   readonly labels: Labels | undefined
   readonly kinds: readonly string[]
   readonly clock: Clock
+  /** A disk that is only full refuses a workload by itself, and at once. */
+  readonly hasFailedDisk?: () => boolean
   /** The labels that a workload's spec asks for now, which replace those of its start. */
   readonly declaredLabels?: (workload: WorkloadId) => Labels | undefined
 }
@@ -108,7 +110,8 @@ export class Room {
   #check(workload: WorkloadId, needs: Needs): void {
     const { labels, isDraining } = this
     const nodeLabels = this.#parts.declaredLabels?.(workload) ?? needs.nodeLabels
-    const why = whyNoRoom({ free: this.free(workload), labels, isDraining, kinds: this.#parts.kinds }, { ...needs, nodeLabels })
+    const disk = this.#parts.hasFailedDisk?.() ? 'failed' : undefined
+    const why = whyNoRoom({ free: this.free(workload), labels, isDraining, disk, kinds: this.#parts.kinds }, { ...needs, nodeLabels })
     if (why !== undefined) throw noRoom(workload, { [this.#parts.self]: why })
   }
 }

@@ -128,8 +128,7 @@ export class Drain {
     const canMove = (workload: WorkloadId): boolean => {
       const { keepers = [], owner = '' } = ownership.known(workload) ?? {}
       const candidates = scheduler.keeperCandidates(workload)
-      const wanted =
-        1 + (this.#parts.rules.declaredOf(workload)?.replicas ?? durable.current?.stores.get(workload)?.settings?.replicas ?? 0)
+      const wanted = 1 + (durable.current?.loaded.replicasOf(workload) ?? 0)
       return candidates.includes(owner) && (keepers.length > wanted || candidates.some((node) => !keepers.includes(node)))
     }
     if (signal.aborted || !this.#copies().some(canMove)) return

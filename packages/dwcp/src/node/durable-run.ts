@@ -2,7 +2,7 @@ import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
 import { moduleTraits } from '@dwcp/migration'
 import * as v from 'valibot'
-import { settingsFor } from '../durable/settings.js'
+import { defaultReplicas, settingsFor } from '../durable/settings.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
 import type { FleetStatuses } from '../fleet/fleet-statuses.js'
@@ -42,13 +42,14 @@ export async function runDurable(parts: DurableRunParts, run: DurableRun): Promi
   const { launch, signal } = run
   checkOptions(parts, run)
   await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(launch.workload)))
-  const { replicas = (group?.group.status().members.incoming.length ?? 0) >= 3 ? 1 : 0 } = run.options
+  const { replicas = defaultReplicas(group?.group) } = run.options
+  const needs = { ...launch.needs, ...(replicas === 0 && run.options.replicas === undefined && { hasDefaultReplicas: true }) }
   // Repeats until it is found or started, at most MAX_LOOKUPS times.
   for (let lookup = 1; ; lookup++) {
     const found = await unlessAborted(signal, findExisting(parts, run))
     if (found !== undefined) return { ...found, isNew: false }
     try {
-      return { ...(await run.start({ ...launch, durable: { ...run.options, replicas } })), isNew: true }
+      return { ...(await run.start({ ...launch, needs, durable: { ...run.options, replicas } })), isNew: true }
     } catch (error) {
       if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') || lookup === MAX_LOOKUPS) throw error
     }

@@ -20,7 +20,14 @@ async function offersOf(isHidden: boolean, more: Partial<GroupStatus> = {}): Pro
     },
   }
   const canLead = (id: string): boolean => id !== 'hidden'
-  void handOverLead({ group, isHidden: () => isHidden, canLead, clock, logger: silentLogger, signal: closing.signal })
+  void handOverLead({
+    group,
+    whyNotLead: () => (isHidden ? 'is hidden' : undefined),
+    canLead,
+    clock,
+    logger: silentLogger,
+    signal: closing.signal,
+  })
   await clock.advance(60_000)
   return offers
 }

@@ -4,8 +4,9 @@ import type { Clock, Logger, NodeId } from '@dwcp/interface'
 
 interface LeadParts {
   readonly group: Pick<Group, 'id' | 'status' | 'transferLeadership'>
-  readonly isHidden: () => boolean
-  /** Whether another node is alive, needs no relay, and is connected. */
+  /** Completes "this node", if it is hidden or its disk has failed. */
+  readonly whyNotLead: () => string | undefined
+  /** Whether another node is alive, is connected, and has no such reason. */
   readonly canLead: (node: NodeId) => boolean
   readonly clock: Clock
   readonly logger: Logger
@@ -17,23 +18,24 @@ const LOOK_MS = 1000
 const PAUSE_MS = { first: 5000, most: 300_000 }
 
 /**
- * While this node is hidden and leads under Raft, it hands the lead to a voter that needs no relay. Raft sends that voter what it lacks
+ * While this node leads under Raft and should not, it hands the lead to a voter that may have it. Raft sends that voter what it lacks
  * first, and gives up if that takes longer than an election. Such a voter never hands the lead on, so it does not go back and forth.
  */
-export async function handOverLead({ group, isHidden, canLead, clock, logger, signal }: LeadParts): Promise<void> {
+export async function handOverLead({ group, whyNotLead, canLead, clock, logger, signal }: LeadParts): Promise<void> {
   let attempts = 0
   let attemptedAtMs = 0
   while (!signal.aborted) {
     await sleepUntilAborted(clock, LOOK_MS, signal)
-    if (signal.aborted || !isHidden()) continue
+    if (signal.aborted) return
     const { members, newcomers, protocol, role } = group.status()
-    if (role !== 'leader' || protocol === 'pbft' || members.outgoing.length > 0) continue
+    const why = role === 'leader' ? whyNotLead() : undefined
+    if (why === undefined || protocol === 'pbft' || members.outgoing.length > 0) continue
     const voters = members.incoming.filter((id) => id !== group.id && !newcomers.includes(id) && canLead(id))
     if (clock.monotonicMs() - attemptedAtMs > 2 * PAUSE_MS.most) attempts = 0
     // A voter that has not taken over may be behind, so the next attempt goes to another.
     const to = voters[attempts % voters.length]
     if (to === undefined) continue
-    logger.info({ to }, `this node is hidden, so it hands the lead of the group to ${to}`)
+    logger.info({ to }, `this node ${why}, so it hands the lead of the group to ${to}`)
     await group
       .transferLeadership(to)
       .catch((error: unknown) => signal.aborted || logger.warn({ to, error }, `${to} has not taken the lead`))

@@ -114,6 +114,7 @@ export function openFleet(
     else publisher.publishNext()
   })
   network.homes.changes.follow(() => publisher.publish())
+  context.diskWatch.changes.follow(() => publisher.publish())
   local.changes.follow(() => publisher.publish())
   greetings.follow(() => {
     publisher.publishSoon()
@@ -123,10 +124,13 @@ export function openFleet(
     const look = (): void => context.warnings.askOfMembership(() => whyOutside(group, view))
     look()
     own(sources.shared.onChange(({ key }) => key === 'members' && look()))
-    const isHidden = (node: NodeId): boolean => view.metadata(node)?.isHidden === true
+    const whyNotLead = (node: NodeId): string | undefined => {
+      const { disk, isHidden } = view.metadata(node) ?? {}
+      return disk === 'failed' ? 'has a failed disk' : isHidden ? 'is hidden' : undefined
+    }
     const canLead = (node: NodeId): boolean =>
-      view.isAlive(node) && !isHidden(node) && !view.metadata(node)?.isDraining && reach.isDirect(node)
-    void handOverLead({ group, isHidden: () => isHidden(options.id), canLead, clock, logger, signal: closing })
+      view.isAlive(node) && whyNotLead(node) === undefined && !view.metadata(node)?.isDraining && reach.isDirect(node)
+    void handOverLead({ group, whyNotLead: () => whyNotLead(options.id), canLead, clock, logger, signal: closing })
   }
 
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
@@ -227,7 +231,7 @@ function ownBuild(): Pick<NodeMetadata, 'version'> {
   return build
 }
 
-export function metadataOf({ flags, group, kinds, network: { homes, relays }, options, room }: NodeContext): NodeMetadata {
+export function metadataOf({ diskWatch, flags, group, kinds, network: { homes, relays }, options, room }: NodeContext): NodeMetadata {
   const { capacity, labels, isDraining } = room
   const hasJoined = (options.join ?? []).length > 0
   const roles = { isDraining, isInGroup: group !== undefined, hasJoined }
@@ -243,6 +247,7 @@ export function metadataOf({ flags, group, kinds, network: { homes, relays }, op
     level: FEATURE_LEVEL,
     ...ownBuild(),
     relays,
+    ...withoutUndefined({ disk: diskWatch.fault }),
     ...(homes.isHidden && { isHidden: true }),
     ...(homes.own.length > 0 && { homes: homes.own }),
   }

@@ -1,8 +1,6 @@
 import { join } from 'node:path'
 import { Owned, withoutUndefined } from '@dwcp/base'
-
 import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
-
 import {
   type Clock,
   type HostedWorkload,
@@ -27,6 +25,7 @@ import {
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
+import type { DiskWatch } from '../fleet/disk-watch.js'
 import type { Rights } from '../fleet/rights.js'
 import { noRoom, type Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
@@ -62,6 +61,7 @@ export interface NodeContext {
   readonly rules: Rulebook
   readonly survivors: Survivors
   readonly warnings: NodeWarnings
+  readonly diskWatch: DiskWatch
   readonly changes: Broadcast<NodeChange>
   /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
   readonly closing: AbortSignal

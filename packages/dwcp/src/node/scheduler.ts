@@ -11,7 +11,7 @@ import { whyNoLink } from '../fleet/why-unreachable.js'
 import { featureOfDurable, kindInWords } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { membersOf } from '../membership/group-members.js'
-import { chooseKeepers } from '../scheduling/choose-keepers.js'
+import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { programOfShard } from '../workloads/shard-count.js'
 import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
@@ -72,17 +72,28 @@ export class Scheduler {
 
   /** The other members that could keep a copy of a workload and take it over, the best first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
-    const { domains, group, kinds, ownership, room, rules, view } = this.#parts
+    const { group, ownership, room, view } = this.#parts
     const members = group === undefined ? [] : membersOf(group.group)
-    const needs = room.needsOf(workload)
-    const feature = featureOfDurable(needs.kind)
-    const isAllowed = (node: NodeId): boolean =>
-      members.includes(node) &&
-      (feature === undefined || view.supports(node, feature)) &&
-      !(kinds.find(needs.kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) &&
-      (needs.domain !== 'trusted' || domains.isTrusted(node))
-    const nodes = view.nodes().filter(({ id }) => isAllowed(id) && rules.whyNotOn(workload, id) === undefined)
-    return chooseKeepers(nodes, needs, ownership.allKnown(), ownership.known(workload)?.keepers)
+    const nodes = view.nodes().filter(({ id }) => members.includes(id) && this.#whyNotAllowed(workload, id) === undefined)
+    return chooseKeepers(nodes, room.needsOf(workload), ownership.allKnown(), ownership.known(workload)?.keepers)
+  }
+
+  /** Why a member is none of those. Undefined if it is one. */
+  whyNoKeeper(workload: WorkloadId, member: NodeId): string | undefined {
+    const { room, view } = this.#parts
+    const node = view.member(member)
+    if (node === undefined) return 'it does not answer'
+    return whyNoCopies(node, room.needsOf(workload)) ?? this.#whyNotAllowed(workload, member)
+  }
+
+  #whyNotAllowed(workload: WorkloadId, node: NodeId): string | undefined {
+    const { domains, kinds, room, rules, view } = this.#parts
+    const { domain, kind } = room.needsOf(workload)
+    const feature = featureOfDurable(kind)
+    if (feature !== undefined && !view.supports(node, feature)) return `its version has no durable ${kindInWords(kind ?? '')}s`
+    if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
+      return 'it is not in the trusted domain'
+    return rules.whyNotOn(workload, node)
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the group's rules keep the workload off the node. */

@@ -10,6 +10,7 @@ import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import { openNodeFlags } from '../flags/node-flags.js'
+import { DiskWatch } from '../fleet/disk-watch.js'
 import { startGossip } from '../fleet/gossip.js'
 import { Reach } from '../fleet/reach.js'
 import { checkRights, Rights } from '../fleet/rights.js'
@@ -105,12 +106,13 @@ async function openParts(
   const rules = new Rulebook(closing)
   const { hooks, open: openProgramParts } = prepareProgramParts(options, { clock, logger, own })
   const kinds = await openKinds(options, { logger, limitsOf: rules.limitsOf, ...hooks }, own)
-  const room = new Room({
+  const room: Room = new Room({
     self: id,
     capacity,
     labels,
     kinds: kinds.names,
     clock,
+    hasFailedDisk: () => diskWatch.fault === 'failed',
     declaredLabels: (one) => rules.declaredOf(one)?.nodeLabels,
   })
 
@@ -119,6 +121,9 @@ async function openParts(
   // The journal is opened in a group too, since it locks the directory against other processes.
   const ownershipDirectory = join(dataDirectory, 'ownership')
   const journal = own(await openJournal(ownershipDirectory))
+  const isInUse = (): boolean => options.group !== undefined || room.reserved().length > 0
+  const diskWatch = own(new DiskWatch({ dataDirectory, isInUse }))
+  await diskWatch.findMounts()
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
   const formerFleet = options.group?.recoverFromCluster ?? options.group?.successorOf
@@ -162,6 +167,7 @@ async function openParts(
   if (options.membership !== undefined)
     certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, postQuantum, clock, logger }))
   const warnings = own(watchWarnings(options, network, { clock, logger }))
+  own(warnings.add(() => diskWatch.problems()))
   const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
@@ -170,7 +176,7 @@ async function openParts(
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
   const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
-  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, ...shares }
+  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
   const opened: { runtime?: Runtime } = {}
@@ -225,6 +231,8 @@ async function openParts(
   runtime.durable.start({
     candidates: (workload) => fleet.scheduler.keeperCandidates(workload),
     supports: (peer, feature) => fleet.view.supports(peer, feature),
+    whyNoKeeper: (workload, peer) => fleet.scheduler.whyNoKeeper(workload, peer),
+    hasFailedDisk: (peer) => (peer === id ? diskWatch.fault : fleet.view.metadata(peer)?.disk) === 'failed',
     labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
     isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),

@@ -153,5 +153,6 @@ function workloadProblems({ id, node, status, durable, migration, condition: gue
   if (guest?.problem !== undefined) return problem(`it ${guest.problem}`)
   if (durable === undefined || durable.condition === 'running' || status === 'stopping') return []
   const { condition, keepers, reason, wanted } = durable
-  return problem(condition === 'short of copies' ? `it is short of copies: it has ${keepers.length} of ${wanted}` : reason)
+  if (condition !== 'short of copies') return problem(reason)
+  return problem(`it is short of copies: it has ${keepers.length} of ${wanted}${reason === undefined ? '' : ` (${reason})`}`)
 }

@@ -1,4 +1,4 @@
-import { withoutUndefined } from '@dwcp/base'
+import { unlessLate, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
@@ -17,6 +17,8 @@ const FORECAST_MS = 10_000
 /** How long libvirt is kept waiting for the class of a new link, which decides whether baselines are kept. */
 const CLASSIFY_TIMEOUT_MS = 1_000
 
+/** The status must come also while a disk hangs. It then has the disks of machines as they were last read. */
+const READ_DISKS_MS = 2_000
 const Durable = v.object({
   replicas: v.optional(Count),
   takeOverMs: v.optional(Amount),
@@ -46,12 +48,13 @@ export const WORKLOAD_OPERATIONS: Operations = {
       doors: v.optional(v.array(Described('DoorStatus'))),
       links: v.array(Described('LinkStatus')),
       flags: Described('FlagsStatus'),
+      disks: v.optional(v.array(Described('DiskStatus'))),
       certificateEndsMs: v.optional(Count),
       ...HEALTH_FIELDS,
     }),
     async handle(_args, context) {
       const { node } = context
-      await context.fleet.disks.local.readAll()
+      await unlessLate(context.context.clock, READ_DISKS_MS, context.fleet.disks.local.readAll())
       const { group, down, problems } = await healthOf(context, 'node')
       return {
         id: node.id,
@@ -62,6 +65,7 @@ export const WORKLOAD_OPERATIONS: Operations = {
         off: node.fleet.off().filter((one) => one.node === node.id),
         links: node.links().map((link) => ({ ...link, forecast: node.forecast(link.peer, { horizonMs: FORECAST_MS }) })),
         flags: node.flags(),
+        disks: context.context.diskWatch.statuses(),
         ...withoutUndefined({ certificateEndsMs: certificateEndOf(context.context.options) }),
         group,
         down,

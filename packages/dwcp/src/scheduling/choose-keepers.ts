@@ -21,12 +21,16 @@ export function chooseKeepers(
   for (const node of members)
     if (node.isSelf || (keepers.includes(node.id) && node.state === 'alive' && !node.isDraining)) countUp(inSite, siteOf(node))
   return members
-    .filter((node) => !node.isSelf && (whyUnfit(node) ?? whyIneligible(node, { ...needs, avoidsSpot: true })) === undefined)
+    .filter((node) => !node.isSelf && whyNoCopies(node, needs) === undefined)
     .map((node) => ({ node, hidden: Number(node.isHidden === true), copies: copies.get(node.id) ?? 0 }))
     .sort((one, other) => one.hidden - other.hidden || one.copies - other.copies)
     .map((one) => ({ ...one, crowding: keepers.includes(one.node.id) ? 0 : countUp(inSite, siteOf(one.node)) }))
     .sort((one, other) => one.hidden - other.hidden || one.crowding - other.crowding)
     .map(({ node }) => node.id)
+}
+
+export function whyNoCopies(node: FleetMember, needs: Needs): string | undefined {
+  return whyUnfit(node) ?? whyIneligible(node, { ...needs, avoidsSpot: true })
 }
 
 /** @returns the new count */

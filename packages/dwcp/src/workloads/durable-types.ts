@@ -2,7 +2,7 @@ import type { NodeId } from '@dwcp/interface'
 
 /** How a durable workload is kept. The options stay with it, wherever it moves. */
 export interface DurableOptions {
-  /** How many other members keep a copy, from 0 to 8. @defaultValue 1 in a group of three voters or more, otherwise 0 */
+  /** How many other members keep a copy, from 0 to 8. @defaultValue 1 as soon as the group has three voters, and until then 0 */
   readonly replicas?: number
   /** How long its node may be silent before a keeper takes it over. @defaultValue 3000 */
   readonly takeOverMs?: number
@@ -19,7 +19,7 @@ export interface DurableStatus {
   /**
    * - `recovering`: it is being read from the disk, or waits until it is certain that this node owns it.
    * - `short of copies`: it has fewer keepers than it wants.
-   * - `held up`: its answers wait, because the disk is full, or for a missing keeper that it may not do without.
+   * - `held up`: its answers wait, because the disk is full or has failed, or for a missing keeper that it may not do without.
    * - `failed`: its program has trapped, its state could not be read, an older version has used its name, or it waits for a keeper. The
    *   state stays until it is revived or ended.
    */

@@ -3,7 +3,7 @@ import type { WorkloadStatusName } from './workload-status.js'
 
 /** Something that an operator must act on. */
 export interface Problem {
-  /** `majority`, `member`, `node`, `link`, `join`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, or the kind of a {@link ReportedProblem}. */
+  /** `majority`, `member`, `node`, `link`, `join`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, `disk`, or the kind of a {@link ReportedProblem}. */
   readonly kind: string
   /** What is wrong, as a sentence that names the node and the workload. */
   readonly message: string
@@ -28,6 +28,19 @@ export interface GroupHealth {
   readonly voters: readonly NodeId[]
   /** The voters and learners that answer, including this one. */
   readonly answering: readonly NodeId[]
+}
+
+/** Why a disk takes no writes. It has `failed` when it has completed no sync for 10 s. */
+export type DiskFault = 'failed' | 'full'
+
+/** One file system of a node's directory. Its figures are absent until they have been measured. */
+export interface DiskStatus {
+  readonly directory: string
+  readonly freeBytes?: number
+  readonly sizeBytes?: number
+  /** How long the last sync of one byte has taken, or the present one if that is longer. */
+  readonly syncMs?: number
+  readonly fault?: DiskFault
 }
 
 /** What is well and what is not. The operations `status` and `fleet` have these fields. */

@@ -124,7 +124,7 @@ export class OutgoingMigration {
   async #sendState(grant: Grant, signal: AbortSignal): Promise<CompletedTransfer> {
     const { linkNamed, logger } = this.#context
     const { workload } = this.#parts
-    const manifest = await this.#describe()
+    const manifest = await unlessAborted(signal, this.#describe())
     const migration = crypto.randomUUID()
     const preparing = this.#prepare(grant, manifest, migration, signal)
     // The link is measured while the target prepares. If it has no session yet, the second call measures it.

@@ -27,6 +27,10 @@ export interface KeepersOptions {
   readonly betterKeeper?: (workload: WorkloadId, keepers: readonly NodeId[]) => { readonly from: NodeId; readonly to: NodeId } | undefined
   /** How many other nodes should keep a copy now, in place of the workload's setting. It is asked at each heartbeat. */
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
+  /** Whether the disk of a node, which may be this one, completes no syncs. Such a node is replaced. @defaultValue none has failed */
+  readonly hasFailedDisk?: (node: NodeId) => boolean
+  /** Whether a workload of this node cannot go on here, so that a keeper should take over. @defaultValue none is stuck */
+  readonly isStuck?: (workload: WorkloadId) => boolean
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */

@@ -175,7 +175,8 @@ export class Keepers implements AsyncDisposable {
     // An object is verified only at its end, so records are not written before that.
     const isWrite = message?.kind === 'checkpoint' || (message?.kind === 'append' && (await frames.next()).done === true)
     if (!isWrite || standby === undefined) throw protocolError('an object is no write to a copy on this node')
-    await standby.write(from, message, frames)
+    // A reader that closed the stream would reject the object, and the owner would never hear the reason of a refusal.
+    await standby.write(from, message, { [Symbol.asyncIterator]: () => ({ next: () => frames.next() }) })
   }
 
   async #followWorkload(workload: ReplicatedWorkload, { epoch, workload: id }: Grant): Promise<void> {

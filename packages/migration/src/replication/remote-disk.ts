@@ -23,6 +23,8 @@ const FIRST_OPEN_RETRY_MS = 2
 export class RemoteDisk implements StateDisk {
   /** Whether the keeper has asked to be replaced. */
   isDraining = false
+  /** Empty while the link is open. */
+  whyClosed = ''
   readonly #options: LinkOptions
   readonly #to: NodeId
   readonly #id: LinkId
@@ -118,6 +120,7 @@ export class RemoteDisk implements StateDisk {
 
   close(reason: string): void {
     const error = this.#errorOf(reason)
+    this.whyClosed ||= reason
     this.#openTimer?.[Symbol.dispose]()
     this.#opened.reject(error)
     for (const { synced } of this.#pending) synced.reject(error)

@@ -1,4 +1,4 @@
-import { Deferred, invariant, messageOf, onAbort } from '@dwcp/base'
+import { Deferred, HANG_MS, invariant, messageOf, onAbort } from '@dwcp/base'
 import type { Grant, NodeId } from '@dwcp/interface'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { COMPARISON_LINK } from './copy-comparison.js'
@@ -27,6 +27,8 @@ export interface KeepersStatus {
   readonly wanted: number
   /** Present while no answer goes out: for lack of copies with `whenFewer: 'wait'`, or since the group cannot drop a failed keeper. */
   readonly waitsFor?: 'copies' | 'group'
+  /** Present while copies are missing: why the last attempt to write to a node has failed. */
+  readonly failures?: ReadonlyMap<NodeId, string>
 }
 
 /**
@@ -41,7 +43,7 @@ export class Replication {
   readonly #grant: Grant
   readonly #links = new Map<NodeId, Link>()
   /** The nodes whose last link has failed, and that have not caught up since. */
-  readonly #failures = new Map<NodeId, { readonly count: number; readonly retryAtMs: number }>()
+  readonly #failures = new Map<NodeId, { readonly count: number; readonly retryAtMs: number; readonly reason: string }>()
   readonly #copied = new Deferred()
   /** The other keepers, as the group has confirmed them. */
   #confirmed: readonly NodeId[]
@@ -53,6 +55,8 @@ export class Replication {
   #proposal: 'confirmed' | 'pending' | 'failed' | 'to repeat' = 'confirmed'
   #lastLink = COMPARISON_LINK
   #diskFullMs = 0
+  /** For how long the workload has been stuck, or this node's disk has counted as failed. */
+  #stuckMs = 0
   #soundMs = 0
   /** The keeper that is dropped as soon as the better one has caught up. */
   #swap: { readonly from: NodeId; readonly to: NodeId } | undefined
@@ -75,7 +79,7 @@ export class Replication {
       workload.requireDisk(node)
       this.#awaited.add(node)
     }
-    if (gone !== undefined) this.#noteFailure(gone)
+    if (gone !== undefined) this.#noteFailure(gone, 'this node has taken over from it')
     this.#holdIfFewer()
     this.#reconcile()
   }
@@ -83,7 +87,9 @@ export class Replication {
   /** The keepers that are not known to have failed, and how many there should be. Both include this node. */
   get status(): KeepersStatus {
     const sound = this.#confirmed.filter((node) => !this.#failures.has(node))
-    const status = { keepers: [this.#grant.owner, ...sound], wanted: this.#replicas + 1 }
+    const replicas = this.#replicas
+    const failures = sound.length < replicas && { failures: new Map([...this.#failures].map(([node, { reason }]) => [node, reason])) }
+    const status = { keepers: [this.#grant.owner, ...sound], wanted: replicas + 1, ...failures }
     if (this.#cutOffMs >= STALL_MS && [...this.#listed].some((node) => this.#failures.has(node))) return { ...status, waitsFor: 'group' }
     // A new number of replicas holds answers only from the next tick on.
     return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#lastReplicas ? { ...status, waitsFor: 'copies' } : status
@@ -106,24 +112,29 @@ export class Replication {
   }
 
   connected(node: NodeId): void {
-    if (this.#failures.has(node)) this.#failures.set(node, { count: 0, retryAtMs: 0 })
+    const failure = this.#failures.get(node)
+    if (failure !== undefined) this.#failures.set(node, { ...failure, count: 0, retryAtMs: 0 })
   }
 
   tick(): void {
-    const { heartbeats, transport } = this.#options
+    const { hasFailedDisk, heartbeats, isStuck, transport } = this.#options
     const noLink = { ...this.#grant, link: 0 }
     const { takeOverMs } = this.#workload.settings
     for (const [node, { disk }] of [...this.#links]) {
-      if (this.#isMember(node)) disk.tick(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
-      else disk.close('it is no longer a member of the group')
+      if (!this.#isMember(node)) disk.close('it is no longer a member of the group')
+      else if (hasFailedDisk?.(node)) disk.close('its disk has failed')
+      else disk.tick(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
     }
     for (const node of this.#listed) if (!this.#links.has(node)) heartbeats.send(node, noLink, 'heartbeat')
     const { isStoppedForMove, state } = this.#workload.durableStats()
     this.#diskFullMs = state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
+    this.#stuckMs = hasFailedDisk?.(transport.self) || isStuck?.(this.#grant.workload) ? this.#stuckMs + HEARTBEAT_MS : 0
+    // What hangs has been silent for a while before that is known.
+    const isHanging = this.#stuckMs > Math.max(0, takeOverMs - HANG_MS)
     const needsGroup = isStoppedForMove || [...this.#listed].some((node) => this.#failures.has(node))
     this.#cutOffMs = needsGroup ? this.#cutOffMs + HEARTBEAT_MS : 0
     if (this.#cutOffMs > HEARTBEAT_MS && !this.#isAskingGroup) void this.#askGroup()
-    if (this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
+    if (isHanging || this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
       for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
     if (this.#proposal === 'failed') this.#proposal = 'to repeat'
     if (this.#lastReplicas !== this.#replicas) {
@@ -266,9 +277,9 @@ export class Replication {
     if (!this.#listed.has(node)) this.#stopAwaiting(node)
     if (this.#isClosed) return
     const isNews = !this.#failures.has(node)
-    this.#noteFailure(node)
+    this.#noteFailure(node, link.disk.whyClosed)
     if (isNews) logger.warn({ workload, node, error: link.disk.closed.reason }, 'a copy of the workload cannot be written')
-    if (isNews && this.#listed.has(node)) onChange(workload)
+    if (isNews) onChange(workload)
     this.#reconcile()
   }
 
@@ -285,16 +296,17 @@ export class Replication {
     this.#workload.removeDisk(node)
   }
 
-  #noteFailure(node: NodeId): void {
+  #noteFailure(node: NodeId, reason: string): void {
     const count = this.#failures.get(node)?.count ?? 0
     const delayMs = Math.min(HEARTBEAT_MS * 2 ** count, this.#listed.has(node) ? KEEPER_SILENCE_MS : LONGEST_RETRY_MS)
-    this.#failures.set(node, { count: count + 1, retryAtMs: this.#options.clock.monotonicMs() + delayMs })
+    this.#failures.set(node, { count: count + 1, retryAtMs: this.#options.clock.monotonicMs() + delayMs, reason })
   }
 
   #mayConnect(node: NodeId): boolean {
     const isDue = (this.#failures.get(node)?.retryAtMs ?? 0) <= this.#options.clock.monotonicMs()
-    // A former member that is still listed gets one link, whose failure has it replaced.
-    return !this.#links.has(node) && isDue && (this.#isMember(node) || !this.#failures.has(node))
+    // A node that is still listed, and can keep nothing, gets one link, whose failure has it replaced.
+    const isAble = this.#isMember(node) && !this.#options.hasFailedDisk?.(node)
+    return !this.#links.has(node) && isDue && (isAble || !this.#failures.has(node))
   }
 
   #isMember(node: NodeId): boolean {

@@ -202,7 +202,8 @@ export class Standby {
   /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
   announce(): void {
     const { workload } = this.#grant
-    const isLeaving = this.#role === 'failed' || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
+    const hasFailed = this.#role === 'failed' || this.#options.hasFailedDisk?.(this.#options.transport.self)
+    const isLeaving = hasFailed || (this.#node.closing.aborted && !this.#listed?.outlivesNode)
     const isStaying = this.#role === 'runs' || this.#role === 'outdated'
     if (!this.#isOwner || !(isLeaving || isStaying || this.#isFencing || this.#options.isHere(workload))) return
     const noLink = { ...this.#grant, link: 0 }
@@ -277,7 +278,7 @@ export class Standby {
     const { keepers = [], owner } = this.#grant
     if (this.#nowMs < this.#retryAtMs) return false
     if (this.#isOwner) return true
-    if (this.#isForbidden) return false
+    if (this.#isForbidden || this.#options.hasFailedDisk?.(this.#options.transport.self)) return false
     const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
     const silentAtMs = Math.max(this.#heardMs + (stored?.settings?.takeOverMs ?? 0), this.#noFailbackUntilMs)
     const goneAtMs = stored?.outlivesNode ? silentAtMs : this.#disconnectedMs + DISCONNECTED_MS

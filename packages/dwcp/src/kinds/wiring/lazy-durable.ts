@@ -75,6 +75,8 @@ export class LazyDurable implements AsyncDisposable {
       const peers: DurableParts['peers'] = {
         supports: (node, feature) => this.#fleet?.supports(node, feature) ?? false,
         labelsOf: (node) => this.#fleet?.labelsOf(node),
+        whyNoKeeper: (workload, node) => this.#fleet?.whyNoKeeper(workload, node),
+        hasFailedDisk: (node) => this.#fleet?.hasFailedDisk(node) ?? false,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         authorize: (from) => {

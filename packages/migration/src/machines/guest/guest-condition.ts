@@ -1,11 +1,10 @@
-import { onAbort } from '@dwcp/base'
+import { HANG_MS, HangWatch, onAbort, unlessAborted } from '@dwcp/base'
 import type { HostedWorkload } from '@dwcp/interface'
+import { machineError } from '../errors.js'
 import type { Qmp } from '../qmp.js'
 
 type Condition = NonNullable<HostedWorkload['condition']>
 
-/** QEMU goes from one stopped state to another without an event, so it is also asked this often. */
-const LOOK_MS = 1000
 const EVENTS = ['STOP', 'RESUME', 'SUSPEND', 'WAKEUP']
 /** A migration leads a running guest through these states, and its phase says more than they do. */
 const STATES_OF_A_MOVE = ['paused', 'finish-migrate', 'postmigrate']
@@ -23,32 +22,91 @@ const PROBLEMS: Readonly<Record<string, string>> = {
   'restore-vm': `is loading a snapshot, or has failed to (restore-vm): ${RESUME}`,
 }
 
-/** Follows the run state of a guest, whoever changes it. */
+const UNRESPONSIVE = {
+  name: 'unresponsive',
+  problem: `hangs, since its QEMU has not answered for ${HANG_MS / 1000} s: look at the host's disks, or turn it off with "dwcp stop --timeout 0"`,
+}
+/** After one sync has failed, QEMU fails each later flush of that disk. */
+const DISK_ERROR = {
+  name: 'disk-error',
+  problem: 'has been told that a write to its disk has failed: check that disk, and then stop and start the machine',
+}
+
+interface ConditionParts {
+  readonly id: string
+  readonly isMoving: () => boolean
+  /** Whether QEMU may be waiting for this node, and so cannot answer. */
+  readonly isHeldUp: () => boolean
+}
+
+/** Follows the run state of a guest, whoever changes it, and notices a QEMU that hangs. */
 export class GuestCondition {
-  /** Absent while the guest runs. */
-  current: Condition | undefined
   onChange: (() => void) | undefined
   readonly #qmp: Qmp
   readonly #isMoving: () => boolean
+  readonly #watch: HangWatch
+  /** Absent while the guest runs. */
+  #state: Condition | undefined
+  #hasDiskError = false
 
-  constructor(qmp: Qmp, isMoving: () => boolean) {
+  constructor(qmp: Qmp, { id, isHeldUp, isMoving }: ConditionParts) {
     this.#qmp = qmp
     this.#isMoving = isMoving
     // This fails when QEMU has ended, which the machine reports.
     const look = (): void => void this.look().catch(() => undefined)
     // A throttled guest is paused many times a second.
     for (const event of EVENTS) qmp.events.on(event, () => isMoving() || look())
-    const timer = setInterval(look, LOOK_MS).unref()
-    onAbort(qmp.closed, () => clearInterval(timer))
+    qmp.events.on('BLOCK_IO_ERROR', ({ action, operation, 'node-name': node }) => {
+      if (action !== 'report' || operation !== 'write' || !isOwnDisk(node) || this.#hasDiskError) return
+      this.#hasDiskError = true
+      this.onChange?.()
+    })
+    this.#watch = new HangWatch({
+      // QEMU also goes from one stopped state to another without an event.
+      ask: () => this.look(),
+      reason: () => machineError('ERR_MACHINE_QEMU', `${id} ${UNRESPONSIVE.problem}. What QEMU was told before may still take effect`),
+      onChange: () => this.onChange?.(),
+      isExcused: isHeldUp,
+    })
+    onAbort(qmp.closed, () => this.#watch[Symbol.dispose]())
+  }
+
+  /** Absent while the guest runs, and all is well. */
+  get current(): Condition | undefined {
+    return this.hang.aborted ? UNRESPONSIVE : (this.#state ?? (this.#hasDiskError ? DISK_ERROR : undefined))
+  }
+
+  /** Whether the guest would go on if it were booted on another host. */
+  get isStuck(): boolean {
+    return this.hang.aborted || this.#hasDiskError || this.#state?.name === 'io-error'
+  }
+
+  /** Aborts when QEMU hangs. Its commands stay open, so that a move is still undone in order if it answers again. */
+  get hang(): AbortSignal {
+    return this.#watch.signal
+  }
+
+  /** Begins `work` unless QEMU hangs, and stops waiting for it when it does. */
+  async unlessHanging<Result>(work: () => Promise<Result>): Promise<Result> {
+    this.hang.throwIfAborted()
+    return unlessAborted(this.hang, work())
+  }
+
+  /** Notes that QEMU works, though it may answer no command. */
+  heard(): void {
+    this.#watch.heard()
   }
 
   /** Asks QEMU now, and returns its name for the state. */
   async look(): Promise<string> {
     const name = await this.#qmp.status()
-    if (name === (this.current?.name ?? 'running') || (this.#isMoving() && STATES_OF_A_MOVE.includes(name))) return name
+    if (name === (this.#state?.name ?? 'running') || (this.#isMoving() && STATES_OF_A_MOVE.includes(name))) return name
     const problem = PROBLEMS[name]
-    this.current = name === 'running' ? undefined : { name, ...(problem && { problem }) }
+    this.#state = name === 'running' ? undefined : { name, ...(problem && { problem }) }
     this.onChange?.()
     return name
   }
 }
+
+/** The guest's device writes through a tap while the machine has keepers. */
+const isOwnDisk = (node: unknown): boolean => typeof node === 'string' && /^(disk|dwcp-tap-)\d+$/.test(node)

@@ -44,7 +44,9 @@ export class GuestOrders {
     const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
     this.table = {
       ...(isImage && imageOrders(parts, (work) => this.#change('taking its env', work))),
-      ...(isImage && { kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await kill(signal) }) }),
+      ...(isImage && {
+        kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await parts.condition.unlessHanging(() => kill(signal)) }),
+      }),
       pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
       resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),
       'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
@@ -64,9 +66,8 @@ export class GuestOrders {
       },
       async 'console.type'(args) {
         // The keys would wait in a socket, which no move takes along.
-        await parts.condition.look()
-        const { name } = parts.condition.current ?? {}
-        if (name !== undefined)
+        const name = await parts.condition.unlessHanging(() => parts.condition.look())
+        if (name !== 'running')
           throw machineError('ERR_MACHINE_STATE', `${parts.id} stands still (${name}), so nothing was typed: let it run first`)
         await parts.serial.type(Buffer.from(v.parse(Typed, args).data, 'base64'))
         return null
@@ -79,7 +80,11 @@ export class GuestOrders {
     if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
   }
 
-  async #change(what: string, work: () => Promise<object>): Promise<object> {
+  #change(what: string, work: () => Promise<object>): Promise<object> {
+    return this.#parts.condition.unlessHanging(() => this.#alone(what, work))
+  }
+
+  async #alone(what: string, work: () => Promise<object>): Promise<object> {
     this.requireIdle()
     if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
     this.#busyWith = what

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf, unlessAborted, untilAborted } from '@dwcp/base'
 import {
   type ArchiveOptions,
   type ArchiveSink,
@@ -84,6 +84,10 @@ export class Machine implements HostedWorkload {
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
   #isExporting = false
+  /** Set while the last chunks of an export wait to be sent. QEMU answers no command until it has written them all. */
+  #isHeldByExport = false
+  /** Resolves when the last export is undone, which a QEMU that hangs puts off. */
+  #undone: Promise<unknown> = Promise.resolve()
   #memory: Region = regionOf(0)
   /** The drives as they were described to the target. */
   #drives: readonly Drive[] = []
@@ -114,7 +118,12 @@ export class Machine implements HostedWorkload {
     this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements })
     if (this.cable && this.replica) this.cable.gate = this.replica.gate
     this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
-    const condition = new GuestCondition(qemu.qmp, () => isMoving() || this.#backups.isHolding)
+    const condition = new GuestCondition(qemu.qmp, {
+      id,
+      isMoving: () => isMoving() || this.#backups.isHolding,
+      // A command may wait for the guest's writes, and those for the keepers.
+      isHeldUp: () => this.#isHeldByExport || (this.replica?.durableStats().unsafeBytes ?? 0) > 0,
+    })
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition
     this.#orders = new GuestOrders({
@@ -158,6 +167,10 @@ export class Machine implements HostedWorkload {
     return this.#condition.current
   }
 
+  get isStuck(): boolean {
+    return this.#condition.isStuck
+  }
+
   onCondition(listener: () => void): void {
     this.#condition.onChange = listener
     // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
@@ -168,7 +181,12 @@ export class Machine implements HostedWorkload {
     return this.#pause?.standstill
   }
 
-  async start(): Promise<void> {
+  /** A start that fails ends QEMU, so one that hangs is given up only if other copies can be booted. */
+  start(): Promise<void> {
+    return this.replica ? this.#condition.unlessHanging(() => this.#start()) : this.#start()
+  }
+
+  async #start(): Promise<void> {
     // The arguments may have QEMU load a saved machine.
     while ((await this.#qemu.qmp.status()) === 'inmigrate') await sleep(10)
     await this.#files.removeMark()
@@ -189,10 +207,15 @@ export class Machine implements HostedWorkload {
   }
 
   archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
-    return this.#backups.take(sink, options)
+    return this.#condition.unlessHanging(() => this.#backups.take(sink, options))
   }
 
-  async describe(): Promise<WorkloadManifest> {
+  describe(): Promise<WorkloadManifest> {
+    return this.#condition.unlessHanging(() => this.#describe())
+  }
+
+  async #describe(): Promise<WorkloadManifest> {
+    await this.#undone
     this.#orders.requireIdle()
     this.replica?.requireOpen()
     const { qmp } = this.#qemu
@@ -245,11 +268,29 @@ export class Machine implements HostedWorkload {
   }
 
   async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    const { hang } = this.#condition
+    const chunks = this.#export(control, hang)
+    let isStopped = false
+    try {
+      for await (const chunk of untilAborted({ [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) }, hang)) {
+        isStopped ||= chunk.kind === 'stopped'
+        if (isStopped) this.#condition.heard()
+        this.#isHeldByExport = isStopped
+        yield chunk
+        this.#isHeldByExport = false
+      }
+    } finally {
+      this.#isHeldByExport = false
+      await this.#undo(() => chunks.return(undefined))
+    }
+  }
+
+  async *#export(control: ExportControl, hang: AbortSignal): AsyncGenerator<StateChunk, void, undefined> {
     this.#orders.requireIdle()
     const qemu = this.#qemu
     const definition = this.#definition
     const { prefetchAs, since } = control
-    using over = new LinkedAbort(control.signal, qemu.qmp.closed)
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang)
     const digest = createTransferDigest(await loadHash())
     const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
     this.#pause = pause
@@ -297,8 +338,17 @@ export class Machine implements HostedWorkload {
   }
 
   resume(): Promise<void> {
-    this.#leftAs = undefined
-    return this.#undoExport([])
+    return this.#undo(() => {
+      this.#leftAs = undefined
+      return this.#undoExport([])
+    })
+  }
+
+  /** Takes a step back, after the earlier ones. If QEMU hangs, it is taken when that answers again, and nobody waits for it. */
+  async #undo(step: () => Promise<unknown>): Promise<void> {
+    const undone = this.#undone.then(step)
+    this.#undone = undone.catch(() => undefined)
+    await unlessAborted(this.#condition.hang, undone)
   }
 
   release(): Promise<void> {
@@ -315,8 +365,8 @@ export class Machine implements HostedWorkload {
   close(): Promise<void> {
     return this.#leave({ kind: 'closed' }, async () => {
       const mark = await this.#files.readMark()
-      const isArriving =
-        mark?.disks === 'copy' || (mark?.disks === 'arrived' && (await this.#qemu.qmp.status().catch(() => '')) === 'paused')
+      const status = (): Promise<string> => this.#condition.unlessHanging(() => this.#qemu.qmp.status())
+      const isArriving = mark?.disks === 'copy' || (mark?.disks === 'arrived' && (await status().catch(() => '')) === 'paused')
       await this.#qemu.end()
       if (isArriving) await this.#files.abandonArrival(mark.state)
     })

@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import { checkInteger } from '@dwcp/base'
+import { checkInteger, HANG_MS, HangWatch } from '@dwcp/base'
 import type { Digest, DwcpError, ExportControl, Grant, LeftMemory, StateChunk, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { memorySource } from '@dwcp/native-rdma/pipe'
@@ -62,6 +62,11 @@ export interface WasmWorkloadOptions {
   readonly arrived?: KnownState | undefined
 }
 
+const UNRESPONSIVE = {
+  name: 'unresponsive',
+  problem: `hangs, since its program has not returned for ${HANG_MS / 1000} s: wait for it, or end it and lose its state`,
+}
+
 type Phase = 'new' | 'running' | 'stopping' | 'stopped' | 'moved' | 'closed' | 'failed'
 
 export class WorkerWasmWorkload implements WasmWorkload {
@@ -81,6 +86,8 @@ export class WorkerWasmWorkload implements WasmWorkload {
   #readers = 0
   /** Why this node does not answer requests now. */
   #refusal: Error | undefined
+  /** Present if its node follows its condition. A durable workload has a watch of its own, which replaces the worker. */
+  #watch: HangWatch | undefined
 
   constructor(runtime: WasmRuntime, options: WasmWorkloadOptions) {
     this.id = options.id
@@ -100,6 +107,17 @@ export class WorkerWasmWorkload implements WasmWorkload {
     return this.#options.module
   }
 
+  get condition(): typeof UNRESPONSIVE | undefined {
+    return this.#watch?.signal.aborted ? UNRESPONSIVE : undefined
+  }
+
+  onCondition(onChange: () => void): void {
+    const reason = (): Error => wasmError('ERR_WORKLOAD_UNRESPONSIVE', `${this.id} ${UNRESPONSIVE.problem}`)
+    // A program that has ended answers with an error.
+    this.#watch = new HangWatch({ ask: () => this.#thread.call('stats', undefined).catch(() => undefined), reason, onChange })
+    if (this.#failure !== undefined) this.#watch[Symbol.dispose]()
+  }
+
   replaceModule(module: Uint8Array, maxMemoryBytes: number): void {
     this.#options = { ...this.#options, module, maxMemoryBytes }
   }
@@ -110,7 +128,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
 
   async describe(): Promise<WorkloadManifest> {
     this.#checkHere()
-    const { memoryBytes } = await this.#thread.call('stats', undefined)
+    const { memoryBytes } = await this.stats()
     return {
       workload: this.id,
       kind: 'wasm',
@@ -157,7 +175,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
     const ending = new AbortController()
     this.#exporting = ending
     const { thread, module, hash, maxMemoryBytes, arrived } = this.#options
-    const signal = AbortSignal.any([control.signal, ending.signal])
+    const signal = AbortSignal.any([control.signal, ending.signal, ...(this.#watch ? [this.#watch.signal] : [])])
     const since = control.since !== undefined && arrived?.digest === control.since ? arrived : undefined
     const onExported = (exported: ExportedState): void => void (this.#exported = exported)
     try {
@@ -192,7 +210,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
 
   async stats(): Promise<WasmStats> {
     this.#checkHere()
-    return this.#thread.call('stats', undefined)
+    return this.#thread.call('stats', undefined, { signal: this.#watch?.signal })
   }
 
   async digest(): Promise<Digest> {
@@ -241,6 +259,7 @@ export class WorkerWasmWorkload implements WasmWorkload {
   #leave(phase: Phase, reason: DwcpError<WasmErrorCode>): void {
     this.#phase = phase
     this.#failure ??= reason
+    this.#watch?.[Symbol.dispose]()
     this.#refuse(reason)
     this.#exporting?.abort(reason)
   }

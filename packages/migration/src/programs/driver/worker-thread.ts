@@ -1,8 +1,8 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, ByteWriter, messageOf, onAbort } from '@dwcp/base'
-import type { DwcpError } from '@dwcp/interface'
+import { afterPromises, ByteWriter, messageOf, onAbort, unlessLate } from '@dwcp/base'
+import { type DwcpError, systemClock } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
@@ -33,6 +33,8 @@ export const STACK_MB = 32
 /** A worker's objects die young. With V8's default, the garbage from checking a large module would keep 4 MiB more for a long time. */
 const YOUNG_HEAP_MB = 3
 const LIMIT_POLL_MS = 1000
+/** An endless loop ends at once when its worker is told to end. A thread that has not by this time is held by the system. */
+const EXIT_MS = 3000
 /**
  * Node 20 aborts the whole process if a worker ends while V8 still optimises its code, and its memory has just grown past what starts a
  * collection. A worker that has only been filled is in that state, so it first gets time to finish.
@@ -71,13 +73,15 @@ export class WorkerThread {
   readonly #calls = new Map<number, OpenCall>()
   readonly #runtime: WasmRuntime
   readonly #workload: string
-  readonly #exited: Promise<void>
+  readonly #exited: Promise<true>
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
   /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
   onRecord: ((data: Uint8Array, busyMs: number) => void) | undefined
   /** Resolves when the slices so far can no longer be lost, or with false if they may be run again elsewhere. Their lines wait for it. */
   whenSafe: (() => Promise<boolean>) | undefined
+  /** Whether the worker was left behind because it would not end. That is no fault of its program. */
+  isFrozen = false
   #end: (end: WorkloadEnd) => void = () => undefined
   #dead: DwcpError<WasmErrorCode> | undefined
   #lastId = 0
@@ -102,7 +106,7 @@ export class WorkerThread {
       this.#worker.once('exit', () => {
         this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" has ended`))
         returnMemorySoon()
-        resolve()
+        resolve(true)
       })
     })
     this.#worker.on('message', (message) => {
@@ -189,8 +193,12 @@ export class WorkerThread {
     if (end.kind === 'failed') this.#logFailure(end.error.message)
     this.#end(end)
     if (this.#isOnlyFilled && this.#calls.size === 0 && this.#dead === undefined) await delay(FILLED.settleMs)
-    await this.#worker.terminate()
-    await this.#exited
+    void this.#worker.terminate()
+    if (this.isFrozen || (await unlessLate(systemClock, EXIT_MS, this.#exited))) return
+    this.isFrozen = true
+    this.#worker.unref()
+    this.#runtime.logger.warn({ workload: this.#workload }, 'the thread of a program does not end, and is left behind')
+    this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${this.#workload}" hangs`))
   }
 
   /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */

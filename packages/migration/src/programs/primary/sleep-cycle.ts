@@ -140,7 +140,8 @@ export class SleepCycle {
     const { disk, disks, ending, runtime } = this.#parts
     await retired.close()
     if (retired !== this.current || ending.aborted) return
-    if (failure !== undefined && kindOf(disks().records.at(-1)?.data) !== RECORD_KINDS.failure) disks().append(failure)
+    const hasTrapped = failure !== undefined && !retired.thread.isFrozen
+    if (hasTrapped && kindOf(disks().records.at(-1)?.data) !== RECORD_KINDS.failure) disks().append(failure)
     try {
       this.#parts.adopt(await recover(runtime, disk, disks().records))
     } catch (error) {

@@ -8,7 +8,7 @@ import { text } from 'node:stream/consumers'
 import type { ControlHandler } from '@dwcp/base'
 import { controlPath, openControlSocket, readJsonLines } from '@dwcp/base'
 import fc from 'fast-check'
-import { afterEach, beforeEach, describe, expect, test } from 'vitest'
+import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
 import { callNode, requireNoLiveNode } from './control-socket.js'
 
 let directory: string
@@ -53,6 +53,28 @@ describe('a control socket', () => {
       expect(process.umask()).toBe(0)
     } finally {
       process.umask(mask)
+    }
+  })
+
+  test('is not waited for without end: neither after a cancellation, nor when it stands still', async () => {
+    const silent = createServer()
+      .listen(controlPath(directory))
+      .on('connection', (socket) => socket.unref())
+    await once(silent, 'listening')
+    vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval'] })
+    try {
+      const caller = await callNode(directory)
+      const interruption = new AbortController()
+      const cancelled = caller.call('migrate', {}, { signal: interruption.signal }).catch((error: unknown) => error)
+      const asked = caller.call('status').catch((error: unknown) => error)
+      interruption.abort()
+      await vi.advanceTimersByTimeAsync(5000)
+      expect(await cancelled).toMatchObject({ code: 'ERR_CLI_INTERRUPTED', message: expect.stringContaining('may still take effect') })
+      await vi.advanceTimersByTimeAsync(26_000)
+      expect(await asked).toMatchObject({ code: 'ERR_CLI_NO_ANSWER' })
+    } finally {
+      vi.useRealTimers()
+      silent.close()
     }
   })
 

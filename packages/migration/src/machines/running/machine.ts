@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf, unlessAborted, untilAborted } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf } from '@dwcp/base'
 import {
   type ArchiveOptions,
   type ArchiveSink,
@@ -50,6 +50,7 @@ import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import type { StreamReader } from '../stream/stream-reader.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
+import { ExportWatch } from './export-watch.js'
 import { readGuestMemory } from './guest-memory.js'
 import { exportMachine } from './machine-export.js'
 import { hardwareRequirements, mediaRequirements, readHardware, readProcessor, requirementsOf } from './requirements.js'
@@ -84,10 +85,7 @@ export class Machine implements HostedWorkload {
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
   #isExporting = false
-  /** Set while the last chunks of an export wait to be sent. QEMU answers no command until it has written them all. */
-  #isHeldByExport = false
-  /** Resolves when the last export is undone, which a QEMU that hangs puts off. */
-  #undone: Promise<unknown> = Promise.resolve()
+  readonly #exports = new ExportWatch(() => this.#condition)
   #memory: Region = regionOf(0)
   /** The drives as they were described to the target. */
   #drives: readonly Drive[] = []
@@ -122,7 +120,7 @@ export class Machine implements HostedWorkload {
       id,
       isMoving: () => isMoving() || this.#backups.isHolding,
       // A command may wait for the guest's writes, and those for the keepers.
-      isHeldUp: () => this.#isHeldByExport || (this.replica?.durableStats().unsafeBytes ?? 0) > 0,
+      isHeldUp: () => this.#exports.isHeld || (this.replica?.durableStats().unsafeBytes ?? 0) > 0,
     })
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition
@@ -215,7 +213,7 @@ export class Machine implements HostedWorkload {
   }
 
   async #describe(): Promise<WorkloadManifest> {
-    await this.#undone
+    await this.#exports.undone
     this.#orders.requireIdle()
     this.replica?.requireOpen()
     const { qmp } = this.#qemu
@@ -267,22 +265,8 @@ export class Machine implements HostedWorkload {
     return { ...memory, [Symbol.asyncDispose]: dispose }
   }
 
-  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
-    const { hang } = this.#condition
-    const chunks = this.#export(control, hang)
-    let isStopped = false
-    try {
-      for await (const chunk of untilAborted({ [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) }, hang)) {
-        isStopped ||= chunk.kind === 'stopped'
-        if (isStopped) this.#condition.heard()
-        this.#isHeldByExport = isStopped
-        yield chunk
-        this.#isHeldByExport = false
-      }
-    } finally {
-      this.#isHeldByExport = false
-      await this.#undo(() => chunks.return(undefined))
-    }
+  export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    return this.#exports.follow(control, (...watched) => this.#export(...watched))
   }
 
   async *#export(control: ExportControl, hang: AbortSignal): AsyncGenerator<StateChunk, void, undefined> {
@@ -338,17 +322,10 @@ export class Machine implements HostedWorkload {
   }
 
   resume(): Promise<void> {
-    return this.#undo(() => {
+    return this.#exports.undo(() => {
       this.#leftAs = undefined
       return this.#undoExport([])
     })
-  }
-
-  /** Takes a step back, after the earlier ones. If QEMU hangs, it is taken when that answers again, and nobody waits for it. */
-  async #undo(step: () => Promise<unknown>): Promise<void> {
-    const undone = this.#undone.then(step)
-    this.#undone = undone.catch(() => undefined)
-    await unlessAborted(this.#condition.hang, undone)
   }
 
   release(): Promise<void> {

@@ -77,7 +77,7 @@ export function addDurableFlags(command: Command): Command {
     .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it goes on')
     .parsed(
       '--replicas <count>',
-      'how many other members keep a copy (default: 1 in a group of three or more, else 0)',
+      'how many other members keep a copy (default: 1 as soon as the group has three voters)',
       wholeNumber(0, 999),
     )
     .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')

@@ -3,7 +3,7 @@ import { Readable } from 'node:stream'
 import { writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
-import { answerWith } from '../control/call.js'
+import { answerWith, printWarning } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import {
   addDirectoryFlag,
@@ -116,6 +116,7 @@ export function addStartCommands(program: Command): void {
         output.line(
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
+      if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
       if (status.placement) output.line(`  ${status.placement.reason}`)
       const node = durable && (await statusOf({ caller }))

@@ -187,7 +187,13 @@ export class Starter {
     const epoch = v.parse(Epoch, await launches.send(launch, { to: node, isPlain: !view.supports(node, 'images'), signal }, call))
     await this.#parts.scheduler.awaitNews(workload, node)
     const address = network.peers.lookup(node)[0]
-    return { id: workload, status: 'running', state: 'running', epoch, owner: node, ...withoutUndefined({ address, kind: needs.kind }) }
+    const published = view.holders(workload).find((one) => one.node === node)
+    const lack = published?.status === 'degraded' && {
+      status: published.status,
+      ...withoutUndefined({ reason: published.durable?.reason }),
+    }
+    const details = withoutUndefined({ address, kind: needs.kind })
+    return { id: workload, status: 'running', state: 'running', epoch, owner: node, ...details, ...lack }
   }
 
   async #settleDoubt(workload: WorkloadId, signal: AbortSignal | undefined): Promise<void> {

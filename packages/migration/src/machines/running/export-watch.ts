@@ -46,7 +46,8 @@ export class ExportWatch {
         return await pipe.send(...run)
       },
     }
-    const chunks = begin(watched ? { ...control, pipe: watched } : control, hang)
+    // A copy would freeze `steering`, which is a getter.
+    const chunks = begin(Object.create(control, { pipe: { value: watched } }), hang)
     try {
       for await (const chunk of untilAborted({ [Symbol.asyncIterator]: () => ({ next: () => chunks.next() }) }, hang)) {
         isStopped ||= chunk.kind === 'stopped'

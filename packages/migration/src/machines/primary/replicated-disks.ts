@@ -9,6 +9,7 @@ import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
 import { firstPassBytes, granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { finalMark } from '../disks/final-mark.js'
 import { lineageRequirements } from '../disks/lineage.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
@@ -60,7 +61,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #stores = new SerialQueue()
   /** The keepers whose last catch-up has used a pipe and failed. */
   readonly #failedPipes = new Set<string>()
-  readonly #feeds = new Map<string, { readonly feed: ReplicaFeed; readonly ending: LinkedAbort; readonly tap: AbortSignal }>()
+  readonly #feeds = new Map<string, Readonly<{ feed: ReplicaFeed; ending: LinkedAbort; tap: AbortSignal; seal(): void }>>()
   readonly #gate = new Gate(() => this.#changed.notify())
   /** The keepers that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
@@ -146,11 +147,18 @@ export class ReplicatedDisks implements PrimaryReplica {
       },
       onError: (error) => ending.abort(error),
     })
-    this.#feeds.set(name, { feed, ending, tap: tap.signal })
+    let hasMissedWrites = false
+    const seal = (): void => {
+      if (hasMissedWrites || !feed.isStarted) return
+      lastIndex = ++this.#index
+      feed.push({ index: lastIndex, bytes: encodeChange({ kind: 'mark', mark: finalMark(this.#epoch) }) })
+    }
+    this.#feeds.set(name, { feed, ending, tap: tap.signal, seal })
     // The keeper still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
     const tapEnd = onAbort(tap.signal, () => {
       lastIndex = this.#index
-      void this.#flush([feed]).then(() => ending.abort(tap.signal.reason))
+      const runsOn = this.#unlessEnding().then(() => (hasMissedWrites = true))
+      void Promise.all([this.#flush([feed]), runsOn]).then(() => ending.abort(tap.signal.reason))
     })
     onAbort(ending.signal, () => {
       tapEnd[Symbol.dispose]()
@@ -231,6 +239,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   /** @param leftAs - The digest of the move after which the guest has stayed stopped. */
   async close(leftAs?: string): Promise<void> {
     this.shut()
+    if (!this.#isHandingOver && !this.#parts.qemu.isAlive) for (const { seal } of this.#feeds.values()) seal()
     await this.#flush([...this.#feeds.values()].map(({ feed }) => feed))
     this.#closing.abort(this.#error('it no longer runs on this node'))
     this.#gate.close(this.#closing.signal.reason)

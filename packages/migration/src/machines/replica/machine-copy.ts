@@ -195,6 +195,9 @@ export class MachineCopy implements StateDisk {
         await rm(this.#journal, { force: true })
         await replace(this.#own, this.#aside)
         await removeCopyRecord(this.#own)
+      } else if (isWhole && !hasRunHere && !this.isRunning) {
+        // Other disks are in its way, which may be older. It takes their place at the first start of this node after they are gone.
+        await this.#close()
       } else await this.#close().then(() => remove(this.#aside))
       this.record = undefined
     })

@@ -384,6 +384,7 @@ export class DurableWorkloads implements AsyncDisposable {
     const { ended, owner } = this.#parts.ownership.known(id) ?? {}
     if (ended !== undefined) this.loaded.failures.delete(id)
     await this.stores.remove(id)
+    this.#parts.onChange(id)
     if (ended !== undefined && owner === this.#parts.self) await this.#marks.forget(id, this.closing)
   }
 

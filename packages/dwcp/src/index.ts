@@ -396,10 +396,12 @@ export {
 } from './node/operation-types.js'
 export { startNode } from './node/start-node.js'
 export {
+  backupInWords,
   callAsTenant,
   type DeclaredEnv,
   type DeclaredMachine,
   type DeclaredWorkload,
+  type LastBackup,
   type NodeRules,
   type TenantRules,
 } from './rulebook.js'

@@ -2,7 +2,6 @@ import { X509Certificate } from 'node:crypto'
 import { credentialsOf, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { NodeDisks } from '../fleet/disk-records.js'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
 import { membersOf } from '../membership/group-members.js'
@@ -46,10 +45,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
-    ...fleet.disks
-      .newest()
-      .filter((one) => inScope(one.node))
-      .flatMap(diskProblems),
+    ...fleet.disks.problems().filter((one) => inScope(one.node)),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node))),
   ]
   return { ...withoutUndefined({ group }), down, problems }
@@ -139,10 +135,6 @@ function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
 
 function downProblem({ id, node, status }: DownWorkload): Problem {
   return { kind: 'workload', node, workload: id, message: `${id} ${statusInWords(status)}: it was on ${node}, which is gone` }
-}
-
-function diskProblems({ id, node, problem }: NodeDisks): readonly Problem[] {
-  return problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }]
 }
 
 function workloadProblems({ id, node, status, durable, migration, condition: guest }: FleetWorkload): readonly Problem[] {

@@ -10,6 +10,7 @@ import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
 import { GROUP_OPERATIONS } from './group-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
+import { LOSS_OPERATIONS } from './loss-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
@@ -32,6 +33,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
+    ...LOSS_OPERATIONS,
     ...FLEET_OPERATIONS,
     ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,

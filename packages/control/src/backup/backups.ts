@@ -11,7 +11,7 @@ import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
-import { createdAt, lastOutcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
+import { createdAt, lastOutcome, noteBackup, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
 import { MACHINE } from './machines.js'
@@ -266,7 +266,9 @@ export class Backups {
       found.subject = order.spec?.name
       const { foreign, manifest } = await takeBackup(this.#parts, place, { ...order, ...options, schedule: order.spec?.name })
       const note = `${place.name} also has ${foreign} of another cluster, schedule or version, which keep neither counts nor deletes`
-      return { ...reportOf(manifest, place), ...(foreign > 0 && { note }) }
+      const done = reportOf(manifest, place)
+      await noteBackup(this.#parts.store, { ...done, node: manifest.node }, done.workloads).catch(this.#parts.report)
+      return { ...done, ...(foreign > 0 && { note }) }
     })
   }
 

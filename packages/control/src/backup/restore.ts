@@ -3,6 +3,7 @@ import { type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
+import { lostWorkloads } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { AuditLog } from '../store/audit-log.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
@@ -132,8 +133,11 @@ export async function restoreWorkload(
   for (const part of shards) {
     const id = as + part.workload.slice(workload.length)
     const grant = await store.use(signal, () => node.ownership.current(id))
-    // A declared machine that has lost its disks gets them back under its own name.
-    if ((contents.declared.has(id) && part.kind !== MACHINE) || (grant !== undefined && grant.ended === undefined))
+    // A declared workload that has lost its disks or its state gets them back under its own name.
+    if (
+      (contents.declared.has(id) && part.kind !== MACHINE && !lostWorkloads(parts, [id]).has(id)) ||
+      (grant !== undefined && grant.ended === undefined)
+    )
       throw backupError(`the name ${id} is taken: choose another with --as, or replace its state with --in-place`)
     ready.push(await prepare(parts, backup, part, id, await store.kv))
     bindings.push(...bindingOf(id, part, grant?.epoch))

@@ -5,6 +5,7 @@ import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
+import { lastResorts } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
@@ -96,7 +97,8 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   }
   if (keep === undefined) return { manifest, foreign: 0 }
   const own = earlier.filter(isOwn).map((one) => one.id)
-  const unwanted = [...own, id].slice(0, -keep)
+  const needed = lastResorts(parts)
+  const unwanted = [...own, id].slice(0, -keep).filter((one) => !needed.has(one))
   await (place.repository === undefined ? draft.delete(unwanted) : place.forget(unwanted)).catch((error: unknown) => {
     throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
   })
@@ -113,7 +115,8 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
   const earlier = await place.list()
   const series = earlier.length === 0 ? undefined : (await originFor(parts, specsOf(options), signal)).series
   const own = earlier.filter(({ origin }) => origin?.series === series)
-  const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0)).map(({ id }) => id)
+  const needed = lastResorts(parts)
+  const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0)).flatMap(({ id }) => (needed.has(id) ? [] : [id]))
   // A snapshot of restic has its bases in itself.
   if (place.repository !== undefined) return [written, ...unwanted.map((id) => `the backup ${id} would be deleted`)]
   const bases = new Set((await basesAfter(place.directory, own.at(-1)?.id, parts.store.clock.nowMs())).values())

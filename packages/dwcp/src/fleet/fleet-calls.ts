@@ -20,6 +20,8 @@ export interface FleetCallParts {
   readonly transport: MessageTransport
   readonly clock: Clock
   readonly maxModuleBytes: number
+  /** Whether the fleet has given a node up. */
+  readonly isGone: (node: NodeId) => boolean
   /** Throws if the peer may not send a module. It is called before one is read. */
   readonly authorize: (from: Principal) => void
 }
@@ -45,6 +47,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
 ])
 /** All other requests are orders, whose outcome matters. */
 const ORDER_SILENCE_MS = 30_000
+/** How long a peer may be silent that the fleet calls gone. One that has just come back answers within this time. */
+const GONE_SILENCE_MS = 3_000
 const MESSAGE_LIFE_MS = 3_000
 /** Requests that may be larger than a message. */
 const WITH_MODULE: readonly string[] = ['run', 'upgrade']
@@ -100,28 +104,32 @@ export class FleetCalls implements Disposable {
 
   /** @throws what the peer has thrown; `ERR_CORE_NO_ANSWER` if it is silent, in which case it may have carried the request out. */
   async call(to: NodeId, request: FleetRequest, signal?: AbortSignal): Promise<unknown> {
-    const { clock } = this.#parts
+    const { clock, isGone } = this.#parts
     const id = randomUUID()
     const silenceMs = QUESTION_SILENCE_MS.get(request.kind) ?? ORDER_SILENCE_MS
     using ending = new LinkedAbort(signal, this.#closing.signal)
     ending.signal.throwIfAborted()
-    const unanswered = (): DwcpError =>
-      new DwcpError('ERR_CORE_NO_ANSWER', `${to} did not answer about ${request.workload ?? request.kind} for ${silenceMs} ms`, {
+    const unanswered = (waitedMs = silenceMs): DwcpError =>
+      new DwcpError('ERR_CORE_NO_ANSWER', `${to} did not answer about ${request.workload ?? request.kind} for ${waitedMs} ms`, {
         retryable: true,
         details: { node: to, workload: request.workload },
       })
-    const onProgress = ending.abortIfStalled(clock, silenceMs, unanswered)
+    const onProgress = ending.abortIfStalled(clock, silenceMs, () => unanswered())
     const result = new Deferred<unknown>()
     let isMissing = true
+    let heardMs = clock.monotonicMs()
     this.#waiting.set(keyOf(to, id), (reply) => {
+      heardMs = clock.monotonicMs()
       if (reply.kind === 'answer') result.resolve(reply.value)
       else if (reply.kind === 'refusal')
         ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
       else if (reply.kind === 'unknown') isMissing = true
-      else if (!QUESTION_SILENCE_MS.has(request.kind)) ending.abortAfter(clock, silenceMs, unanswered)
+      else if (!QUESTION_SILENCE_MS.has(request.kind)) ending.abortAfter(clock, silenceMs, () => unanswered())
     })
     const repeat = async (): Promise<void> => {
       while (!ending.signal.aborted) {
+        if (!isGone(to)) heardMs = clock.monotonicMs()
+        if (clock.monotonicMs() - heardMs >= GONE_SILENCE_MS) throw unanswered(GONE_SILENCE_MS)
         if (!isMissing) this.#post(to, { kind: 'poll', id })
         else if (!WITH_MODULE.includes(request.kind)) this.#post(to, { kind: 'ask', id, request })
         else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, onProgress)

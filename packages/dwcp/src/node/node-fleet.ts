@@ -135,7 +135,9 @@ export function openFleet(
 
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
-  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize }))
+  const isGone = (node: NodeId): boolean =>
+    !network.isConnected(node) && view.nodes().some(({ id, state }) => id === node && state === 'gone')
+  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
   const directory = join(options.dataDirectory, 'images')
   const launches = own(new Launches({ transport, kinds, directory, authorize, closing, clock }))
   const epochHere = (workload: WorkloadId): number | undefined => {

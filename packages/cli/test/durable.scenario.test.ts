@@ -46,7 +46,10 @@ test('the same command goes on after kill -9; its workloads are upgraded, revive
   await a.prints('dwcp revive simulation')
   expect((await a.dwcp('revive', 'simulation')).stdout).toBe('simulation runs again\n')
   expect((await ask(simulation.status())).status).toBe(0)
-  await a.dwcp('end', 'simulation')
+  expect(await a.dwcp('end', 'simulation')).toMatchObject({
+    stdout: 'simulation has ended\n',
+    stderr: expect.stringMatching(/^dwcp: this deletes the state of simulation, with all its copies, on .*; no backup is known/),
+  })
 
   expect(await a.dwcp('drain')).toMatchObject({ status: 1, stdout: expect.stringContaining('kv stays on this disk') })
   await start('node', '--node-id', 'b', '--listen', '127.0.0.1:0', '--join', a.address)

@@ -145,6 +145,7 @@ test('the former state outlives a restart, follows a move, is verified, and goes
   writeFileSync(file, bytes)
   const reverted = await on('a', 'revert', 'shop', '--yes')
   expect(reverted.status, reverted.stderr).toBe(0)
+  expect(reverted.stderr).toMatch(/this loses all that \S+ has written since its last upgrade; no backup/)
   await b.close()
   const again = await start('b', { join: [a.address] })
   expect(await again.program<Shop>('shop').greeting()).toBe(1)

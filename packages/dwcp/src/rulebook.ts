@@ -37,6 +37,17 @@ export interface DeclaredEnv {
   readonly settings?: Readonly<Record<string, string>> | undefined
 }
 
+/** The newest backup that has a workload. */
+export interface LastBackup {
+  readonly id: string
+  /** When it was complete, in the form of ISO 8601. */
+  readonly time: string
+  /** A directory of `node`, or a restic repository. */
+  readonly place: string
+  /** The node that has written it. */
+  readonly node: NodeId
+}
+
 /** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
 export interface NodeRules {
   /** Resolves when the other methods know what was declared about this workload or prefix before the call. */
@@ -67,6 +78,10 @@ export interface NodeRules {
   sync?(signal: AbortSignal): Promise<void>
   /** Yields now, and whenever the specs may have changed, until the signal aborts. */
   changes?(signal: AbortSignal): AsyncIterable<unknown>
+  /** Undefined if the group has no record of a backup with this workload. It needs no majority. */
+  lastBackupOf?(workload: WorkloadId): LastBackup | undefined
+  /** The declared workloads that have lost their state and wait for an order: this one, and the other shards if it is the first. */
+  lostOf?(workload: WorkloadId): readonly WorkloadId[]
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if no spec concerns it. */
@@ -115,6 +130,8 @@ export class Rulebook implements NodeRules {
   readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
   readonly isSplit: NonNullable<NodeRules['isSplit']> = (program) => this.#rules?.isSplit?.(program) ?? false
   readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
+  readonly lastBackupOf: NonNullable<NodeRules['lastBackupOf']> = (workload) => this.#rules?.lastBackupOf?.(workload)
+  readonly lostOf: NonNullable<NodeRules['lostOf']> = (workload) => this.#rules?.lostOf?.(workload) ?? []
   readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 
@@ -139,6 +156,12 @@ export class Rulebook implements NodeRules {
   tenantOf(workload: WorkloadId): TenantRules | undefined {
     return this.tenant(workload.slice(0, Math.max(0, workload.indexOf('/'))))
   }
+}
+
+/** Names the newest backup of a workload, as part of a sentence. A tenant may read that, and is not to learn the paths of a node. */
+export function backupInWords(workload: WorkloadId, backup: LastBackup | undefined): string {
+  if (backup === undefined) return `no backup is known to have ${workload}`
+  return `the newest backup with ${workload} is of ${backup.time}${workload.includes('/') ? '' : `, written by ${backup.node} to ${backup.place}`}`
 }
 
 /**

@@ -23,6 +23,13 @@ export interface WorkloadDisks {
   readonly sizeBytes: number
   /** Set if a file of its own disks is gone. It starts again only when that is back, or with `isBlank`. */
   readonly isIncomplete?: boolean
+  /**
+   * Set on a keeper's copy that got every write up to the end of a run, and has not been written to since. It is the epoch of that run, so
+   * the copy is equal to the newest disks for as long as the name has no later one.
+   */
+  readonly finalEpoch?: number
+  /** Set if the workload was durable when it last had these disks: how many copies it was to have beside its owner's. */
+  readonly replicas?: number
   /** What its operator has to mend, as the rest of a sentence that begins with the workload's name. */
   readonly problem?: string
 }
@@ -46,6 +53,8 @@ export interface DiskStore<Off> {
   writeNote(id: WorkloadId, note: string): Promise<void>
   /** Makes a workload that has `isOff` and never runs, so that its disks can be migrated. */
   open(id: WorkloadId): Promise<Off>
+  /** Turns own disks into an old copy, since the workload has gone on from an equal copy elsewhere. It refuses while they are in use. */
+  markAsCopy?(id: WorkloadId): Promise<void>
   /** Deletes the disks, and no file that the driver has not made. It refuses while they are in use. */
   delete(id: WorkloadId): Promise<void>
 }

@@ -78,18 +78,27 @@ export async function findOrderTaker(operation: string, workload: string, direct
   } catch (error) {
     const member = await reachFleet(directories).catch(() => undefined)
     if (member === undefined) throw error
-    const { down, off = [], self, workloads } = member.view
+    const { down, off = [], self, unloaded = [], workloads } = member.view
     // What a node has just said itself is newer than what the fleet has heard of it.
-    const owner = [...workloads, ...(down ?? []), ...(isForOff ? off : [])].find(
+    const owner = [...workloads, ...(down ?? []), ...unloaded, ...(isForOff ? off : [])].find(
       ({ id, node }) => id === workload && !asked.has(node),
     )?.node
     // Versions that do not list what is down forward only migrations.
     if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
+    // Only a member's control plane knows whether a workload without an owner has lost its state, and waits for this order.
+    if (owner === undefined && operation === 'end' && (await isLost(member, workload))) return member
     member.caller.close()
     if (owner === undefined) throw error
     const message = `${workload} is on ${owner}, and ${self} runs an older version that cannot pass "${operation}" on: upgrade it, or type the command on the machine of ${owner}`
     throw cliError('ERR_CLI_CONTROL', message)
   }
+}
+
+function isLost({ caller }: ReachedNode, workload: string): Promise<boolean> {
+  return caller.call('losses', { workload, step: 'end' }).then(
+    (answer) => hasFields<{ notice: string }>(answer, 'notice'),
+    () => false,
+  )
 }
 
 /** @throws `ERR_CLI_NO_NODE`; `ERR_CLI_USAGE` if several nodes run. */

@@ -8,6 +8,7 @@ import { findOrderTaker } from '../control/running-node.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
+import { tellLosses } from './loss-notice.js'
 import { upgradeLines } from './upgrade-text.js'
 
 export function addOrderCommands(program: Command): void {
@@ -33,7 +34,7 @@ export function addOrderCommands(program: Command): void {
   addDirectoryFlag(program.command('end'))
     .summary('end a workload at once')
     .description(
-      'Ends a workload on a node of this user, or of its fleet. The state of a program is deleted, and its name can be used again. A virtual machine has its plug pulled, and its disks stay: stop shuts it down, and delete-disks deletes them.',
+      'Ends a workload on a node of this user, or of its fleet. The state of a program is deleted, and its name can be used again. A virtual machine has its plug pulled, and its disks stay: stop shuts it down, and delete-disks deletes them. A declared workload that has lost its state begins anew after this.',
     )
     .argument('<workload>')
     .option('--reason <text>', 'the reason, which is written to the journal', 'ended by its operator')
@@ -47,6 +48,7 @@ export function addOrderCommands(program: Command): void {
       ) => {
         using taker = await findOrderTaker('end', workload, dir)
         const { caller, directory, owner } = taker
+        await tellLosses(caller, 'end', workload)
         if (dryRun) return printDryRun(await caller.call('end', { workload, dryRun }), output)
         await caller.call('end', { workload, reason })
         output.tell(`${workload} has ended${owner === undefined ? '' : ` on ${owner}`}`, { workload, ended: true, reason, directory })
@@ -63,6 +65,7 @@ async function callOwner(
   const env = await readEnv(flags)
   using taker = await findOrderTaker(operation, workload, dir)
   const { caller, directory } = taker
+  if (operation === 'revive') await tellLosses(caller, operation, workload)
   const args = { workload, env, ...(dryRun && { dryRun }), ...(source !== undefined && (await programArguments(source, directory))) }
   const status = answerWith<WorkloadStatus & { readonly upgrade?: UpgradeReport; readonly note?: string }>(
     await caller.call(operation, args),

@@ -5,6 +5,7 @@ import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
+import { tellLosses } from './loss-notice.js'
 
 type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
 
@@ -21,6 +22,7 @@ export function addRevertCommand(program: Command): void {
     .action(async (workload: string, { dir, dryRun, yes }: RevertFlags, { output }: Command) => {
       using taker = await findOrderTaker('revert', workload, dir)
       const { caller, directory } = taker
+      await tellLosses(caller, 'revert', workload)
       if (dryRun || !yes) {
         const preview = await caller.call('revert', { workload, dryRun: true })
         if (dryRun) return printDryRun(preview, output)

@@ -24,6 +24,7 @@ import { defaultName, isClassFile, loadProgram, programArguments } from '../prog
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
+import { tellLosses } from './loss-notice.js'
 import { startStopped } from './start-stopped.js'
 
 /** The statuses in which a workload that exists gives no answers. */
@@ -89,6 +90,7 @@ export function addStartCommands(program: Command): void {
       const { caller, directory } = taker
       // A node of a former version would ignore the demand, and reports no problems.
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
+      if (useDisks) await tellLosses(caller, `${useDisks}-disks`, name, on)
       const given =
         source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
       const args = {

@@ -11,6 +11,7 @@ import { explainOldNode } from '../machines/reach-machine.js'
 import { failCheck } from '../problems.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, parseDuration } from '../units.js'
+import { tellLosses } from './loss-notice.js'
 import { nameOfAll, type Reached, reachForName } from './start-stopped.js'
 
 interface DeleteFlags extends DirectoryFlags {
@@ -23,6 +24,7 @@ interface Disks {
   readonly node: string
   readonly isNewest: boolean
   readonly isUnrelated: boolean
+  readonly isEqual?: boolean
   readonly sizeBytes: number
 }
 
@@ -81,6 +83,7 @@ export function addStopCommands(program: Command): void {
       using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))
       const call = (more = {}): Promise<unknown> =>
         taker.caller.call('delete-disks', { workload, on, ...more }).catch(explainOldNode('delete-disks', taker))
+      await tellLosses(taker.caller, 'delete-disks', workload, on)
       if (dryRun || !yes) {
         const preview = answerWith<{ readonly effects: readonly string[] }>(await call({ dryRun: true }), 'effects')
         output.lines(preview.effects)
@@ -94,6 +97,6 @@ export function addStopCommands(program: Command): void {
     })
 }
 
-function disksText(workload: string, { isNewest, isUnrelated, node, sizeBytes }: Disks): string {
-  return `${isNewest ? 'the newest disks' : isUnrelated ? 'unrelated disks' : 'an old copy'} of ${workload} on ${node} (${formatBytes(sizeBytes)})`
+function disksText(workload: string, { isEqual, isNewest, isUnrelated, node, sizeBytes }: Disks): string {
+  return `${isNewest ? 'the newest disks' : isUnrelated ? 'unrelated disks' : isEqual ? 'a copy with all writes' : 'an old copy'} of ${workload} on ${node} (${formatBytes(sizeBytes)})`
 }

@@ -3,7 +3,7 @@ import type { DoorStatus, DurableStatus, OffWorkloadStatus, WorkloadStatus } fro
 import { formatBytes } from '../units.js'
 
 export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 'wanted'>): string {
-  return `${keepers.length}/${wanted} on ${keepers.join(', ')}`
+  return `${keepers.length}/${wanted}${keepers.length > 0 ? ` on ${keepers.join(', ')}` : ''}`
 }
 
 /** A sentence about a workload of this node, or about one that has left it. */
@@ -28,6 +28,6 @@ export function portsText({ ports }: DoorStatus): string {
 }
 
 /** What a list says of a workload that is off. */
-export function offText({ kind, sizeBytes }: OffWorkloadStatus): string {
-  return `${kind}, ${sizeBytes > 0 ? `${formatBytes(sizeBytes)} of disks` : 'no disks'}`
+export function offText({ copies, kind, sizeBytes }: OffWorkloadStatus): string {
+  return `${kind}, ${sizeBytes > 0 ? `${formatBytes(sizeBytes)} of disks` : 'no disks'}${copies ? `; copies ${copiesText(copies)}` : ''}`
 }

@@ -5,6 +5,7 @@ import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { harmless } from '../harmless.js'
+import { tellLosses } from '../node/loss-notice.js'
 import { withControl } from './reach-control.js'
 import { addWaitFlags, follow, type WaitFlags } from './spec-changes.js'
 
@@ -31,6 +32,7 @@ function deleteSpec(name: string, flags: DeleteFlags): Promise<void> {
   const { dryRun, json, kind, wait = false, yes } = flags
   return withControl(flags, async (control, output, caller) => {
     const preview = (): Promise<unknown> => caller.call('spec.delete', { kind, name, dryRun: true })
+    if (kind === 'workload') await tellLosses(caller, 'delete', name)
     if (dryRun) return printDryRun(await preview(), output)
     let basis: string | undefined
     // The question goes to the standard error, so a script that has redirected that would wait without a word.

@@ -78,6 +78,7 @@ export class Leader {
 
   async #round(): Promise<void> {
     const { contents, logger, node, store } = this.#parts
+    await this.#tidier.noteLosses()
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
     if (contents.isPaused || version !== store.get('version')?.revision) return

@@ -2,7 +2,9 @@ import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { namesOf } from '../specs/spec.js'
+import { lastBackupOf } from '../store/backup-outcomes.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { lostOf } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
 
@@ -175,6 +177,8 @@ export function nodeRules(parts: Parts): NodeRules {
         if (now !== former) yield
       }
     },
+    lastBackupOf: (workload) => lastBackupOf(store, workload),
+    lostOf: (workload) => lostOf(parts, workload),
     machineOf(workload) {
       const declared = contents.declared.get(workload)
       if (declared?.spec.machine === undefined || declared.isDeleted) return undefined

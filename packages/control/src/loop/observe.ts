@@ -1,15 +1,17 @@
-import { type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
+import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
 import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
 import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { splitShards } from '../store/awaited-shards.js'
+import { lastBackupOf } from '../store/backup-outcomes.js'
 import { specKey } from '../store/contents.js'
 import { reportFor } from '../store/hand-over-record.js'
 import { healthOf } from '../store/health-notes.js'
 import { revisionsIn } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { lossInWords, lostWorkloads } from './lost-state.js'
 import type { Parts } from './parts.js'
 
 /** What a member knows at one moment, for packages that carry out a kind of spec themselves. */
@@ -46,7 +48,8 @@ export function observe(parts: Parts): Observed {
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
     const health = declared && healthOf(parts.store, declared, epoch, declared.spec.program && report?.program)
-    const whyDown = report === undefined ? down.get(`${owner} ${workload}`) : undefined
+    const problem = report === undefined ? down.get(`${owner} ${workload}`) : undefined
+    const whyDown = problem && `${problem}; ${backupInWords(workload, lastBackupOf(parts.store, workload))}`
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, whyDown, health, use: usage.get(owner)?.get(workload) })
   }
   const handOvers = new Map<string, WorkloadReport>()
@@ -61,6 +64,7 @@ export function observe(parts: Parts): Observed {
     peers: peersNow(parts),
     workloads,
     off: node.fleet.off(),
+    lost: new Map([...lostWorkloads(parts)].map(([name, cause]) => [name, lossInWords(parts, name, cause)])),
     placement: { isV3: usesV3(node.flags().flags, 'placement', node.id), links: node.fleet.links() },
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }

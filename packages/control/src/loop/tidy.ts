@@ -1,14 +1,16 @@
 import { isRecord } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
-import { isDwcpError } from '@dwcp/interface'
+import { decodeEnding, isDwcpError } from '@dwcp/interface'
 import { namesOf } from '../specs/spec.js'
 import type { AuditEntry } from '../store/audit-log.js'
+import { LAST_BACKUPS } from '../store/backup-outcomes.js'
 import { specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
 import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
 import { FormerPrograms } from './former-programs.js'
+import { lostWorkloads, noteLosses } from './lost-state.js'
 import type { Parts } from './parts.js'
 
 /** A transaction has at most 128 steps. */
@@ -44,7 +46,8 @@ export class Tidier {
     const version = store.get('version')?.revision
     const unchanged = store.unchanged()
     const deleted = contents.specs().filter(({ isDeleted }) => isDeleted)
-    const over = deleted.filter(({ spec }) => namesOf(spec).every((name) => this.#isOver(name)))
+    const lost = deleted.length > 0 ? lostWorkloads(this.#parts) : undefined
+    const over = deleted.filter(({ spec }) => namesOf(spec).every((name) => this.#isOver(name) && !lost?.has(name)))
     const forget = (name: string): readonly TransactionStep[] =>
       forgetting(name, contents.handOvers.get(name), node.handOvers.holdKey(name))
     const steps = over.flatMap(({ spec }) => [...namesOf(spec).map(forget), [deleteLive(specKey(spec))]]).filter(({ length }) => length > 0)
@@ -69,6 +72,12 @@ export class Tidier {
     return version
   }
 
+  /** Notes which workloads have lost their state, also while the loop is paused. */
+  async noteLosses(): Promise<void> {
+    const steps = noteLosses(this.#parts).slice(0, STEPS_MAX)
+    if (steps.length > 0) await this.#commit([], steps, this.#parts.store.unchanged())
+  }
+
   /** Removes the notes about workloads, schedules and members that are gone, or else a program that is not used. */
   async removeLeftovers(): Promise<void> {
     const { contents, node, store } = this.#parts
@@ -82,6 +91,7 @@ export class Tidier {
         (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),
       ),
       ...keysUnder('backups/spec/', (name) => store.get(`specs/backup/${name}`) === undefined),
+      ...keysUnder(LAST_BACKUPS, (name) => !contents.declared.has(name) && this.#wasGivenUp(name)),
       ...keysUnder('usage/', (id) => ![...incoming, ...outgoing, ...learners].includes(id)),
     ]
     if (keys.length > 0) return this.#commit([], keys.slice(0, STEPS_MAX).map(deleteLive), store.unchanged())
@@ -92,6 +102,13 @@ export class Tidier {
 
   #isOver(name: string): boolean {
     return !this.#isBusy(name) && (this.#parts.node.ownership.known(name) ?? { ended: '' }).ended !== undefined
+  }
+
+  /** Whether a workload has ended without a loss, and has left no disks. */
+  #wasGivenUp(name: string): boolean {
+    const { node } = this.#parts
+    const { cause } = decodeEnding(node.ownership.known(name)?.ended ?? '')
+    return this.#isOver(name) && cause !== 'node-dead' && node.backups.machines.describeCopies?.(name) === undefined
   }
 
   #hasHistory(key: string, revision: number): Promise<boolean> {

@@ -95,6 +95,8 @@ export interface Observed {
   readonly workloads: ReadonlyMap<string, ObservedWorkload>
   /** The machines that are off, each with the node that has its newest disks. */
   readonly off?: readonly OffWorkload[]
+  /** The durable workloads that have lost their state, each with what to tell its operator. The loop does not start them. */
+  readonly lost?: ReadonlyMap<string, string>
   readonly peers?: readonly Peer[]
   /** The workloads that another cluster has or may have, which the loop leaves alone. */
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>

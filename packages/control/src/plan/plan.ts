@@ -139,8 +139,12 @@ class Planner {
     if (handOver !== undefined) return this.#tell(name, handOver.state, handOver.why)
     const doing = this.#history.busy.get(name)
     if (doing !== undefined) return this.#tell(name, STATE_DURING[doing.action], doing.why)
-    if (seen === undefined) return workload.isDeleted ? undefined : this.#start(workload)
+    const loss = this.#observed.lost?.get(name)
+    if (seen === undefined && loss === undefined) return workload.isDeleted ? undefined : this.#start(workload)
     if (workload.isInDoubt) return this.#tell(name, 'halted', IN_DOUBT)
+    // The end records that the state was given up, so that a later spec of this name does not wait for it.
+    if (seen === undefined)
+      return workload.isDeleted ? void this.#order(workload, 'end', 'its spec was deleted') : this.#tell(name, 'waiting', loss ?? '')
     const { node, report } = seen
     const state = this.#placement.nodes.get(node)?.node.state ?? 'no member'
     const trouble = workload.isDeleted ? 'ending' : 'degraded'
@@ -190,7 +194,9 @@ class Planner {
     const placement = this.#placement
     const claim = placement.claim(workload)
     // If unrelated disks have its name, those of its last owner are meant.
-    const home = (off.find((one) => one.node === node) ?? off[0])?.node
+    const disks = off.find((one) => one.node === node) ?? off[0]
+    // The first is the owner's, unless only a keeper's equal copy is at hand.
+    const home = disks?.copies?.keepers[0] ?? disks?.node
     const whyNot = home && (placement.nodes.has(home) ? placement.nodes.get(home)?.whyNot(claim) : 'it is no member')
     if (whyNot) return this.#tell(name, 'waiting', `its newest disks are on ${home}, which cannot run it: ${whyNot}`)
     const to = home === undefined ? placement.choose(claim) : placement.nodes.get(home)

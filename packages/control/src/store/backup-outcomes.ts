@@ -1,9 +1,10 @@
+import type { LastBackup } from '@dwcp/core'
 import * as v from 'valibot'
 import type { StoredSpec } from '../plan/plan-types.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import type { Rules } from '../tenants/rules.js'
-import type { Store } from './store.js'
+import { putLive, type Store } from './store.js'
 
 /** How the last backup or drill has ended. */
 export interface Outcome {
@@ -47,6 +48,9 @@ interface Schedule {
 /** A backup may always take this long, however short its interval is. */
 const OVERDUE_MS = 3_600_000
 
+/** A transaction has at most 128 steps. */
+const STEPS_MAX = 100
+
 const Maybe = v.optional(v.string())
 const written = v.optional(v.object({ place: v.string(), jurisdiction: Maybe, auditHead: v.string() }))
 const Schema = v.object({
@@ -65,6 +69,24 @@ export const outcomeKey = (kind: 'backup' | 'drill' | 'spec', name?: string): st
 export function lastOutcome(store: Store, kind: 'backup' | 'drill' | 'spec', name?: string): Outcome | undefined {
   const stored = store.get(outcomeKey(kind, name))?.value
   return v.is(Schema, stored) ? stored : undefined
+}
+
+/** Below this, each workload has the newest backup that holds it. Older versions neither read nor delete these keys. */
+export const LAST_BACKUPS = 'backups/workload/'
+const LastBackupSchema = v.object({ id: v.string(), time: v.string(), place: v.string(), node: v.string() })
+
+export function lastBackupOf(store: Store, workload: string): LastBackup | undefined {
+  const stored = store.get(LAST_BACKUPS + workload)?.value
+  return v.is(LastBackupSchema, stored) ? stored : undefined
+}
+
+/** Notes a complete backup as the newest of each of its workloads. */
+export async function noteBackup(store: Store, { id, node, place, time }: LastBackup, workloads: readonly string[]): Promise<void> {
+  const steps = workloads.map((workload) => putLive(LAST_BACKUPS + workload, { id, time, place, node }))
+  while (steps.length > 0) {
+    const batch = steps.splice(0, STEPS_MAX)
+    await store.use(undefined, (kv, options) => kv.txn(batch, options))
+  }
 }
 
 /** The revision in which a schedule was created. It tells the schedule from a former one of the same name. */

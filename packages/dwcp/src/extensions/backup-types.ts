@@ -48,6 +48,8 @@ export interface MachineBackups {
   inspect(archive: StoredBytes): Promise<ArchiveReport>
   /** Restores a machine into `directory`, and reads it back. @returns false if this host cannot run machines */
   rehearse(archives: ArchiveChain, directory: string, signal: AbortSignal): Promise<boolean>
+  /** Names the nodes with the best disks of a machine, as part of a sentence. Undefined if none is known to have any. */
+  describeCopies?(workload: WorkloadId): string | undefined
   /** Asks which nodes have disks of a machine, or know that it was stopped. Silent nodes are left out. */
   holders?(
     workload: WorkloadId,

@@ -26,6 +26,8 @@ export interface OffWorkload {
   readonly isStopped: boolean
   /** The room that its disks take. */
   readonly sizeBytes: number
+  /** Present if it was durable in its last run: the nodes that answer and have all its writes, and how many should. */
+  readonly copies?: { readonly keepers: readonly NodeId[]; readonly wanted: number }
 }
 
 /** Such a workload as a node lists it. */
@@ -44,6 +46,8 @@ const ENTRIES = {
   fields: v.record(Name, v.string()),
   sizeBytes: Count,
   isIncomplete: v.exactOptional(v.boolean()),
+  finalEpoch: v.exactOptional(Count),
+  replicas: v.exactOptional(Count),
   problem: v.exactOptional(v.string()),
   isOff: v.boolean(),
   isStopped: v.boolean(),
@@ -56,8 +60,11 @@ export const NodeDisksSchema: v.GenericSchema<unknown, NodeDisks> = v.object({ .
  * the trusted domain cannot make the disks of a trusted one look old.
  */
 export function newestOf(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly NodeDisks[] {
+  // Any other copy may be part of an arrival, which already has the generation that it would get.
+  const hasRunAs = ({ finalEpoch, generation, standing }: NodeDisks): number =>
+    standing === 'own' || finalEpoch !== undefined ? generation : generation - 1
   const outdates = (other: NodeDisks, { generation, identity }: NodeDisks): boolean =>
-    other.replaces.includes(identity) || (other.identity === identity && other.generation - (other.standing === 'own' ? 0 : 1) > generation)
+    other.replaces.includes(identity) || (other.identity === identity && hasRunAs(other) > generation)
   const among = (some: readonly NodeDisks[]): readonly NodeDisks[] =>
     some.filter((one) => one.standing === 'own' && !some.some((other) => outdates(other, one)))
   const trusted = among(all.filter(({ node }) => !isUntrusted(node)))

@@ -27,7 +27,10 @@ export function checkDeparture(
   const machines = find(
     ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,
   )
-  const off = fleet.disks.off().flatMap(({ id, node: there, sizeBytes }) => (names.includes(there) && sizeBytes > 0 ? [id] : []))
+  const off = fleet.disks.off().flatMap(({ copies: { keepers = [] } = {}, id, node: there, sizeBytes }) => {
+    const hasAnother = keepers.some((one) => !names.includes(one) && isUp(one))
+    return [there, ...keepers].some((one) => names.includes(one)) && !hasAnother && sizeBytes > 0 ? [id] : []
+  })
   const risks = [
     [stranded, `would be stranded outside of the group, so drain ${who} first`],
     [onlyCopies, `could be lost for good, since no other running node has a copy, so start ${who} again`],

@@ -1,6 +1,7 @@
 import { withoutUndefined } from '@dwcp/base'
 import { encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { isLaterShard } from '../kinds/programs/calls/shards.js'
 import { loadProgram } from '../kinds/programs/operations/program-file.js'
@@ -98,11 +99,13 @@ export const OWNER_OPERATIONS: Operations = {
   }),
 
   end: operation({
-    summary: 'Ends a workload at once. The state of a program is deleted, and the disks of a machine stay.',
+    summary:
+      'Ends a workload at once. The state of a program is deleted, and the disks of a machine stay. A declared one that has lost its state may then begin anew.',
     ...DEPLOY,
     args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {
+      needsNoOwner: (workload, { context }) => context.rules.lostOf(workload).includes(workload),
       // An older owner stores the reason as it comes.
       request: async ({ workload, reason }) => ({
         kind: 'end',
@@ -111,7 +114,9 @@ export const OWNER_OPERATIONS: Operations = {
       }),
       isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
     },
-    async preview({ workload }, { fleet, node, runtime: { table } }) {
+    async preview({ workload }, { context, fleet, node, runtime: { table } }) {
+      const lost = context.rules.lostOf(workload)
+      if (lost.includes(workload)) return [`the lost state of ${lost.join(', ')} would be given up, so that it can begin anew`]
       if (!table.isDurable(workload)) fleet.mover.localWorkload(workload)
       const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
       const others = shards > 1 && !isLaterShard(workload) ? `, with all ${shards} shards of its program` : ''
@@ -120,8 +125,12 @@ export const OWNER_OPERATIONS: Operations = {
         `${workload} would end on ${node.id}${others}, and its ${hasDisks ? 'memory would be lost; its disks would stay' : 'state would be deleted'}`,
       ]
     },
-    async handle({ workload, reason }, { fleet, node }) {
-      await node.end(workload, reason)
+    async handle({ workload, reason }, { context, fleet, node, runtime }) {
+      const lost = context.rules.lostOf(workload)
+      const ending = encodeEnding('ordered', reason ?? 'ended by its operator')
+      if (!lost.includes(workload)) await node.end(workload, reason)
+      // The first shard comes last, so that the order can be repeated.
+      else for (const one of lost.toSorted().toReversed()) await giveUpState(runtime.ownership, { workload: one, ending }, context)
       fleet.publisher.publish()
       return null
     },

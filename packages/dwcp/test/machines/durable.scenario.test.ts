@@ -182,7 +182,7 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     },
   )
 
-  test('leaves an old copy on its keeper when it is stopped, and stays durable until a start says otherwise', async () => {
+  test('leaves a copy on its keeper when it is stopped, and stays durable until a start says otherwise', async () => {
     const { named, sites } = await openTrio()
     const [a] = sites
     const stop = () => a.node.operations.call('stop', { workload: 'vm', timeoutMs: 0 })

@@ -9,6 +9,7 @@ import type { Kinds } from '../kinds.js'
 import { inspectArchive, rehearseArchives } from './archives.js'
 import type { FleetDisks } from './fleet-disks.js'
 import { noteText, parseNote } from './local-disks.js'
+import { copiesInWords } from './off-copies.js'
 
 interface BackupParts {
   readonly self: NodeId
@@ -30,6 +31,10 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
     },
     inspect: inspectArchive,
     rehearse: rehearseArchives,
+    describeCopies(workload) {
+      const known = disks.heardOf(workload)
+      return known.all.length === 0 ? undefined : copiesInWords(known)
+    },
     async holders(workload) {
       const { all, answered, newest } = await disks.survey(workload)
       return all
@@ -42,7 +47,7 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       const { all, answered, newest } = await disks.survey(workload)
       const holder = newest.find(({ node, sizeBytes }) => answered.has(node) && sizeBytes > 0)?.node
       if (holder !== undefined && inPlace === undefined)
-        throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: delete them first, or choose another name with --as`)
+        throw new DwcpError('ERR_CORE_DISKS', `${holder} has disks of ${workload}: choose another name with --as, or delete them first`)
       // The list is cut off when it gets long, so the disks that exist come first.
       const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })

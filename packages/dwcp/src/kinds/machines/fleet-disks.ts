@@ -1,28 +1,46 @@
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type BootOrder, DwcpError, type HostingDriver, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
+import {
+  type BootOrder,
+  DwcpError,
+  decodeEnding,
+  type HostingDriver,
+  type NodeId,
+  type WorkloadId,
+  type WorkloadSpec,
+} from '@dwcp/interface'
 import * as v from 'valibot'
-import { type NodeDisks, NodeDisksSchema, newestOf, newestOfEach, type OffWorkloadStatus, offWorkloads } from '../../fleet/disk-records.js'
+import {
+  type DiskRecord,
+  type NodeDisks,
+  NodeDisksSchema,
+  newestOf,
+  newestOfEach,
+  type OffWorkloadStatus,
+  offWorkloads,
+} from '../../fleet/disk-records.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import { type Launch, specOf } from '../../fleet/launches.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
 import type { PeerDomains } from '../../links/peer-domains.js'
+import { backupInWords, type Rulebook } from '../../rulebook.js'
 import { nameTaken } from '../../workloads/free-name.js'
+import type { Problem } from '../../workloads/health-types.js'
 import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
+import { copiesInWords, isEqualCopy, type KnownDisks, usableOf } from './off-copies.js'
 
 interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
   readonly domains: PeerDomains
   /** Present on a member of a group. */
   readonly group: object | undefined
   readonly local: LocalDisks
+  readonly rules: Pick<Rulebook, 'declaredOf' | 'lastBackupOf'>
   readonly view: FleetView
   readonly calls: FleetCalls
 }
 
 /** What the fleet knows of the disks of one name. */
-export interface DiskSurvey {
-  readonly all: readonly NodeDisks[]
-  readonly newest: readonly NodeDisks[]
+export interface DiskSurvey extends KnownDisks {
   /** The nodes that have spoken for themselves, this one included. What is known of any other is what it has published last. */
   readonly answered: ReadonlySet<NodeId>
 }
@@ -31,7 +49,6 @@ export interface DiskSurvey {
 const MAX_ASKED = 16
 const UseDisks = v.optional(v.picklist(['blank', 'force']))
 const Answer = v.array(NodeDisksSchema)
-const LOST_FOR_GOOD = 'If they are lost for good, start it with --force-disks on a node that has an older copy, or with --blank-disks'
 
 /** Knows which node has the newest disks of a workload, and lets it start nowhere else. */
 export class FleetDisks {
@@ -45,6 +62,7 @@ export class FleetDisks {
     this.#self = parts.options.id
     this.local = parts.local
     this.#isUntrusted = (node) => parts.domains.isUntrusted(node)
+    parts.local.isOvertaken = (record) => this.#isOvertaken(record)
   }
 
   /** What this node has, and what the others have published, whether they are gone or not. */
@@ -61,10 +79,42 @@ export class FleetDisks {
     const { group, ownership } = this.#parts
     // A group knows of an end before gossip does, and also of one on a node that was declared dead.
     const hasEnded = (workload: WorkloadId): boolean => group !== undefined && ownership.known(workload)?.ended !== undefined
-    return offWorkloads(
-      this.known().map((one) => ({ ...one, isOff: one.isOff || hasEnded(one.id) })),
-      this.#isUntrusted,
+    const all = this.known().map((one) => ({ ...one, isOff: one.isOff || hasEnded(one.id) }))
+    const durable = this.#durableOff()
+    // Without the owner's disks, an equal copy stands for them.
+    const heirs = [...durable.values()].flatMap((known) => {
+      const isStopped = decodeEnding(known.grant?.ended ?? '').cause === 'stopped'
+      const heir = known.newest.length === 0 ? known.all.find((one) => isEqualCopy(one, known)) : undefined
+      return heir === undefined ? [] : [{ ...heir, standing: 'own', isStopped } as const]
+    })
+    return offWorkloads([...all, ...heirs], this.#isUntrusted).map((one) => {
+      const known = durable.get(one.id)
+      return { ...one, ...withoutUndefined({ copies: known && this.#countCopies(one.id, known) }) }
+    })
+  }
+
+  /** What is wrong with the disks of the fleet. A durable machine that is off has no owner who could say that it lacks copies. */
+  problems(): readonly (Problem & { readonly node: NodeId })[] {
+    const told = this.newest().flatMap(({ id, node, problem }) =>
+      problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }],
     )
+    const short = [...this.#durableOff()].flatMap(([workload, known]) => {
+      const { keepers = [], wanted = 0 } = this.#countCopies(workload, known) ?? {}
+      if (keepers.length >= wanted || told.some((one) => one.workload === workload)) return []
+      const message =
+        keepers.length > 0
+          ? `${workload} is off, and short of copies: it has ${keepers.length} of ${wanted}, on ${keepers.join(', ')}. Start the node that had another, or start the machine, which makes new ones`
+          : `${workload} is off, and no node that answers has its newest disks. ${this.#remedies(workload, known)}`
+      return [{ kind: 'workload', node: keepers[0] ?? known.all[0]?.node ?? this.#self, workload, message }]
+    })
+    return [...told, ...short]
+  }
+
+  /** What this node has heard of the disks of one name. */
+  heardOf(workload: WorkloadId, all: readonly NodeDisks[] = this.known().filter(({ id }) => id === workload)): KnownDisks {
+    const { ownership, view } = this.#parts
+    const answers = (node: NodeId): boolean => node === this.#self || view.isAlive(node)
+    return { all, newest: newestOf(all, this.#isUntrusted), grant: ownership.known(workload), answers }
   }
 
   /** Reads this node's disks of a name, and adds what it has heard of the others. */
@@ -96,7 +146,7 @@ export class FleetDisks {
         if (one.id === workload && (one.node === from || isHearsay)) byNode.set(one.node, one)
       }
     const all = [...byNode.values()].sort((one, other) => one.node.localeCompare(other.node))
-    return { all, newest: newestOf(all, this.#isUntrusted), answered: new Set(answers.keys()) }
+    return { ...this.heardOf(workload, all), answers: (node) => answers.has(node), answered: new Set(answers.keys()) }
   }
 
   /** Finds the newest disks of a workload that is off. @throws `ERR_CORE_DISKS` if their node is silent */
@@ -157,12 +207,16 @@ export class FleetDisks {
 
   async #bootOrder(launch: Launch): Promise<BootOrder> {
     const { needs, workload } = launch
+    const { group, ownership, view } = this.#parts
     const use = useDisksOf(launch)
+    // Only the group knows for sure that the machine has not run since this copy was left.
+    if (group !== undefined && (await this.local.read(workload))?.finalEpoch !== undefined) await ownership.current(workload)
     const survey = await this.survey(workload)
-    const { all, answered, newest } = survey
-    const grant = this.#parts.ownership.known(workload)
+    const { all, answered, grant, newest } = survey
     const running = newest.find(({ isOff, node }) => !isOff && answered.has(node))?.node
     const owner = running ?? (grant?.ended === undefined && grant?.owner !== this.#self ? grant?.owner : undefined)
+    if (owner !== undefined && group !== undefined && !answered.has(owner) && !view.isAlive(owner))
+      throw nameTaken(workload, `it may still run on ${owner}; start that node, or if it is dead for good: dwcp cluster bury ${owner}`)
     if (owner !== undefined) throw nameTaken(workload, `it is on ${owner}; end it there`)
     const home = use === undefined ? this.#homeIn(survey, launch, this.#self) : undefined
     if (home !== undefined && home !== this.#self) throw elsewhere(workload, home, this.#self)
@@ -171,13 +225,28 @@ export class FleetDisks {
     if (use === 'blank' && hasOwn && !isIncomplete)
       throw refusal(
         workload,
-        `${this.#self} has disks of ${workload}: delete them first (dwcp delete-disks ${workload} --on ${this.#self})`,
+        `${this.#self} has disks of ${workload}: start it on a node without any, or delete them first (dwcp delete-disks ${workload} --on ${this.#self})`,
       )
     if (use === 'force' && !hasOwn) throw refusal(workload, `${this.#self} has no disks of ${workload} that could be forced`)
+    const usable = usableOf(survey)
+    const [best] = usable
+    const isEqual = usable.some((one) => one.node === this.#self && !newest.includes(one))
+    // With the owner's disks at hand, forcing an old copy is a way to go back. Without them, it is a mistake about which copy is the best.
+    if (use === 'force' && best !== undefined && !newest.includes(best) && !isEqual)
+      throw refusal(
+        workload,
+        `the disks of ${workload} on ${this.#self} lack writes that the copy on ${best.node} has: start it without --force-disks, and it boots there`,
+        best.node,
+      )
     const isNewest = newest.length === 1 && newest[0]?.node === this.#self
     const replaces =
       use === undefined || (isNewest && use === 'force') ? [] : [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
-    return { note: noteText({ needs, isStopped: false }), replaces, isForced: use === 'force', isBlank: use === 'blank' }
+    return {
+      note: noteText({ needs, isStopped: false }),
+      replaces,
+      isForced: use === 'force' || (use === undefined && isEqual),
+      isBlank: use === 'blank',
+    }
   }
 
   /**
@@ -217,23 +286,30 @@ export class FleetDisks {
 
   #homeIn(survey: DiskSurvey, { hasDisks, workload }: Launch, preferred: NodeId): NodeId | undefined {
     const { ownership, view } = this.#parts
+    const usable = usableOf(survey)
+    if (usable[0] !== undefined && !survey.newest.includes(usable[0]))
+      return (usable.find(({ node }) => node === preferred) ?? usable[0]).node
     const home = this.#choose(workload, survey, preferred)
     if (home !== undefined) return home.node
     const last = ownership.known(workload)?.owner
     if (last !== undefined && hasDisks && !survey.answered.has(last)) {
       // A node of an earlier version says nothing of its disks.
       if (view.isAlive(last) && !view.supports(last, 'disks')) return last
-      throw refusal(workload, `${workload} was last on ${last}, which may have its newest disks and does not answer. ${LOST_FOR_GOOD}`)
+      throw refusal(
+        workload,
+        `${workload} was last on ${last}, which may have its newest disks and does not answer. ${this.#remedies(workload, survey)}`,
+      )
     }
     const others = survey.all.filter(({ sizeBytes }) => sizeBytes > 0).map(({ node }) => node)
     if (others.length === 0) return undefined
     throw refusal(
       workload,
-      `no node has the newest disks of ${workload}; those on ${others.join(', ')} are a copy, or may be. ${LOST_FOR_GOOD}`,
+      `no node has the newest disks of ${workload}; those on ${others.join(', ')} are a copy, or may be. ${this.#remedies(workload, survey)}`,
     )
   }
 
-  #choose(workload: WorkloadId, { answered, newest }: DiskSurvey, preferred: NodeId): NodeDisks | undefined {
+  #choose(workload: WorkloadId, survey: DiskSurvey, preferred: NodeId): NodeDisks | undefined {
+    const { answered, newest } = survey
     const home = newest.length === 1 ? newest[0] : newest.find(({ node }) => node === preferred)
     if (home === undefined && newest.length > 1) {
       const nodes = newest.map(({ node }) => node).join(' and ')
@@ -243,9 +319,42 @@ export class FleetDisks {
     const what = home.isOff ? 'does not answer' : 'does not answer, and it may still run there'
     throw refusal(
       workload,
-      `the newest disks of ${workload} are on ${home.node}, which ${what}: start that node. ${LOST_FOR_GOOD}`,
+      `the newest disks of ${workload} are on ${home.node}, which ${what}: start that node. ${this.#remedies(workload, survey)}`,
       home.node,
     )
+  }
+
+  /** Says what can be done without the owner's disks, and advises nothing that loses writes while a copy has them all. */
+  #remedies(workload: WorkloadId, known: KnownDisks): string {
+    const [equal] = usableOf(known)
+    if (equal !== undefined) return `The copy on ${equal.node} has all its writes, and a start boots that`
+    const left = `${copiesInWords(known)}; ${backupInWords(workload, this.#parts.rules.lastBackupOf(workload))}`
+    return `As it is, ${left}. If no node with all writes comes back, restore a backup, or start it with --force-disks on the node with the newest old copy, or with --blank-disks`
+  }
+
+  /** The machines that have disks, were durable in their last run, and are off. */
+  #durableOff(): ReadonlyMap<WorkloadId, KnownDisks> {
+    const byName = new Map<WorkloadId, NodeDisks[]>()
+    for (const one of this.known()) {
+      const { ended, keepers } = this.#parts.ownership.known(one.id) ?? {}
+      if (ended !== undefined && keepers !== undefined) byName.set(one.id, [...(byName.get(one.id) ?? []), one])
+    }
+    return new Map([...byName].map(([workload, all]) => [workload, this.heardOf(workload, all)]))
+  }
+
+  /** Undefined if a keeper runs an older version, which does not say whether its copy is equal. */
+  #countCopies(workload: WorkloadId, known: KnownDisks): OffWorkloadStatus['copies'] {
+    const { all, grant } = known
+    const ofKeepers = all.filter(({ node }) => grant?.keepers?.includes(node))
+    if (ofKeepers.some(({ replicas }) => replicas === undefined)) return undefined
+    const replicas = this.#parts.rules.declaredOf(workload)?.replicas ?? ofKeepers[0]?.replicas ?? 0
+    return { keepers: usableOf(known).map(({ node }) => node), wanted: Math.max(1 + replicas, grant?.keepers?.length ?? 0) }
+  }
+
+  #isOvertaken({ generation, id, identity, isOff, replicas, standing }: DiskRecord): boolean {
+    if (standing !== 'own' || !isOff || replicas === undefined) return false
+    const { grant, newest } = this.heardOf(id)
+    return newest.some((one) => one.node === grant?.owner && one.identity === identity && one.generation > generation)
   }
 }
 

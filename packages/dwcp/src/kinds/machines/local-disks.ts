@@ -84,6 +84,8 @@ export class LocalDisks implements Disposable {
   readonly moving: Set<WorkloadId> = new Set()
   /** The stops that are under way. A move waits for them. */
   readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
+  /** Says whether the workload has gone on elsewhere from a copy that was equal to these disks. */
+  isOvertaken: (record: DiskRecord) => boolean = () => false
   readonly #parts: DiskParts
   readonly #entries = new Map<WorkloadId, Entry>()
   readonly #reads = new SerialQueue()
@@ -196,11 +198,18 @@ export class LocalDisks implements Disposable {
   }
 
   async #look(): Promise<void> {
-    const { closing, migrator } = this.#parts
-    for (const workload of [...this.#entries.keys()]) {
+    const { closing, kinds, migrator } = this.#parts
+    for (const [workload, { record }] of [...this.#entries]) {
       const isMoving = migrator.phase(workload) !== undefined || migrator.arrival(workload) !== undefined
+      if (isMoving || closing.aborted) continue
+      // Otherwise they would keep the workload out of this node, and pass for its newest if those were lost. The next look tries again.
+      if (this.isOvertaken(record))
+        await kinds
+          .find(record.kind)
+          ?.disks?.markAsCopy?.(workload)
+          .catch(() => undefined)
       // An order that needs these disks is told why they cannot be read.
-      if (!isMoving && !closing.aborted) await this.read(workload).catch(() => undefined)
+      await this.read(workload).catch(() => undefined)
     }
     this.#nextLook = undefined
     this.#lookLater()
@@ -212,9 +221,12 @@ export class LocalDisks implements Disposable {
   }
 
   #follow(workload: WorkloadId): void {
-    const { clock, closing, kinds, logger, room, table } = this.#parts
+    const { clock, closing, kinds, logger, ownership, room, table } = this.#parts
     const report = (error: unknown): void => logger.warn({ workload, error }, 'the disks of a workload could not be read')
-    if (closing.aborted || !(this.#entries.has(workload) || kinds.find(room.needsOf(workload).kind)?.disks)) return
+    const { ended, keepers } = ownership.known(workload) ?? {}
+    // A keeper's copy becomes disks of its node when the workload has ended.
+    const wasKept = ended !== undefined && keepers !== undefined
+    if (closing.aborted || !(wasKept || this.#entries.has(workload) || kinds.find(room.needsOf(workload).kind)?.disks)) return
     this.read(workload).catch(report)
     this.#lingering.get(workload)?.[Symbol.dispose]()
     this.#lingering.delete(workload)

@@ -69,6 +69,10 @@ async function findOwner(workload: WorkloadId, context: OperationContext, isForO
     throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
+  // An owner that cannot load a workload does not list it, and still takes `end` and `revive` for it.
+  const { ended, keepers, owner } = context.runtime.ownership.known(workload) ?? {}
+  if (owner !== undefined && ended === undefined && keepers !== undefined && view.unloadedOn(owner, workload) && view.isAlive(owner))
+    return owner
   const off = context.fleet.statuses.off().find(({ id }) => id === workload)
   if (off !== undefined)
     throw unknown(`no node of the fleet runs ${workload}: it ${statusInWords(off.status)}, on ${off.node}. Start it first`, off)

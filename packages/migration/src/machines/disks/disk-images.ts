@@ -73,7 +73,10 @@ export async function requireFormerDisks(files: MachineFiles, id: string, defini
     (await files.readMark()) === undefined
       ? 'start the machine with --blank-disks, which makes only the missing disks anew'
       : 'make a blank one with qemu-img create, since --blank-disks is not for an old copy'
-  throw machineError('ERR_MACHINE_DISKS', `${id} has lost ${missing.join(' and ')}. Put the file back, or ${otherwise}`)
+  throw machineError(
+    'ERR_MACHINE_DISKS',
+    `${id} has lost ${missing.join(' and ')}. Put the file back, or restore a backup. If there is neither, ${otherwise}`,
+  )
 }
 
 /** @throws `ERR_MACHINE_DISKS` if a base holds other bytes than when its disk was made, unless that disk is among the new ones */

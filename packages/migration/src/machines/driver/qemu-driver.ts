@@ -86,7 +86,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
       mark.disks === 'copy'
         ? 'are a copy, and it has run on another node since. After a prefetch or a failed move, a copy mixes several moments'
         : 'were being handed to another node, which may have newer ones'
-    const advice = 'Start it on that node, or here with --force-disks'
+    const advice = 'Start it on that node. Only if its disks there are lost, start it here with --force-disks'
     throw machineError('ERR_MACHINE_DISKS', `the disks of ${spec.id} on this node ${what}. ${advice}`)
   }
   const isNew = !files.hasDisks

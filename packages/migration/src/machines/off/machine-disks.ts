@@ -1,11 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { withoutUndefined } from '@dwcp/base'
 import type { DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
+import { finalEpochOf } from '../disks/final-mark.js'
 import { type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
+import { readCopyRecord } from '../primary/copy-record.js'
 import { OffMachine } from './off-machine.js'
 
 const STANDING = { copy: 'copy', leaving: 'unsettled', arrived: 'unsettled' } as const
@@ -47,6 +50,13 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
     return new OffMachine(this.#site, id, this.#site.claim(id))
   }
 
+  async markAsCopy(id: WorkloadId): Promise<void> {
+    using _claim = this.#site.claim(id)
+    const files = this.#site.filesOf(id)
+    // Disks with a record still belong to the keepers, who settle them.
+    if ((await files.readMark()) === undefined && (await readCopyRecord(files)) === undefined) await files.markAsCopy(undefined)
+  }
+
   async delete(id: WorkloadId): Promise<void> {
     using _claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
@@ -77,8 +87,10 @@ async function describe(files: MachineFiles, { failure, fault, machine, ...linea
   const mark = await files.readMark()
   const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
-  const disks = { ...lineage, fields: { machine }, sizeBytes }
-  if (mark !== undefined) return { ...disks, standing: STANDING[mark.disks] }
+  const settings = (await files.readRecord().catch(() => undefined))?.definition.durable
+  const disks = { ...lineage, fields: { machine }, sizeBytes, ...(settings && { replicas: settings.replicas }) }
+  if (mark !== undefined)
+    return { ...disks, standing: STANDING[mark.disks], ...withoutUndefined({ finalEpoch: await finalEpochOf(files, mark) }) }
   const missing = await files.missingDisks()
   if (missing.length > 0) return { ...disks, standing: 'own', isIncomplete: true, problem: `has lost ${missing.join(' and ')}` }
   if (failure !== undefined) return { ...disks, standing: 'own', problem: `has failed to start: ${failure}` }

@@ -1,6 +1,7 @@
 import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { giveUpState } from '../../../durable/give-up-state.js'
 import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
 import { Name } from '../../../links/message-parser.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
@@ -11,6 +12,7 @@ import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
 import { notNowError } from '../../../workloads/stopped.js'
 import { deriveStatus } from '../../../workloads/workload-status.js'
 import type { MachineSpec } from '../../run-spec.js'
+import { isEqualCopy } from '../off-copies.js'
 
 type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
 
@@ -31,11 +33,12 @@ interface Chosen {
   readonly disks: NodeDisks
   readonly isNewest: boolean
   readonly isUnrelated: boolean
+  readonly isEqual?: boolean
   readonly isSilent: boolean
 }
 
 const SILENT = 'its node does not answer'
-const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), sizeBytes: Count }
+const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), isEqual: v.optional(v.boolean()), sizeBytes: Count }
 
 /** The operation that deletes disks, on all nodes that have some. */
 export const DISK_OPERATIONS: Operations = {
@@ -47,7 +50,13 @@ export const DISK_OPERATIONS: Operations = {
     result: v.object({ deleted: v.array(v.object(DISKS)), kept: v.array(v.object({ ...DISKS, reason: Text })) }),
     async preview({ workload, on }, context) {
       return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent, ...one }) => {
-        const which = isNewest ? 'the newest disks' : one.isUnrelated ? 'unrelated disks' : 'an old copy'
+        const which = isNewest
+          ? 'the newest disks'
+          : one.isUnrelated
+            ? 'unrelated disks'
+            : one.isEqual
+              ? 'a copy with all writes'
+              : 'an old copy'
         const warning = one.isUnrelated ? ', which may hold data that the newest lack' : ''
         const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
         return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
@@ -107,7 +116,9 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
       },
     )
   if (!isConfined) {
-    const former = fleet.disks.known().find((one) => one.id === id && one.standing === 'own')?.fields['machine']
+    const former = fleet.disks.known().find((one) => one.id === id && (one.standing === 'own' || one.finalEpoch !== undefined))?.fields[
+      'machine'
+    ]
     return start(given.id === undefined ? (declared ?? former ?? machine) : machine, given)
   }
   if (declared === undefined || !id.startsWith(`${tenant}/`))
@@ -195,13 +206,15 @@ async function shutsDown(workload: HostedWorkload, timeoutMs: number, { context,
 /** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */
 function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role, tenant }: OperationContext): Promise<readonly Chosen[]> {
   return callAsTenant(role && tenant, workload, async () => {
-    const { all, answered, newest } = await fleet.disks.survey(workload)
+    const survey = await fleet.disks.survey(workload)
+    const { all, answered, newest } = survey
     const chosen = all
       .filter(({ node }) => node === (on ?? node))
       .map((disks) => ({
         disks,
         isNewest: newest.includes(disks),
         isUnrelated: isUnrelated(disks, newest),
+        ...(isEqualCopy(disks, survey) && { isEqual: true }),
         isSilent: !answered.has(disks.node),
       }))
     const options = { details: { workload } }
@@ -212,12 +225,14 @@ function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role
         throw new DwcpError('ERR_CORE_DISKS', `the newest disks of ${workload} are on ${disks.node}, which does not answer`, options)
       if (!disks.isOff && !isSilent) throw new DwcpError('ERR_CORE_DISKS', `${workload} runs on ${disks.node}: stop it first`, options)
     }
-    return chosen.sort((one, other) => Number(one.isNewest) - Number(other.isNewest))
+    return chosen.sort(
+      (one, other) => Number(one.isNewest) - Number(other.isNewest) || Number(one.isEqual ?? 0) - Number(other.isEqual ?? 0),
+    )
   })
 }
 
 async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context: OperationContext) {
-  const { fleet, node: self, principal, signal } = context
+  const { fleet, node: self, principal, runtime, signal } = context
   const remove = async ({ generation, identity, node }: NodeDisks): Promise<void> => {
     signal.throwIfAborted()
     if (node === self.id) return fleet.disks.local.delete(workload, { identity, generation })
@@ -229,6 +244,14 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
     const reason = isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
     outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, reason })
   }
+  const hasNoDisks = async (): Promise<boolean> => {
+    const { all, answered } = await fleet.disks.survey(workload)
+    return all.every(({ node }) => on === undefined && !answered.has(node))
+  }
+  const { ended, keepers } = runtime.ownership.known(workload) ?? {}
+  // Without this, the group could not tell disks that were deleted from disks that were lost.
+  if (ended !== undefined && keepers !== undefined && (await hasNoDisks()))
+    await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
   return {
     deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),
     kept: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [] : [{ ...one, reason }])),

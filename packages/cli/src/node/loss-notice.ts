@@ -1,0 +1,10 @@
+import { isRecord } from '@dwcp/base'
+import type { ControlCaller } from '../control/call.js'
+import { printNotice } from '../output.js'
+
+/** Says on the standard error what a step is about to lose, and names the newest copy and backup. It asks nothing. */
+export async function tellLosses(caller: ControlCaller, step: string, workload: string, on?: string): Promise<void> {
+  // An older node cannot tell, and any other failure shows in the step itself.
+  const answer = await caller.call('losses', { workload, step, on }).catch(() => undefined)
+  if (isRecord(answer) && typeof answer['notice'] === 'string') printNotice(`dwcp: ${answer['notice']}`)
+}

@@ -1,0 +1,95 @@
+// A declared durable workload that has lost its state waits for an order.
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Health } from '@dwcp/core'
+import { encodeEnding } from '@dwcp/interface'
+import { expect, test } from 'vitest'
+import type { BackupReport } from '../src/index.ts'
+import { COUNT, counter } from './counter.ts'
+import { OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
+import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+
+const call = ({ node }: TestMember, operation: string, args: object): Promise<unknown> => node.operations.call(operation, { ...args })
+const count = async ({ node }: TestMember, name: string): Promise<number | undefined> => (await node.request(name, COUNT)).payload[0]
+const reaches = (member: TestMember, name: string, state: RegExp): Promise<void> =>
+  eventually(async () => expect(await stateOf(member, name)).toMatch(state))
+const LOST = /^waiting: its state is lost/
+
+test('a program whose copies were all given up waits until it is restored, ended or deleted', { timeout: 180_000 }, async () => {
+  const members = new Members('a', 'b', 'c')
+  const all = await members.three()
+  const [a, , c] = all
+  const names = ['in-place', 'restored', 'ended', 'deleted']
+  const specs = names.map((name) => ({ kind: 'workload', name, program: counter(1), replicas: 0 }) as const)
+  await a.control.apply([...specs], { wait: true })
+  for (const name of names) {
+    await count(a, name)
+    if (a.node.ownership.known(name)?.owner !== 'c') await a.node.fleet.migrate(name, 'c', { exceedDowntime: true })
+  }
+  const to = join(members.home, 'backups')
+  const { id, time } = (await call(a, 'backup.run', { to })) as BackupReport
+  const backup = (name: string): string => `the newest backup with ${name} is of ${time}, written by a to ${to}`
+  for (const step of ['end', 'delete'])
+    await eventually(async () =>
+      expect(await call(a, 'losses', { workload: 'ended', step })).toEqual({
+        notice: `this deletes the state of ended, with all its copies, on c; ${backup('ended')}`,
+      }),
+    )
+  const countStarts = async (): Promise<number> => (await decisions(a)).filter((one) => one === 'loop start').length
+  const starts = await countStarts()
+  await c.node.close()
+  await eventually(() => call(a, 'group.bury', { node: 'c', force: true }))
+
+  for (const name of names) await reaches(a, name, LOST)
+  expect(await stateOf(a, 'ended')).toContain(
+    `--workload ended --in-place --at ${time}), or let it begin anew without its state (dwcp end ended); ${backup('ended')}`,
+  )
+  await eventually(async () => {
+    members.skip(10_000)
+    expect(((await call(a, 'fleet', {})) as Health).problems).toContainEqual(expect.objectContaining({ kind: 'spec', workload: 'ended' }))
+  })
+
+  // Neither another spec, nor a restore that fails, nor later backups change that.
+  await a.control.apply(specs.map((spec) => ({ ...spec, program: counter(2) })))
+  await a.node.ownership.end(await a.node.ownership.create('restored', { durable: true }), encodeEnding('not-started', 'the disk is full'))
+  await call(a, 'backup.run', { to, keep: 1 })
+  expect(await call(a, 'backup.list', { from: to })).toMatchObject({ backups: [{ id }, { workloads: [] }] })
+  for (const name of names) expect(await stateOf(a, name)).toMatch(LOST)
+  expect(await countStarts()).toBe(starts)
+
+  await call(a, 'backup.restore-in-place', { workload: 'in-place', at: time })
+  await call(a, 'backup.restore', { workload: 'restored', at: time, isConfirmed: true })
+  await a.node.fleet.end('ended')
+  await a.control.delete('deleted', { wait: true })
+  await a.control.apply([...specs], { wait: true })
+  expect(await Promise.all(names.map((name) => count(a, name)))).toEqual([2, 2, 1, 1])
+})
+
+test('a durable machine whose disks have vanished waits for a restore, and one whose disks were deleted does not', OPTIONS, async () => {
+  const members = new Members('a')
+  const a = await startHost(members, 'a')
+  const spec = { kind: 'workload', name: 'db', machine: 'db', durable: true } as const
+  a.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => a.control.apply([spec]))
+  await reaches(a, 'db', /^running/)
+  await (await openMonitor(a)).onDisk(0, 'write -P 5 0 4k')
+  await call(a, 'backup.run', { to: join(members.home, 'backups') })
+  const turnOff = async (): Promise<void> => {
+    await a.control.setPaused(true)
+    await a.node.fleet.end('db')
+  }
+  await turnOff()
+  rmSync(a.fileOf('db', '.'), { recursive: true })
+  await eventually(() => expect(a.node.fleet.off()).toEqual([]))
+  await a.control.setPaused(false)
+  await reaches(a, 'db', /^waiting: its state is lost.*the newest backup with db is of/)
+  await call(a, 'backup.restore-in-place', { workload: 'db' })
+  await reaches(a, 'db', /^running/)
+  expect(a.read('db', 'disk-0.qcow2')[0]).toBe(5)
+
+  await turnOff()
+  await call(a, 'delete-disks', { workload: 'db' })
+  await a.control.setPaused(false)
+  await reaches(a, 'db', /^running/)
+  expect(a.read('db', 'disk-0.qcow2')[0]).toBe(0)
+})

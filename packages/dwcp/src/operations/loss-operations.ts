@@ -1,0 +1,69 @@
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { copiesInWords } from '../kinds/machines/off-copies.js'
+import { backupInWords, callAsTenant } from '../rulebook.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
+import { Text } from './entry/schemas.js'
+
+/** How many workloads of a spec with `count` are described. */
+const NAMED_MAX = 5
+const Step = v.picklist(['end', 'delete', 'revive', 'revert', 'force-disks', 'blank-disks', 'delete-disks'])
+
+/** The operation that commands call before a step that loses anything. */
+export const LOSS_OPERATIONS: Operations = {
+  losses: operation({
+    summary:
+      'Says what a `step` would lose of a workload, and names its newest copy and backup. `on` is the node whose disks the step is about. There is no `notice` if it would lose no stored state.',
+    ...DEPLOY,
+    isChange: false,
+    tenants: 'confined',
+    args: v.object({ workload: Text, step: Step, on: v.optional(Text) }),
+    result: v.object({ notice: v.optional(v.string()) }),
+    handle: ({ on, step, workload }, context) =>
+      callAsTenant(context.role && context.tenant, workload, async () => {
+        const { rules } = context.context
+        const notices: string[] = []
+        const names = (step === 'delete' && rules.countedBy(workload)) || [workload]
+        for (const name of names.slice(0, NAMED_MAX)) {
+          const loss = await lossOf(step, name, on, context)
+          if (loss !== undefined) notices.push(`${loss}; ${backupInWords(name, rules.lastBackupOf(name))}`)
+        }
+        if (notices.length > 0 && names.length > NAMED_MAX) notices.push(`the spec has ${names.length - NAMED_MAX} more workloads`)
+        return { notice: notices.join('\n') || undefined }
+      }),
+  }),
+}
+
+async function lossOf(
+  step: v.InferOutput<typeof Step>,
+  workload: WorkloadId,
+  on: NodeId | undefined,
+  { context, fleet, node, runtime }: OperationContext,
+): Promise<string | undefined> {
+  const grant = runtime.ownership.known(workload)
+  const isLive = grant !== undefined && grant.ended === undefined
+  if (step === 'revert') return `this loses all that ${workload} has written since its last upgrade`
+  if (step === 'revive') {
+    // A program that has only trapped stays loaded, and goes on with all its answers.
+    const isLoaded = fleet.view.holders(workload).length > 0
+    const why = node.fleet.reportedProblems?.().find((one) => one.kind === 'workload' && one.workload === workload)?.message
+    return isLoaded || why === undefined ? undefined : `this goes on from the copy that is left, and loses any later answers (${why})`
+  }
+  if (step === 'end' || step === 'delete') {
+    if (context.rules.lostOf(workload).includes(workload)) return `this gives up the lost state of ${workload}`
+    const keepers = isLive ? grant.keepers : fleet.view.holders(workload)[0]?.durable?.keepers
+    if (keepers === undefined || fleet.disks.heardOf(workload).all.length > 0) return undefined
+    return `this deletes the state of ${workload}, with all its copies, on ${keepers.join(', ')}`
+  }
+  const known = await fleet.disks.survey(workload)
+  if (known.all.length === 0 && grant?.keepers === undefined) return undefined
+  // The step is refused while the disks that it is about are in use.
+  if (known.all.some((one) => !one.isOff && known.answers(one.node) && (step !== 'delete-disks' || one.node === (on ?? one.node))))
+    return undefined
+  if (step === 'blank-disks') return `this gives ${workload} blank disks, without what it has written; ${copiesInWords(known)}`
+  if (step === 'delete-disks' && on === undefined) return `this deletes the disks of ${workload} on each node that answers`
+  const here = on ?? node.id
+  const what =
+    step === 'force-disks' ? `this boots the disks on ${here}, without any later write to` : `this deletes the disks on ${here} of`
+  return `${what} ${workload}; ${copiesInWords(known, here)}`
+}

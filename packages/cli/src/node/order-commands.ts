@@ -3,12 +3,12 @@ import { DwcpError, type UpgradeReport } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { tellLosses } from '../control/loss-notice.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
 import { outputFor } from '../output.js'
 import { programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
-import { tellLosses } from './loss-notice.js'
 import { upgradeLines } from './upgrade-text.js'
 
 export function addOrderCommands(program: Command): void {

@@ -3,9 +3,9 @@ import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { tellLosses } from '../control/loss-notice.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { findOrderTaker } from '../control/running-node.js'
-import { tellLosses } from './loss-notice.js'
 
 type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
 

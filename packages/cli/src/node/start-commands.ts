@@ -5,6 +5,7 @@ import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
 import { answerWith, printWarning } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
+import { tellLosses } from '../control/loss-notice.js'
 import {
   addDirectoryFlag,
   addDurableFlags,
@@ -24,7 +25,6 @@ import { defaultName, isClassFile, loadProgram, programArguments } from '../prog
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
-import { tellLosses } from './loss-notice.js'
 import { startStopped } from './start-stopped.js'
 
 /** The statuses in which a workload that exists gives no answers. */

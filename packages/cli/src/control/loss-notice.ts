@@ -1,6 +1,6 @@
 import { isRecord } from '@dwcp/base'
-import type { ControlCaller } from '../control/call.js'
 import { printNotice } from '../output.js'
+import type { ControlCaller } from './call.js'
 
 /** Says on the standard error what a step is about to lose, and names the newest copy and backup. It asks nothing. */
 export async function tellLosses(caller: ControlCaller, step: string, workload: string, on?: string): Promise<void> {

@@ -22,6 +22,8 @@ test('a program whose copies were all given up waits until it is restored, ended
   const names = ['in-place', 'restored', 'ended', 'deleted']
   const specs = names.map((name) => ({ kind: 'workload', name, program: counter(1), replicas: 0 }) as const)
   await a.control.apply([...specs], { wait: true })
+  // The loop would spread them again.
+  await a.control.setPaused(true)
   for (const name of names) {
     await count(a, name)
     if (a.node.ownership.known(name)?.owner !== 'c') await a.node.fleet.migrate(name, 'c', { exceedDowntime: true })
@@ -39,6 +41,7 @@ test('a program whose copies were all given up waits until it is restored, ended
   const starts = await countStarts()
   await c.node.close()
   await eventually(() => call(a, 'group.bury', { node: 'c', force: true }))
+  await a.control.setPaused(false)
 
   for (const name of names) await reaches(a, name, LOST)
   expect(await stateOf(a, 'ended')).toContain(

@@ -14,16 +14,27 @@ interface Host {
   port?: number | undefined
 }
 
+/** Further variables of a host's process, and further options of its node. */
+type SetUp = (name: HostName) => { readonly env?: NodeJS.ProcessEnv; readonly options?: object }
+
+interface Link {
+  readonly to: HostName
+  readonly inner: Socket
+}
+
 /** A group of three processes that reach each other only through relays, so that one can be cut off while its clients still reach it. */
 export class ThreeHosts implements AsyncDisposable {
   readonly #directory: string
   readonly #machines: string
   readonly #hosts = new Map<HostName, Host>()
-  readonly #links = new Map<Socket, HostName>()
+  readonly #setUp: SetUp
+  readonly #links = new Map<Socket, Link>()
+  #isHeld: ((from: HostName, to: HostName) => boolean) | undefined
   #cutOff: HostName | undefined
   #calls = 0
 
-  constructor(directory: string, machines: string) {
+  constructor(directory: string, machines: string, setUp: SetUp = () => ({})) {
+    this.#setUp = setUp
     this.#directory = directory
     this.#machines = machines
   }
@@ -38,21 +49,30 @@ export class ThreeHosts implements AsyncDisposable {
   }
 
   async start(id: HostName): Promise<void> {
-    const addressOf = (name: HostName): string => `127.0.0.1:${(this.#host(name).relay.address() as AddressInfo).port}`
-    const peers = Object.fromEntries(HOSTS.filter((name) => name !== id).map((name) => [name, addressOf(name)]))
+    const { env, options: further } = this.#setUp(id)
+    const peers = Object.fromEntries(HOSTS.filter((name) => name !== id).map((name) => [name, this.addressOf(name)]))
     // Shared memory would go around the relays.
     const options = { id, dataDirectory: join(this.#directory, id), machines: this.#machines, carriers: [], group: { members: HOSTS } }
-    const words = [JSON.stringify({ ...options, peers, advertise: addressOf(id) })]
+    const words = [JSON.stringify({ ...options, ...further, peers, advertise: this.addressOf(id) })]
     const host = this.#host(id)
-    host.child = fork(join(import.meta.dirname, 'host-process.mjs'), words, { execArgv: [] }).on('error', () => undefined)
+    host.child = fork(join(import.meta.dirname, 'host-process.mjs'), words, { execArgv: [], env: { ...process.env, ...env } })
+    host.child.on('error', () => undefined)
     host.port = await answerOf<number>(host.child, 0)
   }
 
-  async call<Result>(name: HostName, operation: string, args: object = {}): Promise<Result> {
+  addressOf(name: HostName): string {
+    return `127.0.0.1:${(this.#host(name).relay.address() as AddressInfo).port}`
+  }
+
+  processOf(name: HostName): ChildProcess | undefined {
+    return this.#host(name).child
+  }
+
+  async call<Result>(name: HostName, operation: string, args: object = {}, timeoutMs?: number): Promise<Result> {
     const { child, port } = this.#host(name)
     if (child === undefined || port === undefined) throw new Error(`${name} is down`)
     child.send({ number: ++this.#calls, operation, args })
-    return answerOf(child, this.#calls)
+    return answerOf(child, this.#calls, timeoutMs)
   }
 
   /** Kills the node of a host, its guest's QEMU, or both, as when the host dies. */
@@ -71,7 +91,18 @@ export class ThreeHosts implements AsyncDisposable {
   /** Cuts one host off from the others, or none. */
   cut(name: HostName | undefined): void {
     this.#cutOff = name
-    for (const [socket, to] of this.#links) if (this.#isCut(socket, to)) socket.destroy()
+    for (const [socket, { to }] of this.#links) if (this.#isCut(socket, to)) socket.destroy()
+  }
+
+  /** Holds back the bytes that go in some directions between hosts, or in none. The connections stay open. */
+  hold(isHeld: ((from: HostName, to: HostName) => boolean) | undefined): void {
+    this.#isHeld = isHeld
+    for (const [outer, link] of this.#links) this.#join(outer, link)
+  }
+
+  /** How many bytes wait in the relays. */
+  get heldBytes(): number {
+    return [...this.#links].reduce((sum, [outer, { inner }]) => sum + outer.readableLength + inner.readableLength, 0)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -84,46 +115,61 @@ export class ThreeHosts implements AsyncDisposable {
     return this.#hosts.get(name) as Host
   }
 
-  /** The kernel says which process has dialled. */
-  #isCut({ remotePort = 0, localPort = 0 }: Socket, to: HostName): boolean {
-    if (this.#cutOff === undefined || this.#cutOff === to) return this.#cutOff === to
+  #isCut(socket: Socket, to: HostName): boolean {
+    return this.#cutOff !== undefined && (this.#cutOff === to || this.#callerOf(socket) === this.#cutOff)
+  }
+
+  /** The kernel says which process has dialled. It is undefined for a client. */
+  #callerOf({ remotePort = 0, localPort = 0 }: Socket): HostName | undefined {
     const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0')
     const row = readFileSync('/proc/net/tcp', 'utf8')
       .split('\n')
       .find((line) => line.includes(`:${hex(remotePort)} 0100007F:${hex(localPort)} `))
     const socket = `socket:[${row?.trim().split(/\s+/)[9]}]`
-    const descriptors = `/proc/${this.#host(this.#cutOff).child?.pid}/fd`
-    return (attempt(() => readdirSync(descriptors)) ?? []).some((name) => attempt(() => readlinkSync(join(descriptors, name))) === socket)
+    return HOSTS.find((host) => {
+      const descriptors = `/proc/${this.#host(host).child?.pid}/fd`
+      return (attempt(() => readdirSync(descriptors)) ?? []).some((name) => attempt(() => readlinkSync(join(descriptors, name))) === socket)
+    })
+  }
+
+  #join(outer: Socket, { inner, to }: Link): void {
+    const from = this.#isHeld && this.#callerOf(outer)
+    outer.unpipe(inner)
+    inner.unpipe(outer)
+    if (!(from && this.#isHeld?.(from, to))) outer.pipe(inner)
+    if (!(from && this.#isHeld?.(to, from))) inner.pipe(outer)
   }
 
   #forward(outer: Socket, to: HostName): void {
     const { port } = this.#host(to)
     if (port === undefined || this.#isCut(outer, to)) return void outer.destroy()
     const inner = connect({ port, host: '127.0.0.1', noDelay: true })
-    this.#links.set(outer, to)
+    this.#links.set(outer, { to, inner })
     const end = (): void => {
       this.#links.delete(outer)
       for (const socket of [outer, inner]) socket.destroy()
     }
-    outer.on('error', end).on('close', end).pipe(inner)
-    inner.on('error', end).on('close', end).pipe(outer)
+    for (const socket of [outer, inner]) socket.on('error', end).on('close', end)
+    this.#join(outer, { to, inner })
   }
 }
 
-function answerOf<Result>(child: ChildProcess, wanted: number): Promise<Result> {
+function answerOf<Result>(child: ChildProcess, wanted: number, timeoutMs?: number): Promise<Result> {
   return new Promise((resolve, reject) => {
-    const died = (): void => reject(new Error('the node has died'))
-    const hear = ({ error, number, result }: { number: number; result: Result; error?: string }): void => {
+    const died = (): void => hear({ number: wanted, error: 'the node has died' })
+    const timer = timeoutMs === undefined ? undefined : setTimeout(() => hear({ number: wanted, error: 'the node is silent' }), timeoutMs)
+    const hear = ({ error, number, result }: { number: number; result?: Result; error?: string }): void => {
       if (number !== wanted) return
+      clearTimeout(timer)
       child.off('exit', died).off('message', hear)
-      if (error === undefined) resolve(result)
+      if (error === undefined) resolve(result as Result)
       else reject(new Error(error))
     }
     child.once('exit', died).on('message', hear)
   })
 }
 
-function attempt<Result>(read: () => Result): Result | undefined {
+export function attempt<Result>(read: () => Result): Result | undefined {
   try {
     return read()
   } catch {

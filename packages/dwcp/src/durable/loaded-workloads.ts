@@ -1,6 +1,7 @@
-import { HANG_MS, messageOf, withoutUndefined } from '@dwcp/base'
+import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type NodeId, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
 import type { KeepersStatus } from '@dwcp/migration/durable'
+import { WAITS_FOR_DISK } from '../fleet/node-filter.js'
 import { withKind } from '../fleet/room.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
@@ -13,11 +14,11 @@ import type { ReplicaStores } from './replica-stores.js'
 import { defaultReplicas, needsIn } from './settings.js'
 import { isOldCopy } from './workload-marks.js'
 
-const WAITS_FOR = {
+const WAITS_FOR: Readonly<Record<'copies' | 'group' | 'disk', string>> = {
   copies: 'it answers nothing while it is short of copies ("whenFewer: wait"); start or add a member, or lower "replicas"',
   group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
-  disk: `it answers nothing, since the disk of its node has completed no sync for ${HANG_MS / 1000} s`,
-} as const
+  disk: WAITS_FOR_DISK,
+}
 /** For so many members at most, the status says why they have no copy. */
 const REASONS_MAX = 4
 

@@ -7,11 +7,13 @@ import * as v from 'valibot'
 import { Broadcast } from '../broadcast.js'
 import type { Network } from '../links/network.js'
 import type { PeerDomains } from '../links/peer-domains.js'
-import type { WorkloadStatusName } from '../workloads/workload-status.js'
+import type { DiskFault } from '../workloads/health-types.js'
+import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 import type { NodeDisks } from './disk-records.js'
 import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
+import { diskInWords, WAITS_FOR_DISK } from './node-filter.js'
 
 /** A node's records by key. The key begins with the list that the record belongs to. */
 export type FleetRecords = ReadonlyMap<string, FleetRecord>
@@ -34,6 +36,8 @@ export class FleetView implements Disposable {
   readonly #parts: FleetViewParts
   readonly #self: NodeId
   readonly #records = new Map<NodeId, Map<string, FleetRecord>>()
+  /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
+  readonly #faults = new Map<NodeId, DiskFault>()
   readonly #listeners: readonly Disposable[]
   readonly #changed = new Notifier()
   #isClosed = false
@@ -44,9 +48,11 @@ export class FleetView implements Disposable {
     this.#parts = parts
     this.#self = parts.network.transport.self
     for (const entry of parts.shared.entries()) this.#store(entry)
+    for (const { id } of parts.membership.members()) this.#noteFault(id)
     this.#listeners = [
       parts.shared.onChange((entry) => this.#store(entry)),
       parts.membership.onChange(({ id }) => {
+        this.#noteFault(id)
         this.report('nodes', id)
         // The records of a node count only while it is not gone.
         if (this.#records.has(id)) for (const kind of ['workloads', 'links']) this.report(kind, id)
@@ -89,7 +95,8 @@ export class FleetView implements Disposable {
     const all = this.#liveRecords().flatMap(([node, record]) => workloadIn(record, node))
     // The target of a migration may be heard before its source.
     const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
-    return all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch).sort(byId)
+    const listed = all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch)
+    return this.#corrected(listed).toSorted(byId)
   }
 
   /** What the other nodes that are not gone have published. During a migration, two may list the same workload. */
@@ -111,7 +118,11 @@ export class FleetView implements Disposable {
 
   /** What the nodes that are not gone say is wrong with them. */
   warnings(): readonly (Warning & { readonly node: NodeId })[] {
-    return this.#liveRecords().flatMap(([node, record]) => ('warnings' in record ? record.warnings.map((one) => ({ ...one, node })) : []))
+    const told = this.#liveRecords().flatMap(([node, one]) => ('warnings' in one ? one.warnings.map((each) => ({ ...each, node })) : []))
+    const untold = [...this.#faults]
+      .filter(([node]) => this.isMember(node) && !told.some((one) => one.node === node && one.kind === 'disk'))
+      .map(([node, fault]) => ({ kind: 'disk', node, message: `${diskInWords(fault)}; "dwcp ps" there says more` }))
+    return [...told, ...untold]
   }
 
   /** What another node says of a workload that it owns and has not loaded. An older one only warns of those that it cannot load. */
@@ -149,7 +160,7 @@ export class FleetView implements Disposable {
 
   /** What other nodes have published under the name of a workload, whether these are gone or not. */
   publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
-    return [...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node))
+    return this.#corrected([...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node)))
   }
 
   /** What the other nodes that are not gone have published under the name of a workload. */
@@ -231,6 +242,25 @@ export class FleetView implements Disposable {
     if (records.size > 0) this.#records.set(owner, records)
     else this.#records.delete(owner)
     this.report(key, owner)
+  }
+
+  #noteFault(node: NodeId): void {
+    const fault = node === this.#self ? undefined : this.metadata(node)?.disk
+    if (fault === undefined) this.#faults.delete(node)
+    else this.#faults.set(node, fault)
+  }
+
+  /** Corrects what such nodes have published last: their durable workloads have been taken over, or answer nothing. */
+  #corrected(all: readonly PublishedWorkload[]): readonly PublishedWorkload[] {
+    if (this.#faults.size === 0) return all
+    return all.flatMap((one) => {
+      const fault = this.#faults.get(one.node)
+      if (fault === undefined || one.durable === undefined) return [one]
+      if (all.some(({ epoch, id }) => id === one.id && epoch > one.epoch)) return []
+      if (fault === 'full') return [one]
+      const durable = { ...one.durable, condition: 'held up', reason: WAITS_FOR_DISK } as const
+      return [{ ...one, durable, status: deriveStatus({ ...one, durable, status: undefined }) }]
+    })
   }
 
   /** A node that is stopped right after a migration may never tell that the workload has left. */

@@ -1,3 +1,4 @@
+import { HANG_MS } from '@dwcp/base'
 import { type MemberState, SPOT_LABEL } from '@dwcp/interface'
 import { kindOrDefault } from '../kinds/kind-names.js'
 import type { DiskFault } from '../workloads/health-types.js'
@@ -32,10 +33,13 @@ export interface NodeRequirements {
 export function whyIneligible(node: FilteredNode, needs: NodeRequirements): string | undefined {
   const { disk, isDraining, kinds, labels, state = 'alive' } = node
   if (state !== 'alive') return `it is ${state}`
-  if (disk !== undefined) return `its disk ${disk === 'full' ? 'is full' : 'has failed'}`
+  if (disk !== undefined) return diskInWords(disk)
   if (needs.avoidsSpot && SPOT_LABEL in labels) return 'it is a spot machine'
   return whyUnable(kinds, needs) ?? whyForbidden(node, needs) ?? (isDraining ? 'it is draining' : undefined)
 }
+
+export const diskInWords = (fault: DiskFault): string => `its disk ${fault === 'full' ? 'is full' : 'has failed'}`
+export const WAITS_FOR_DISK: string = `it answers nothing, since the disk of its node has completed no sync for ${HANG_MS / 1000} s`
 
 /** Says why a workload may not even stay on a node. Undefined if it may. */
 export function whyForbidden({ isUntrusted, labels }: FilteredNode, { domain, nodeLabels }: NodeRequirements): string | undefined {

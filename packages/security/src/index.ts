@@ -5,6 +5,7 @@ export type { IssuedCertificate } from './authority-state.js'
 export { createEphemeralCredentials, type EphemeralCredentials } from './ephemeral.js'
 export { SECURITY_ERROR_CODES, type SecurityError, type SecurityErrorCode } from './errors.js'
 export { type ForeignTrust, foreignTrust } from './foreign-trust.js'
+export { endGroupInvitation, type GroupSettings, invitedToGroup, readGroupSettings, updateGroupSettings } from './group-records.js'
 export {
   discardIdentity,
   hasIdentity,

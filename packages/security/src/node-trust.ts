@@ -31,8 +31,10 @@ export interface InviteOptions {
   readonly nodeId?: NodeId
   /** @defaultValue none */
   readonly roles?: readonly string[]
-  /** @defaultValue 'untrusted' */
+  /** @defaultValue 'untrusted', and with `group` 'trusted' */
   readonly domain?: TrustDomain
+  /** Whether the node that runs on this directory adds the joiner to its group, once, as a voter. @defaultValue false */
+  readonly group?: boolean
   /** How long the token is valid, 1 s to 24 h. @defaultValue 10 minutes */
   readonly lifetimeMs?: number
 }

@@ -6,6 +6,7 @@ import { readBundle } from './bundle.js'
 import { readRequest } from './certificates.js'
 import { readAuthority, splitPem } from './chain.js'
 import { type SecurityError, securityError } from './errors.js'
+import { updateGroupSettings } from './group-records.js'
 import { type InstalledCertificate, openIdentity } from './identity.js'
 import { isJoinRequest, readJoinRequest, readToken } from './invitation.js'
 import { keyIdOf, rawPublicKey } from './keys.js'
@@ -44,13 +45,14 @@ export interface Enrolled {
 
 /**
  * Creates a cluster's authority and trust store in `directory`, with the identity there as first member. The call can be repeated.
+ * With `group`, `dwcp node` on that identity begins a group with itself as the only member.
  *
  * @throws `ERR_SECURITY_EXISTS` if that node already has a certificate; `ERR_SECURITY_CLUSTER`, `ERR_SECURITY_NAME`.
  * @public
  */
 export async function foundCluster(
   directory: string,
-  { cluster, nodeId, ...given }: RecordOptions & { readonly cluster: ClusterId; readonly nodeId?: NodeId },
+  { cluster, nodeId, group, ...given }: RecordOptions & { readonly cluster: ClusterId; readonly nodeId?: NodeId; readonly group?: boolean },
 ): Promise<InstalledCertificate> {
   return inOneStep(directory, given, async (options) => {
     using identity = await openIdentity(directory, { ...options, ...(nodeId === undefined ? {} : { nodeId }) })
@@ -65,6 +67,7 @@ export async function foundCluster(
     if (!hasTrustStore(directory)) {
       using _made = await createTrustStore(directory, { ...options, cluster, authority: authority.certificates()[0] ?? '' })
     }
+    if (group) await updateGroupSettings(directory, { members: [identity.nodeId] }, options)
     return certifyOwn(directory, options)
   })
 }

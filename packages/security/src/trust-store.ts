@@ -18,6 +18,7 @@ import { AUTHORITY_RECORD, issuingGeneration } from './authority-state.js'
 import { readAuthority, verifyChain } from './chain.js'
 import { ChangeStreams } from './change-streams.js'
 import { type SecurityError, securityError } from './errors.js'
+import { inviteToGroup, useGroupInvitation } from './group-records.js'
 import { createToken, readJoinRequest } from './invitation.js'
 import { isDomain, keyIdOf, publicKeyOf, rawPublicKey, verifyFor } from './keys.js'
 import { checkName, checkRights } from './names.js'
@@ -143,7 +144,10 @@ class DirectoryTrust implements NodeTrust {
 
   async invite(options: InviteOptions = {}): Promise<Invitation> {
     checkObject('options', options)
-    const { nodeId, roles = [], domain = 'untrusted', lifetimeMs = INVITATION_MINUTES * MINUTE_MS } = options
+    const { nodeId, roles = [], group = false, lifetimeMs = INVITATION_MINUTES * MINUTE_MS } = options
+    const { domain = group ? 'trusted' : 'untrusted' } = options
+    if (typeof group !== 'boolean') throw wrongType('group', 'true or false', group)
+    if (group && domain !== 'trusted') throw new RangeError('a token for the group admits to the trusted domain, and to no other')
     if (typeof lifetimeMs !== 'number') throw wrongType('lifetimeMs', 'a number', lifetimeMs)
     if (!(lifetimeMs >= 1000 && lifetimeMs <= INVITATION_MAX_MS))
       throw new RangeError(`the lifetime of a token must be 1 s to 24 h, not ${lifetimeMs} ms`)
@@ -159,7 +163,9 @@ class DirectoryTrust implements NodeTrust {
       const expiresAtMs = Math.floor(nowMs + lifetimeMs)
       const { token, publicKey } = createToken(keyIdOf(newest.publicKey))
       const entry = { publicKey, roles: [...roles], domain, expiresAtMs, ...(nodeId === undefined ? {} : { nodeId }) }
-      return [invite(state, entry, nowMs), { token, expiresAtMs }]
+      const next = invite(state, entry, nowMs)
+      if (group) await inviteToGroup(this.#place, publicKey, expiresAtMs, nowMs)
+      return [next, { token, expiresAtMs }]
     })
   }
 
@@ -171,6 +177,7 @@ class DirectoryTrust implements NodeTrust {
       const next = useInvitation(state, { ...order, nowMs: this.#clock.nowMs() })
       const member = next.members.find((one) => one.keyId === keyId)
       if (member === undefined) throw notAdmitted(nodeId, keyId)
+      await useGroupInvitation(this.#place, invitation, keyId, this.#clock.nowMs())
       return [next, memberOf(member)]
     })
   }

@@ -103,14 +103,14 @@ export async function renewAt(
   })
 }
 
+/** The answer of a listener that was not given `enroll`. */
+export const admitNobody: Enroll = () => Promise.reject(new DwcpError('ERR_AMST_TLS', 'this listener admits no new members'))
+
 /** Makes the option `enroll` of a listener. A caller learns nothing before it has proved the key of a member. */
 export function answerRenewals(context: MembershipContext, issuer: CertificateIssuer, otherwise: Enroll | undefined): Enroll {
   const { addresses, clock, directory, logger, trust } = context
   return async (text, binding) => {
-    if (!text.startsWith(PREFIX)) {
-      if (otherwise === undefined) throw new DwcpError('ERR_AMST_TLS', 'this listener admits no new members')
-      return otherwise(text, binding)
-    }
+    if (!text.startsWith(PREFIX)) return (otherwise ?? admitNobody)(text, binding)
     const parsed = v.safeParse(Request, text.slice(PREFIX.length))
     if (!parsed.success) throw new DwcpError('ERR_SECURITY_SIGNATURE', 'the request for a certificate cannot be read')
     const { nodeId, nowMs, request, signature } = parsed.output

@@ -24,6 +24,7 @@ import { openAddressBook } from '../links/address-book.js'
 import { openNetwork } from '../links/network.js'
 import { PeerDomains } from '../links/peer-domains.js'
 import { loadDispatcher } from '../load-operations.js'
+import { admitToGroup, type GroupAdmission } from '../membership/group-admission.js'
 import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
 import { keepMembership, type Membership } from '../membership/sync-membership.js'
@@ -143,9 +144,10 @@ async function openParts(
   const isRelayOff = options.relay === false || options.rights?.relay === 'nobody'
   const addresses = own(await openAddressBook(ownershipDirectory, logger))
   let certificates: Membership | undefined
-  // The listener opens before the part that renews certificates, which needs its transport.
-  const enroll: Enroll = (...call) =>
-    certificates?.enroll(options.listen?.enroll)(...call) ?? Promise.reject(new DwcpError('ERR_AMST_REFUSED', 'this node is starting'))
+  let admission: GroupAdmission | undefined
+  // The listener opens before the parts that renew certificates and admit to the group, which need its transport.
+  const starting = (): Promise<never> => Promise.reject(new DwcpError('ERR_AMST_REFUSED', 'this node is starting'))
+  const enroll: Enroll = (...call) => certificates?.enroll(admission?.enroll(options.listen?.enroll) ?? starting)(...call) ?? starting()
   const network = await openNetwork(options.membership === undefined ? options : { ...options, listen: { ...options.listen, enroll } }, {
     fleet: name,
     security: {
@@ -250,6 +252,15 @@ async function openParts(
     operations.call(order, { workload, isDeclared: true }, { signal: closing, user: `node:${node.id}` })
   const reviewStop = followDeclaredStops({ ...context, table: runtime.table, give })
   context.changes.follow((change) => change.kind === 'workload' && reviewStop(change.workload))
+  const voting = {
+    group: group?.group,
+    cluster: options.group?.cluster ?? 'dwcp',
+    isReady: (peer: NodeId) =>
+      fleet.view.metadata(peer)?.isInGroup === true && node.fleet.nodes().some((one) => one.id === peer && one.state === 'alive'),
+    addVoter: (peer: NodeId, signal: AbortSignal) => operations.call('group.reconfigure', { add: [peer] }, { signal, user: `node:${id}` }),
+  }
+  if (options.membership !== undefined)
+    admission = own(await admitToGroup({ ...voting, directory: options.membership, self: id, clock, logger }))
   if (options.control) own(await operations.listen(dataDirectory))
   rules.open()
   return node

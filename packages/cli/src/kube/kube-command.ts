@@ -59,7 +59,7 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
   void invitePods(pod)
   // All pods of a StatefulSet get the same flags.
   const peer = Object.fromEntries(Object.entries(flags.peer).filter(([id]) => id !== nodeId))
-  await startForeground({ ...flags, peer, group: group.includes(nodeId) ? group : [], admits: true }, NODE_PORT)
+  await startForeground({ ...flags, peer, group: group.includes(nodeId) ? group : [] }, NODE_PORT)
 }
 
 async function runExtender({ kubeApi, listen, objectives }: ExtenderFlags, { output }: Command): Promise<void> {

@@ -42,8 +42,6 @@ export interface NodeFlags
   readonly json?: boolean
   readonly attached?: boolean
   readonly invite?: boolean
-  /** Admits nodes that have a token, and prints none itself. It is no flag: `dwcp kube node` sets it. */
-  readonly admits?: boolean
   readonly group?: readonly string[]
   readonly cluster?: string
   readonly successorOf?: string
@@ -132,7 +130,7 @@ export function nodeFlags(command: Command): Command {
     .option('--peer <id=host:port>', 'the name and address of a peer; can be repeated', addPeer, {})
     .option(
       '--group <names>',
-      'join a replicated group: the comma-separated names of its first members, the same at each start; - if the members will add this node later',
+      'join a replicated group: the comma-separated names of its first members, the same at each start; - if the members will add this node later (default: what "dwcp trust init" or "dwcp trust join" has noted in --identity)',
       parseMembers,
     )
     .option(
@@ -178,11 +176,12 @@ export function nodeFlags(command: Command): Command {
 }
 
 export async function startForeground(
-  flags: NodeFlags,
+  given: NodeFlags,
   preferredPort: number,
   program?: ForegroundOptions['program'],
   attend?: ForegroundOptions['attend'],
 ): Promise<void> {
+  const flags = await withGroupSettings(given)
   const { join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, relay, restrict: rights } = flags
   const cluster = flags.group === undefined ? flags.cluster : undefined
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
@@ -210,12 +209,21 @@ export async function startForeground(
     logLevel: flags.logLevel,
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
-    ...(flags.admits && flags.identity !== undefined && { enroll: admitTo(resolve(flags.identity), output) }),
+    ...(flags.identity !== undefined && { enroll: admitTo(resolve(flags.identity), output) }),
     signal: AbortSignal.any([signal, detached.signal]),
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),
     ...withoutUndefined({ group: await groupOf(flags, security), program, attend }),
   })
+}
+
+/** Adds what the identity has learnt about its group from `trust init` or `trust join`. What the flags say comes first. */
+async function withGroupSettings(flags: NodeFlags): Promise<NodeFlags> {
+  if (flags.identity === undefined || flags.group?.length) return flags
+  const { cluster, join, members } = (await import('@dwcp/core/security')).readGroupSettings(resolve(flags.identity))
+  const group = flags.group ?? members
+  if (group === undefined) return flags
+  return { ...withoutUndefined({ cluster, join: join === undefined ? undefined : [join] }), ...flags, group }
 }
 
 /** The node of a durable workload or of machines must find its directory again, so its name does not depend on the process. */

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path'
 import type { Invitation } from '@dwcp/core/security'
+import { DwcpError } from '@dwcp/interface'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
 
@@ -21,7 +22,9 @@ export async function openInvitation(identity: string | undefined, output: Outpu
 /** Makes the function that admits nodes by their tokens, and prints each. */
 export function admitTo(directory: string, output: Output): OpenInvitation['enroll'] {
   return async (request, binding) => {
-    const { enroll } = await import('@dwcp/core')
+    const { enroll, hasAuthority } = await import('@dwcp/core')
+    // The authority may be shared with a node that runs, so this is asked each time.
+    if (!hasAuthority(directory)) throw new DwcpError('ERR_SECURITY_MISSING', 'this node does not hold the authority')
     const { bundle, member } = await enroll(directory, request, { binding })
     output.tell(`${member.nodeId} has joined`, { event: 'joined', peer: member.nodeId, keyId: member.keyId })
     return bundle

@@ -2,7 +2,7 @@ import { access, constants, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf, withoutUndefined } from '@dwcp/base'
 import type { Command } from '../command.js'
-import { usageError } from '../errors.js'
+import { asUsageError, usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
 import { listenForInterruption } from '../interruption.js'
 import { type Output, printNotice } from '../output.js'
@@ -29,16 +29,20 @@ export function addTrustCommand(program: Command): void {
     .description('Creates a new cluster: its authority, a trust store, and this node as the first member.')
     .requiredOption('--cluster <name>', 'the permanent name of the cluster')
     .option('--node-id <name>', 'the permanent name of this node (default: derived from its key)')
+    .option('--group', 'let "dwcp node" with this identity begin a group')
     .action(init)
   withRights(withCommon(trust.command('invite')))
     .description('Prints a token that admits one node. The first node that uses it in time is admitted.')
     .option('--node-id <name>', 'the only name that may use the token')
+    .option('--group', 'also add the node to the group, as a voter, once it runs; it is then of the trusted domain')
     .parsed('--lifetime <duration>', 'how long the token is valid, 1s to 24h (default: 10min)', durationIn('1s', '24h'))
     .action(invite)
   addPostQuantumFlag(withCommon(trust.command('join')))
-    .description('Joins a cluster with a token, through a server that was started with "dwcp serve --invite".')
+    .description(
+      'Joins a cluster with a token, at the node or the "dwcp serve --invite" on whose host the token was made. After a token for the group, "dwcp node --identity" needs no flags to become a member.',
+    )
     .argument('<token>', 'the token that the server or "dwcp trust invite" printed, or - for standard input')
-    .argument('<host:port>', 'the address of the server')
+    .argument('<host:port>', 'the address of that node or server')
     .option('--node-id <name>', 'the permanent name of a new identity (default: derived from its key)')
     .action(joinByToken)
   withRights(withCommon(trust.command('add')))
@@ -72,22 +76,29 @@ export function addTrustCommand(program: Command): void {
     .action(exportStatements)
 }
 
-async function init(flags: IdentityFlag & { readonly cluster: string; readonly nodeId?: string }, { output }: Command): Promise<void> {
-  const { cluster, nodeId } = flags
+async function init(
+  flags: IdentityFlag & { readonly cluster: string; readonly nodeId?: string; readonly group?: boolean },
+  { output }: Command,
+): Promise<void> {
+  const { cluster, group, nodeId } = flags
   const { foundCluster, openIdentity } = await import('@dwcp/core')
   const directory = identityDirectory(flags)
-  const { notAfterMs } = await foundCluster(directory, { cluster, ...withoutUndefined({ nodeId }) })
+  const { notAfterMs } = await foundCluster(directory, { cluster, ...withoutUndefined({ nodeId, group }) })
   using identity = await openIdentity(directory)
   output.line(`cluster ${output.palette.bold(cluster)}: its authority is in ${directory}; keep that safe, and back it up`)
   output.line(`${identity.nodeId} is its first member, with a certificate until ${new Date(notAfterMs).toISOString()}`)
   output.record({ directory, cluster, nodeId: identity.nodeId, keyId: identity.keyId, notAfterMs })
 }
 
-async function invite(flags: RightsFlags & { readonly nodeId?: string }, { output }: Command): Promise<void> {
-  const { nodeId, role: roles, domain, lifetime: lifetimeMs } = flags
-  const { openTrustStore } = await import('@dwcp/core')
-  using trust = await openTrustStore(identityDirectory(flags))
-  const { token, expiresAtMs } = await trust.invite({ roles, ...withoutUndefined({ nodeId, domain, lifetimeMs }) })
+async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly group?: boolean }, { output }: Command): Promise<void> {
+  const { nodeId, role: roles, domain, group, lifetime: lifetimeMs } = flags
+  const { hasAuthority, openTrustStore } = await import('@dwcp/core')
+  const directory = identityDirectory(flags)
+  using trust = await openTrustStore(directory)
+  const { token, expiresAtMs } = await trust
+    .invite({ roles, ...withoutUndefined({ nodeId, domain, group, lifetimeMs }) })
+    .catch(asUsageError)
+  if (!hasAuthority(directory)) printNotice(`dwcp: ${directory} does not hold the authority, so this token admits nobody until it does`)
   output.line(token)
   if (!output.json)
     printNotice(
@@ -107,8 +118,10 @@ async function joinByToken(
   const token = given === '-' ? (await readText('-', '<token>')).trim() : given
   using signal = listenForInterruption()
   const options = { signal, ...withoutUndefined({ nodeId: flags.nodeId, postQuantum: flags.postQuantum }) }
-  const { nodeId, cluster, notAfterMs } = await joinCluster(identityDirectory(flags), token, to, options)
-  output.tell(memberText({ nodeId, cluster, notAfterMs }, output), { nodeId, cluster, notAfterMs })
+  const { nodeId, cluster, notAfterMs, group, warning } = await joinCluster(identityDirectory(flags), token, to, options)
+  output.tell(memberText({ nodeId, cluster, notAfterMs }, output), { nodeId, cluster, notAfterMs, group, warning })
+  if (group !== undefined) output.line(`it is added to the group ${group} when its node starts`)
+  if (warning !== undefined) output.line(output.palette.yellow(warning))
 }
 
 async function add(source: string, flags: RightsFlags & { readonly output?: string }, { output }: Command): Promise<void> {

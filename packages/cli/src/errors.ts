@@ -19,6 +19,7 @@ export type CliErrorCode =
   | 'ERR_CLI_CHILD'
   | 'ERR_CLI_SSH'
   | 'ERR_CLI_KUBE'
+  | 'ERR_CLI_SERVICE'
   | 'ERR_CLI_INTERRUPTED'
 
 export const EXIT = { done: 0, failed: 1, usage: 2, notHere: 3, notVerified: 4, interrupted: 130 } as const

@@ -29,6 +29,7 @@ import { addStopCommands } from './node/stop-commands.js'
 import { addPlaceCommand } from './place/place-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
+import { addServiceCommand } from './service/service-command.js'
 import { addEnvCommands } from './settings/env-commands.js'
 import { addLogsCommand } from './settings/logs-command.js'
 import { addAuditCommand } from './specs/audit-command.js'
@@ -88,6 +89,7 @@ export function createProgram(version: string): Command {
   addStateCommand(program)
   addBackupCommand(program)
   program.commandsGroup('Operate a cluster:')
+  addServiceCommand(program)
   addClusterCommand(program)
   addFlagsCommand(program)
   addIdentityCommand(program)

@@ -222,7 +222,9 @@ export class Status {
     if (spec.node !== undefined && !node.fleet.nodes().some(({ id, state }) => id === spec.node && state !== 'gone'))
       return { state: 'waiting', why: `its node ${spec.node} is not there` }
     if (last === undefined) return { state: 'waiting', why: 'its first backup is not written yet' }
-    return last.error === undefined ? { state: 'written', why: `the last backup is of ${last.time}` } : { state: 'failed', why: last.error }
+    if (last.error !== undefined) return { state: 'failed', why: last.error }
+    const lack = last.withoutAuthority ? `, and lacks the authority's key, since ${last.withoutAuthority.why}` : ''
+    return { state: 'written', why: `the last backup is of ${last.time}${lack}` }
   }
 
   /** The member that rents the machines writes how each pool does. */

@@ -21,6 +21,8 @@ export interface Outcome {
   readonly succeededManually?: string | undefined
   /** Where the last backup that has succeeded is, and at which record its audit log ends. */
   readonly written?: { readonly place: string; readonly jurisdiction?: string | undefined; readonly auditHead: string } | undefined
+  /** Why that backup lacks the key of the cluster's authority, and whether it was given a passphrase for it. */
+  readonly withoutAuthority?: { readonly why: string; readonly wasWanted: boolean } | undefined
 }
 
 /** The state of the backups or the drills of the whole cluster, or of one tenant. */
@@ -62,6 +64,7 @@ const Schema = v.object({
   succeededManually: Maybe,
   spec: Maybe,
   written,
+  withoutAuthority: v.optional(v.object({ why: v.string(), wasWanted: v.boolean() })),
 })
 
 export const outcomeKey = (kind: 'backup' | 'drill' | 'spec', name?: string): string => `backups/${kind}${name ? `/${name}` : ''}`

@@ -125,7 +125,7 @@ async function backUpAndRestore(home: string, place: string): Promise<void> {
   await a.client.request('ledger', kv.put('word', Buffer.from('second secret word')))
   for (const keep of [3, 2]) await a.prints(`backup run --to ${place} --keep ${keep} --json`, '"isDelta":true')
   // The first backup is gone, and the others have its files in their own snapshots.
-  await x.prints(`backup list --from ${place}`, /^TIME.*\n20\S+Z +dwcp *\n20\S+Z +dwcp *\n$/)
+  await x.prints(`backup list --from ${place}`, /^TIME.*\n(20\S+Z +delta +[\d.]+ \w+ +1 +dwcp *\n){2}$/)
   await a.prints('backup drill', 'restores with the same digests')
   await x.prints(`backup restore --from ${place}`, 'Is the old cluster down for good?', 2)
   await x.prints(`backup restore --from ${place} --yes`, 'restored')

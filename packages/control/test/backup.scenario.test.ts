@@ -1,10 +1,10 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, existsSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
+import { type AuditEvidence, type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
 import { stepsFor } from '../src/store/hand-over-record.ts'
 import { COUNT, counter, FINISH } from './counter.ts'
 import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
@@ -193,6 +193,33 @@ test('each damage to a backup is refused before anything changes, and the author
   expect(await restoreAuthority(other, { from: to, passphraseFile })).toEqual({ id, node: 'a' })
   expect(hasAuthority(other)).toBe(true)
   await fails(restoreAuthority(other, { from: to, passphraseFile }), 'is not empty')
+})
+
+test('a schedule that leaves the authority out says so, and fails the audit if it has a passphrase', LONG, async () => {
+  const members = new Members('a')
+  const identity = join(members.home, 'identity')
+  const passphraseFile = join(members.home, 'phrase')
+  writeFileSync(passphraseFile, 'correct horse battery')
+  await foundCluster(identity, { cluster: 'lab', nodeId: 'a' })
+  renameSync(join(identity, 'authority'), join(members.home, 'authority'))
+  using tls = await openIdentity(identity)
+  using trust = await openTrustStore(identity)
+  const a = await members.start('a', { tls, trust, membership: identity, plaintext: false })
+  // Without a secret, the passphrase has no use on this node, and the backup fails.
+  await a.node.run(counter(1), { id: 'cart', durable: true })
+  await a.node.operations.call('secret.set', { workload: 'cart', secrets: { KEY: 'a secret value' } })
+  const spec = { kind: 'backup', name: 'hourly', to: join(members.home, 'backups'), every: '1h', node: 'a' } as const
+  const audit = async () =>
+    ((await a.node.operations.call('audit.report', {})) as AuditEvidence).checks.find(({ name }) => name === 'backup')
+  const lack = "the last backup of the schedule hourly lacks the authority's key, since a does not hold it"
+  await a.control.apply([spec], { wait: true })
+  expect(await audit()).toMatchObject({ facts: expect.arrayContaining([lack]), problems: [] })
+  await a.control.apply([{ ...spec, passphraseFile }], { wait: true })
+  expect(await stateOf(a, 'hourly')).toContain("lacks the authority's key, since a does not hold it")
+  expect((await audit())?.problems).toEqual([lack])
+  renameSync(join(members.home, 'authority'), join(identity, 'authority'))
+  await call(a, 'run')
+  expect(JSON.stringify(await audit())).not.toContain('lacks')
 })
 
 test('a spec takes backups on its schedule, keeps the last ones with their bases, and cannot come from afar', LONG, async () => {

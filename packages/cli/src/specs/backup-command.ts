@@ -30,7 +30,7 @@ interface BackupFlags extends DirectoryFlags, DryRunFlags {
   readonly yes?: boolean
 }
 
-type Listed = Pick<BackupReport, 'id' | 'time'> & Partial<BackupReport> & { readonly problem?: string }
+type Listed = Pick<BackupReport, 'id' | 'time'> & Partial<BackupReport> & { readonly problem?: string; readonly workloadCount?: number }
 
 /** The flags that are no arguments of an operation. */
 const OF_COMMAND = ['api', 'dir', 'inPlace', 'json', 'yes']
@@ -174,10 +174,18 @@ function report(
 
 function printList(answer: unknown, output: Output, { from }: BackupFlags): void {
   const { backups } = answerWith<{ readonly backups: readonly Listed[] }>(answer, 'backups')
-  const rows = backups.map(({ cluster = '', isDelta, problem = '', schedule = '', storedBytes, time, workloads }) =>
+  const rows = backups.map(({ cluster = '', isDelta, problem = '', schedule = '', storedBytes, time, workloadCount, workloads }) =>
     storedBytes === undefined
-      ? [time, '', '', '', cluster, '', problem]
-      : [time, isDelta ? 'delta' : 'whole', formatBytes(storedBytes), String(workloads?.length), cluster, schedule, problem],
+      ? [time, '?', '?', '?', cluster, '?', problem]
+      : [
+          time,
+          isDelta ? 'delta' : 'whole',
+          formatBytes(storedBytes),
+          String(workloadCount ?? workloads?.length),
+          cluster,
+          schedule,
+          problem,
+        ],
   )
   // The address of a repository may have a password.
   const none = `there is no backup${isAbsoluteAnywhere(from ?? '') ? ` in ${from}` : ''}`

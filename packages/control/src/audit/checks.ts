@@ -3,7 +3,7 @@ import type { Grant } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'
 import type { AuditReport } from '../store/audit-log.js'
-import { lastOutcome, outcomesOf, schedulesOf, whyNotBackedUpIn } from '../store/backup-outcomes.js'
+import { lastOutcome, type Outcome, outcomesOf, schedulesOf, whyNotBackedUpIn } from '../store/backup-outcomes.js'
 import { LIVE, parseJson } from '../store/store.js'
 
 interface Policy {
@@ -185,7 +185,7 @@ function answering({ nodes }: Evidence, note: Note): readonly (Security & { read
 
 function checkOutcomes({ contents, nowMs, store }: Evidence, kind: 'backup' | 'drill', withinMs: number, note: Note): void {
   if (lastOutcome(store, kind) === undefined) note(`the cluster has had no ${kind}`, false)
-  for (const [tenant, { error, id, place, spec, succeeded, time }] of outcomesOf(store, kind)) {
+  for (const [tenant, { error, id, place, spec, succeeded, time, withoutAuthority }] of outcomesOf(store, kind)) {
     if (tenant !== undefined && contents.rules.tenant(tenant) === undefined) continue
     const isRecent = nowMs - Date.parse(succeeded ?? '') <= withinMs
     const age = `${isRecent ? 'within' : 'more than'} ${counted(Number((withinMs / 3_600_000).toPrecision(4)), 'hour', 'hours')}`
@@ -193,13 +193,20 @@ function checkOutcomes({ contents, nowMs, store }: Evidence, kind: 'backup' | 'd
     if (error === undefined) note(`${last(kind, tenant)} was at ${time}, ${age} before this report: ${id} in ${place}`, isRecent)
     else if (spec === undefined || succeeded === undefined) note(`${last(kind, tenant)} has failed at ${time}: ${error}`, false)
     else note(`${last(kind, tenant)} that succeeded was at ${succeeded}, ${age} before this report`, isRecent)
+    if (spec === undefined) noteAuthority(last(kind, tenant), withoutAuthority, note)
   }
   for (const { isOverdue, last: outcome, spec } of kind === 'backup' ? schedulesOf(store, contents.specs()) : []) {
     const schedule = `the schedule ${spec.name}`
     if (outcome === undefined) note(`${schedule} has written no backup yet`, false)
     else if (outcome.error !== undefined) note(`${schedule} has failed at ${outcome.time}: ${outcome.error}`, false)
     else note(`${schedule} wrote its last backup at ${outcome.time}${isOverdue ? ', and the next is overdue' : ''}`, !isOverdue)
+    noteAuthority(`the last backup of ${schedule}`, outcome?.withoutAuthority, note)
   }
+}
+
+/** Whoever gives no passphrase has chosen to keep the key elsewhere. With one, a backup without the key is not complete. */
+function noteAuthority(backup: string, lack: Outcome['withoutAuthority'], note: Note): void {
+  if (lack !== undefined) note(`${backup} lacks the authority's key, since ${lack.why}`, !lack.wasWanted)
 }
 
 const last = (kind: string, tenant: string | undefined): string => `the last ${kind}${tenant === undefined ? '' : ` of ${tenant}`}`

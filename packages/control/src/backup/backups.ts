@@ -1,7 +1,7 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
-import { type AddedOperation, defineOperation, type OperationCall } from '@dwcp/core'
+import { type AddedOperation, defineOperation, hasAuthority, type OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
@@ -11,11 +11,11 @@ import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
-import { createdAt, lastOutcome, noteBackup, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
+import { createdAt, lastOutcome, noteBackup, type Outcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
 import { MACHINE } from './machines.js'
-import { hasPart, type Manifest, tenantOf, timeOf, workloadsIn } from './manifest.js'
+import { hasPart, type Manifest, summaryOf, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { askerOf } from './origin.js'
 import { deleteUnusedBases, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
@@ -83,7 +83,7 @@ type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile'
   readonly spec?: BackupSpec
 }
 /** What the work has learnt for its record, also if it fails. */
-type Findings = { tenant?: string | undefined; subject?: string | undefined }
+type Findings = { tenant?: string | undefined; subject?: string | undefined; withoutAuthority?: Outcome['withoutAuthority'] }
 type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
 
 /** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time. */
@@ -114,15 +114,20 @@ export class Backups {
       }),
 
       'backup.list': defineOperation({
-        summary: 'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time`, `place` and `cluster`.',
+        summary:
+          'Lists the backups of a place, oldest first. Those in a restic repository have only `id`, `time`, `place`, `cluster`, `schedule`, `isDelta`, `storedBytes` and `workloadCount`.',
         ...local,
         args: v.object(Source),
-        result: v.object({ backups: v.array(v.object({ ...Found, ...v.partial(Content).entries, problem: v.optional(v.string()) })) }),
+        result: v.object({
+          backups: v.array(
+            v.object({ ...Found, ...v.partial(Content).entries, workloadCount: v.optional(v.number()), problem: v.optional(v.string()) }),
+          ),
+        }),
         handle: async (args, { signal }) => {
           const place = this.#place(await this.#from(args, signal), args, signal)
           const backups: (Pick<BackupReport, 'id' | 'time' | 'place' | 'cluster'> & { problem?: string })[] = []
-          for (const { cluster, id } of await place.list()) {
-            const found = { id, time: timeOf(id), place: place.name, cluster }
+          for (const { cluster, id, summary } of await place.list()) {
+            const found = { id, time: timeOf(id), place: place.name, cluster, ...summary }
             const read = async (): Promise<BackupReport> => {
               const manifest = await readManifest(place.directory, id)
               return { ...reportOf(manifest, place), ...withoutUndefined({ problem: await whyIncomplete(place.directory, manifest) }) }
@@ -265,6 +270,14 @@ export class Backups {
     return this.#attempt('backup', to, order, caller, async (place, options, found) => {
       found.subject = order.spec?.name
       const { foreign, manifest } = await takeBackup(this.#parts, place, { ...order, ...options, schedule: order.spec?.name })
+      const { node, logger } = this.#parts
+      const { identityDirectory } = node.backups
+      if (identityDirectory !== undefined && order.tenant === undefined && !hasPart(manifest, 'authority')) {
+        const why = hasAuthority(identityDirectory) ? 'no passphrase was given' : `${node.id} does not hold it`
+        found.withoutAuthority = { why, wasWanted: order.passphraseFile !== undefined }
+        // Nobody reads the report of a schedule.
+        if (order.spec) logger.warn({ schedule: order.spec.name }, `the backup ${manifest.id} lacks the authority's key, since ${why}`)
+      }
       const note = `${place.name} also has ${foreign} of another cluster, schedule or version, which keep neither counts nor deletes`
       const done = reportOf(manifest, place)
       await noteBackup(this.#parts.store, { ...done, node: manifest.node }, done.workloads).catch(this.#parts.report)
@@ -296,7 +309,8 @@ export class Backups {
           const outcome = { time, place: place.name, id: done?.id, error, spec: spec && digestOf(JSON.stringify(spec)) }
           const former = of === 'spec' && spec ? outcomeOf(store, spec) : lastOutcome(store, of, name)
           const manual = spec && former?.spec === undefined && { succeededManually: former?.succeeded }
-          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...manual, ...(done && { succeeded: time, written }) })
+          const success = done && { succeeded: time, written, withoutAuthority: found.withoutAuthority }
+          return putLive(outcomeKey(of, name), { ...former, ...outcome, ...manual, ...success })
         }
         const what = `backup.${kind === 'backup' ? 'run' : kind}`
         const entry = { who, what, subject, details: { place: place.name, id: done?.id, tenant }, error }
@@ -347,6 +361,7 @@ export class Backups {
 
 function reportOf(manifest: Manifest, place: Place): BackupReport {
   const { auditHead, cluster, id, leftOut, parts, schedule } = manifest
+  const { isDelta, storedBytes } = summaryOf(manifest)
   return {
     id,
     time: timeOf(id),
@@ -354,8 +369,8 @@ function reportOf(manifest: Manifest, place: Place): BackupReport {
     workloads: workloadsIn(manifest).map(({ workload }) => workload),
     machines: workloadsIn(manifest).flatMap(({ kind, workload }) => (kind === MACHINE ? [workload] : [])),
     bytes: parts.reduce((sum, part) => sum + part.bytes, 0),
-    storedBytes: parts.reduce((sum, part) => sum + part.storedBytes, 0),
-    isDelta: parts.some(({ base }) => base !== undefined),
+    storedBytes,
+    isDelta,
     hasAuthority: parts.some(({ name }) => name === 'authority'),
     auditHead,
     leftOut,

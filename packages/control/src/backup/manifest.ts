@@ -133,3 +133,18 @@ export const workloadsIn = ({ parts }: Manifest): readonly (Part & { readonly wo
 /** Edwards keys hash the message themselves. */
 const hashFor = (key: KeyObject): string | null =>
   key.asymmetricKeyType?.startsWith('ed') ? null : (key.asymmetricKeyDetails?.hashAlgorithm ?? 'sha256')
+
+/** What a list of backups shows of one. A restic snapshot has it in its tags, so that listing restores nothing. */
+export interface Summary {
+  readonly isDelta: boolean
+  readonly storedBytes: number
+  readonly workloadCount: number
+  readonly schedule?: string | undefined
+}
+
+export const summaryOf = (manifest: Manifest): Summary => ({
+  isDelta: manifest.parts.some(({ base }) => base !== undefined),
+  storedBytes: manifest.parts.reduce((sum, part) => sum + part.storedBytes, 0),
+  workloadCount: workloadsIn(manifest).length,
+  schedule: manifest.schedule,
+})

@@ -5,13 +5,15 @@ import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { isAtRevision, LIVE, parseJson, putLive } from '../store/store.js'
-import { type Manifest, type Origin, timeOf } from './manifest.js'
+import { type Manifest, type Origin, type Summary, timeOf } from './manifest.js'
 
 /** A backup of a place. One of an earlier version has no `origin`, and one whose manifest cannot be read has no `cluster` either. */
 export interface Listed {
   readonly id: string
   readonly cluster?: string | undefined
   readonly origin?: Origin | undefined
+  /** Present for a restic snapshot, unless an older version has written it. */
+  readonly summary?: Summary | undefined
 }
 
 /** The cluster that asks for a backup. It has no `id` before its first one. */

@@ -7,7 +7,7 @@ import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack } from './directory.js'
-import { ID, type Manifest, timeOf } from './manifest.js'
+import { ID, type Manifest, summaryOf, timeOf } from './manifest.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
 
 const RESTIC = 'restic:'
@@ -19,6 +19,11 @@ const LOCK_RETRY_MS = 2000
 const FORGET_BATCH = 1000
 const STAGING = /^restic-(schedule-)?[0-9a-f]{16}$/
 const Snapshots = v.pipe(v.string(), v.parseJson(), v.nullable(v.array(v.object({ id: v.string(), tags: v.array(v.string()) }))))
+const SummaryTag = v.pipe(
+  v.string(),
+  v.parseJson(),
+  v.object({ isDelta: v.boolean(), storedBytes: v.number(), workloadCount: v.number(), schedule: v.optional(v.string()) }),
+)
 
 const isPlace = (text: string): boolean => isAbsolute(text) || (text.startsWith(RESTIC) && text.length > RESTIC.length)
 const withoutPasswords = (text: string): string => text.replaceAll(/(:\/\/[^/:@\s]*):\S*@/g, '$1@')
@@ -85,9 +90,11 @@ export class Place {
     })
   }
 
-  async upload({ cluster, id, origin }: Manifest): Promise<void> {
+  async upload(manifest: Manifest): Promise<void> {
+    const { cluster, id, origin } = manifest
     const from = origin?.ancestors.map((one) => ['from', one]) ?? []
     const pairs = origin ? [['name', cluster], ['cluster', origin.cluster], ['series', origin.series], ...from] : []
+    pairs.push(['summary', JSON.stringify(summaryOf(manifest))])
     const tags = [TAG, id, ...pairs.map(([key, value = '']) => `${key}=${encodeURIComponent(value)}`)].flatMap((tag) => ['--tag', tag])
     await this.#whenUnlocked(['backup', '--quiet', ...tags, '--', ...(await idsIn(this.directory))], this.directory)
   }
@@ -141,7 +148,9 @@ export class Place {
         const pairs = new URLSearchParams(tags.join('&'))
         const [name, cluster, series] = ['name', 'cluster', 'series'].map((key) => pairs.get(key) ?? undefined)
         const origin = cluster && series ? { cluster, series, ancestors: pairs.getAll('from') } : undefined
-        return tags.filter((tag) => ID.test(tag)).map((id) => ({ id, snapshot, cluster: name, origin }))
+        const parsed = v.safeParse(SummaryTag, pairs.get('summary'))
+        const summary = parsed.success ? parsed.output : undefined
+        return tags.filter((tag) => ID.test(tag)).map((id) => ({ id, snapshot, cluster: name, origin, summary }))
       })
       .sort((one, other) => (one.id < other.id ? -1 : 1))
   }

@@ -37,6 +37,7 @@ export function createMachines() {
       mount -t proc proc ${files}/proc
       for folder in root tmp run; do mount -t tmpfs tmpfs ${files}/$folder; done
       chmod 1777 ${files}/tmp
+      echo ${address} > ${files}/etc/manual-address
       touch ${files}/etc/hosts ${files}/usr/local/bin/node
       mount --bind ${SCRATCH}/hosts ${files}/etc/hosts
       mount --bind '${process.execPath}' ${files}/usr/local/bin/node

@@ -12,7 +12,9 @@ stop() {
   tail --pid="$(cat /run/unit.pid)" --sleep-interval=0.05 -f /dev/null
   rm /run/unit.pid
 }
+runs() { [ -e /run/unit.pid ] && kill -0 "$(cat /run/unit.pid)"; }
 start() {
+  runs && return 0
   said=$(stat --format=%s "$log" 2> /dev/null || echo 0)
   user=$(setting User)
   HOME=$(getent passwd "$user" | cut -d: -f6)
@@ -20,9 +22,12 @@ start() {
   cd "$HOME"
   # shellcheck source=/dev/null
   OPTIONS=$(sed -n 's/^OPTIONS=//p' "$(setting EnvironmentFile)")
-  command=$(setting ExecStart)
+  # The hosts share one network, so each has a loopback address of its own.
+  command=$(setting ExecStart | sed "s/127.0.0.1/$(cat /etc/manual-address)/")
   setsid setpriv --reuid "$user" --regid "$user" --clear-groups ${command/'$OPTIONS'/$OPTIONS} >> "$log" 2>&1 < /dev/null &
   echo $! > /run/unit.pid
+  # "dwcp service" has reloaded the units, and must wait for the node by itself, as under systemd.
+  rm /run/unit.reloaded 2> /dev/null && return 0
   # Who types the next command is slower than a node that starts.
   until [ "$(stat --format=%s "$log")" -gt "$said" ]; do sleep 0.05; done
 }
@@ -30,5 +35,7 @@ case ${words[0]} in
   enable | start) start ;;
   restart) stop; start ;;
   stop) stop ;;
+  is-active) runs && echo active ;;
+  daemon-reload) runs || touch /run/unit.reloaded ;;
   *) echo "systemctl ${words[0]}: not known here" >&2; exit 1 ;;
 esac

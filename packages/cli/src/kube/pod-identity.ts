@@ -56,21 +56,24 @@ function remedyFor(error: unknown, nodeId: string): string {
 
 /** Answers the pods that ask for a token, whenever this one holds the authority, until the signal aborts. */
 export async function invitePods(pod: Pod): Promise<void> {
-  const { address, identity, signal } = pod
+  const { identity, signal } = pod
   for (const tell = onceEach(); !signal.aborted; await pause(pod)) {
     try {
       if (!hasAuthority(identity)) continue
       const entries = await read(pod)
       if (!entries.has(FOUNDED)) await write(pod, FOUNDED, pod.nodeId)
-      for (const [nodeId] of [...entries].filter(([, value]) => value === ASKING)) {
-        using trust = await openTrustStore(identity)
-        const { token } = await trust.invite({ nodeId, domain: 'trusted', lifetimeMs: TOKEN_MS })
-        await write(pod, nodeId, `${token} ${address}`)
-      }
+      for (const [nodeId, value] of entries) if (value === ASKING) await invite(pod, nodeId)
     } catch (error) {
       if (!signal.aborted) tell(`new pods cannot be invited: ${messageOf(error)}`)
     }
   }
+}
+
+/** This is no part of the loop, because the bundler's form of `using` throws the error of one round again in all later ones. */
+async function invite(pod: Pod, nodeId: string): Promise<void> {
+  using trust = await openTrustStore(pod.identity)
+  const { token } = await trust.invite({ nodeId, domain: 'trusted', lifetimeMs: TOKEN_MS })
+  await write(pod, nodeId, `${token} ${pod.address}`)
 }
 
 /** The timers of `systemClock` would let the process end while it waits. */

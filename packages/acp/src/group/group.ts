@@ -93,6 +93,19 @@ export interface Group extends ReplicatedLog, AsyncDisposable {
    * @throws `ERR_ACP_NOT_LEADER` if this member does not lead, or `to` did not take over in time.
    */
   transferLeadership(to: NodeId): Promise<void>
+  /**
+   * Where this member's log of the present epoch ends. Undefined if the group cannot be recovered from it: under PBFT, while the epoch is
+   * ending, and while this member is new or has lost data.
+   */
+  logEnd?(): { readonly term: number; readonly index: number } | undefined
+  /**
+   * **Use this only if a majority of the voters is lost for good**, and on the member whose epoch, and then `logEnd`, is the highest. The
+   * group goes on from its log in the next epoch, with it as the only voter and the `survivors` as learners, which follow by themselves.
+   * What only the lost members had is lost. The new epoch does not hear them, so they can neither disturb it nor learn of it.
+   *
+   * @throws `ERR_ACP_PROTOCOL` unless this member has a `logEnd`; `signal.reason`, after which the recovery may still take place.
+   */
+  recover?(survivors: readonly NodeId[], options?: { readonly signal?: AbortSignal }): Promise<void>
   /** Stops this member. The others continue. It can join again with the same storage. Idempotent. */
   close(): Promise<void>
 }

@@ -36,6 +36,9 @@ export interface Administration {
   reconfigure(changes: MemberChanges, options: ReconfigureOptions): Promise<boolean>
   seal(members: readonly NodeId[], reason: string, options: ReconfigureOptions & { readonly pbft?: PbftConfiguration }): Promise<void>
   transferLeadership(to: NodeId): Promise<void>
+  /** Only Raft has these two: see {@link Group.recover}. */
+  readonly logEnd?: { readonly term: number; readonly index: number } | undefined
+  sealAlone?(learners: readonly NodeId[], signal: AbortSignal | undefined): Promise<void>
 }
 
 /** Joins a core to the transport and the storage that all protocols share: it knows the bytes of its messages and records. */

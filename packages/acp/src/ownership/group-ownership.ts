@@ -95,6 +95,13 @@ export interface GroupOwnership extends DurableOwnership {
    * @throws `ERR_OWNERSHIP_REFUSED`, `ERR_OWNERSHIP_OUTCOME_UNKNOWN`, or `signal.reason`.
    */
   declareNodeDead(node: NodeId, options?: { readonly signal?: AbortSignal }): Promise<number>
+  /**
+   * **Use this only if the owner of a durable workload does not run it**, as when it is dead. Gives the order `keep` in the owner's name,
+   * so that a node whose copy was not listed can take over, and no other. That copy may lack answers.
+   *
+   * @throws `ERR_OWNERSHIP_EPOCH`, `ERR_OWNERSHIP_REFUSED`, `ERR_OWNERSHIP_OUTCOME_UNKNOWN`
+   */
+  nameKeeper?(grant: Grant, keeper: NodeId): Promise<Grant>
   /** @deprecated Use {@link GroupOwnership.declareNodeDead}. */
   endEverythingOfDeadNode(node: NodeId, options?: { readonly signal?: AbortSignal }): Promise<number>
 }
@@ -127,10 +134,11 @@ export function ownershipOf(place: ReplicatedLog | Kv, self: NodeId, options: Gr
   if (!('mount' in place)) {
     const keys = new OwnershipKeys(name)
     const records = new KvRecords(place, keys, clock)
-    return new AgreedOwnership(self, records, new KvOwnershipStore(self, place, keys, records, clock, timeoutMs), options)
+    return new AgreedOwnership(self, records, (node) => new KvOwnershipStore(node, place, keys, records, clock, timeoutMs), options)
   }
   const machine = new OwnershipMachine()
-  return new AgreedOwnership(self, machine, ownershipClient(self, place.mount(name, machine), machine, clock, timeoutMs), options)
+  const log = place.mount(name, machine)
+  return new AgreedOwnership(self, machine, (node) => ownershipClient(node, log, machine, clock, timeoutMs), options)
 }
 
 class AgreedOwnership implements GroupOwnership {
@@ -139,6 +147,8 @@ class AgreedOwnership implements GroupOwnership {
   readonly #self: NodeId
   readonly #records: LocalRecords
   readonly #store: OwnershipStore
+  /** Makes a store that gives orders in the name of a node. */
+  readonly #storeOf: (node: NodeId) => OwnershipStore
   readonly #failureDetector: FailureDetector
   readonly #onPartition: 'go on' | 'stop'
   readonly #failureTimeoutMs: number
@@ -146,13 +156,14 @@ class AgreedOwnership implements GroupOwnership {
   readonly #queues = new KeyedSerialQueue<WorkloadId>()
   readonly #awaited = new Set<WorkloadId>()
 
-  constructor(self: NodeId, records: LocalRecords, store: OwnershipStore, options: GroupOwnershipOptions) {
+  constructor(self: NodeId, records: LocalRecords, storeOf: (node: NodeId) => OwnershipStore, options: GroupOwnershipOptions) {
     const { clock = systemClock, silenceMs = FAILURE_TIMEOUT_MS, failureTimeoutMs = silenceMs } = options
     const { whenCutOff = 'go on', onPartition = whenCutOff } = options
     this.#self = self
     this.#records = records
-    this.#store = store
-    this.#failureDetector = new FailureDetector((signal) => store.ping(signal), clock, failureTimeoutMs)
+    this.#store = storeOf(self)
+    this.#storeOf = storeOf
+    this.#failureDetector = new FailureDetector((signal) => this.#store.ping(signal), clock, failureTimeoutMs)
     this.#onPartition = onPartition
     this.#failureTimeoutMs = failureTimeoutMs
   }
@@ -185,6 +196,11 @@ class AgreedOwnership implements GroupOwnership {
     if (keepers.length > MAX_KEEPERS || !keepers.includes(this.#self))
       throw new RangeError(`the keepers of ${workload} must be at most ${MAX_KEEPERS} nodes, and include its owner`)
     return this.#submit('keep', workload, { epoch, keepers })
+  }
+
+  async nameKeeper({ epoch, owner, workload }: Grant, keeper: NodeId): Promise<Grant> {
+    const store = owner === this.#self ? this.#store : this.#storeOf(owner)
+    return this.#grantOrThrow(workload, await store.submit('keep', workload, { epoch, keepers: [keeper] }))
   }
 
   succeed(workload: WorkloadId, expectEpoch: number): Promise<Grant> {

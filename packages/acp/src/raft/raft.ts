@@ -1,5 +1,5 @@
 import { type ConfigurationChange, enterJoint, leaveJoint, simpleChange } from './changes.js'
-import { type Configuration, type ConfigurationState, configurationFrom, isJoint, stateOf } from './configuration.js'
+import { type Configuration, type ConfigurationState, configurationFrom, isJoint, NO_MEMBERS, stateOf } from './configuration.js'
 import { ElectionTimer } from './election-timer.js'
 import { Elections } from './elections.js'
 import type { Entry, Payload, PbftConfiguration, SnapshotMark, Term } from './entry.js'
@@ -149,6 +149,24 @@ export class Raft {
     if (configuration.voters.incoming.size === 0) throw new RangeError('an epoch has at least one voter')
     if (!this.#hasMajority(configuration, false)) return { refused: 'no-majority' }
     return this.#append({ kind: 'seal', next: stateOf(configuration), reason, ...(pbft && { pbft }) })
+  }
+
+  /**
+   * Leads without an election, as the only voter, and ends the epoch after `command`. The whole log is then committed. This breaks the
+   * rules of Raft, and is safe only if no other voter goes on: what they have committed without this member is lost. All of it is one
+   * write, so a member that restarts has either none of it or completes it.
+   *
+   * @param term - Must be higher than any that the others may have reached.
+   */
+  sealAlone(term: Term, learners: readonly MemberId[], command: Uint8Array, reason: string): void {
+    const next = { ...stateOf(NO_MEMBERS), incoming: [this.id], learners }
+    const configuration = configurationFrom(next)
+    this.#becomeFollower(term, undefined)
+    this.#state.vote = this.id
+    this.#becomeLeader()
+    this.#appendConfiguration(configuration)
+    this.#append({ kind: 'command', command })
+    this.#append({ kind: 'seal', next: stateOf(configuration), reason })
   }
 
   /**

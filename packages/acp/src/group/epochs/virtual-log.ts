@@ -299,6 +299,20 @@ export class VirtualLog implements Group {
     return await this.#current.group.protocol.admin.transferLeadership(to)
   }
 
+  logEnd(): { readonly term: number; readonly index: number } | undefined {
+    return this.#current.group.protocol.admin.logEnd
+  }
+
+  async recover(survivors: readonly NodeId[], { signal }: { readonly signal?: AbortSignal } = {}): Promise<void> {
+    checkNames('survivors', survivors)
+    checkSignal(signal)
+    const before = this.#current
+    if (this.logEnd() === undefined)
+      throw groupError('ERR_ACP_PROTOCOL', `"${this.id}" has no complete log of Raft to go on from: use \`recoverFromCluster\``)
+    await before.group.protocol.admin.sealAlone?.(survivors, signal)
+    await this.#waitForEpochAfter(before, signal)
+  }
+
   close(): Promise<void> {
     this.#closing ??= this.#close()
     return this.#closing

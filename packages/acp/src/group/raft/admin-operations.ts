@@ -1,11 +1,14 @@
+import { randomInt } from 'node:crypto'
 import type { NodeId } from '@dwcp/interface'
 import { votersOnly } from '../../pbft/data/configuration.js'
 import type { ConfigurationChange } from '../../raft/changes.js'
 import { isJoint, membersOf } from '../../raft/configuration.js'
 import type { Proposed, Raft, Refusal } from '../../raft/raft.js'
+import { FIRST_TERM_RANGE } from '../../raft/voting-status.js'
 import type { MemberChanges, ReconfigureOptions } from '../group.js'
 import type { Administration, ProtocolHost } from '../protocol.js'
 import { groupError } from '../state/group-errors.js'
+import { encodeTakeOver, withTimestamp } from '../state/proposal.js'
 
 type InLog = Exclude<Proposed, { readonly refused: Refusal }>
 type Signal = AbortSignal | undefined
@@ -45,6 +48,24 @@ export class AdminOperations implements Administration {
     const proposed = await this.#propose(() => this.#raft.seal(votersOnly(members), reason, pbft), signal)
     await this.#host.waitUntil(() => this.#raft.commitIndex >= proposed.index || this.#isLost(proposed), signal)
     if (this.#isLost(proposed)) throw this.#refusal('not-leader')
+  }
+
+  /** A newcomer may lack what it has acknowledged, and a sealed log takes no further entry. */
+  get logEnd(): { readonly term: number; readonly index: number } | undefined {
+    const { isNewcomer, isSealed, lastIndex: index } = this.#raft
+    return isNewcomer || isSealed || index === 0 ? undefined : { term: this.#raft.termAt(index) ?? 0, index }
+  }
+
+  async sealAlone(learners: readonly NodeId[], signal: Signal): Promise<void> {
+    const raft = this.#raft
+    const others = learners.filter((member) => member !== raft.id)
+    // The leap in the term keeps a leader of the lost members from replacing these entries before the epoch has ended.
+    const term = raft.term + randomInt(FIRST_TERM_RANGE / 2, FIRST_TERM_RANGE)
+    const command = withTimestamp(this.#host.machines.timeMs, encodeTakeOver())
+    this.#host.step(() => raft.sealAlone(term, others, command, 'the group was recovered'))
+    const sealed = { index: raft.lastIndex, term }
+    await this.#host.waitUntil(() => raft.commitIndex >= sealed.index || this.#isLost(sealed), signal)
+    if (this.#isLost(sealed)) throw this.#refusal('not-leader')
   }
 
   async transferLeadership(to: NodeId): Promise<void> {

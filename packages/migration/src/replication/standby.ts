@@ -111,7 +111,13 @@ export class Standby {
   }
 
   get #otherKeepers(): readonly NodeId[] {
-    return (this.#grant.keepers ?? []).filter((node) => node !== this.#options.transport.self)
+    return this.#keepers.filter((node) => node !== this.#options.transport.self)
+  }
+
+  /** A node that was removed from the group is no keeper, although a record may still list it. */
+  get #keepers(): readonly NodeId[] {
+    const members = this.#options.members?.() ?? []
+    return (this.#grant.keepers ?? []).filter((node) => members.length === 0 || members.includes(node))
   }
 
   get #nowMs(): number {
@@ -275,11 +281,11 @@ export class Standby {
 
   /** Asked only on a node that the group lists as a keeper. */
   #isTakeOverDue(stored: StoredWorkload | undefined): boolean {
-    const { keepers = [], owner } = this.#grant
+    const { owner } = this.#grant
     if (this.#nowMs < this.#retryAtMs) return false
     if (this.#isOwner) return true
     if (this.#isForbidden || this.#options.hasFailedDisk?.(this.#options.transport.self)) return false
-    const rank = keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
+    const rank = this.#keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
     const silentAtMs = Math.max(this.#heardMs + (stored?.settings?.takeOverMs ?? 0), this.#noFailbackUntilMs)
     const goneAtMs = stored?.outlivesNode ? silentAtMs : this.#disconnectedMs + DISCONNECTED_MS
     return this.#nowMs >= Math.min(silentAtMs, goneAtMs, this.#resignedMs) + rank * STAGGER_MS
@@ -287,12 +293,12 @@ export class Standby {
 
   /** Asked only on a node that the group does not list, or after the workload's end. */
   #isDeletionDue(stored: StoredWorkload | undefined): boolean {
-    const { ended, epoch, keepers = [] } = this.#grant
+    const { ended, epoch } = this.#grant
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if ((stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
     if (ended !== undefined) return true
     // While keepers are missing, this node may become one again, and then needs only what is new.
-    return (keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
+    return (this.#keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
   }
 
   async #takeOver(former: Grant): Promise<void> {

@@ -271,9 +271,12 @@ class Taking {
       if ([...incoming, ...outgoing, ...learners].includes(home)) missing.set(id, undefined)
       else this.leftOut.push(`the machine ${id}, whose node ${home} is not in the group`)
     }
-    for (const { keepers, workload } of fresh) {
+    for (const { keepers, owner, workload } of fresh) {
       this.#seen.add(workload)
-      if (keepers !== undefined || machines.has(workload)) missing.set(workload, undefined)
+      const outside = `the workload ${workload}, whose node ${owner} is not in the group`
+      if (![owner, ...(keepers ?? [])].some((one) => [...incoming, ...outgoing, ...learners].includes(one))) {
+        if (!this.leftOut.includes(outside)) this.leftOut.push(outside)
+      } else if (keepers !== undefined || machines.has(workload)) missing.set(workload, undefined)
       else this.leftOut.push(`the workload ${workload}, which is not durable`)
     }
     for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0; ) {

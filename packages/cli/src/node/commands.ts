@@ -137,7 +137,10 @@ export function nodeFlags(command: Command): Command {
       '--cluster <name>',
       'the name of the fleet, unless --identity gives it, and of the group, which starts with an empty log under a new name (default: dwcp)',
     )
-    .option('--successor-of <cluster>', 'start the log with this node’s data of that cluster, if the majority of its members is lost')
+    .option(
+      '--successor-of <cluster>',
+      'go on with this node’s data of that cluster, whose majority is lost; with --group -, only take its workloads along',
+    )
     .parsed('--federation <host:port>', 'the port for other clusters, such as 0.0.0.0:7420; needs --group and --identity', parseAddress)
     .parsed(
       '--drain-timeout <duration>',

@@ -1,4 +1,3 @@
-import { once } from 'node:events'
 import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
 import type { DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
@@ -88,7 +87,7 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   }
   await using attended = await options.attend?.(node, log, signal)
   await using _http = await serveHttp(node, options, log)
-  if (!signal.aborted) await once(signal, 'abort')
+  await untilStopped(node, signal)
   await following
   await attended?.finish?.()
   if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
@@ -98,6 +97,17 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   if (staying.length > 0) output.line(`running on without this node, which adopts them at its next start: ${staying.join(', ')}`)
   if (lost.length > 0) output.line(`${palette.yellow('ending')} with this node: ${lost.join(', ')}`)
   output.record(stamped('info', { event: 'closing', ends: lost, ...(staying.length > 0 && { runsOn: staying }) }))
+}
+
+/** @throws why the node has closed by itself, as it does when it hears that its group was recovered without it. */
+async function untilStopped(node: DwcpNode, signal: AbortSignal): Promise<void> {
+  try {
+    // The changes end when the node closes, and each call then fails with the reason.
+    for await (const _ of node.changes({ signal })) continue
+    if (!signal.aborted) await node.operations.call('whoami')
+  } catch (error) {
+    if (!signal.aborted) throw error
+  }
 }
 
 async function runProgram(node: DwcpNode, module: Uint8Array, program: Program & { readonly id: string }): Promise<StartedWorkload> {

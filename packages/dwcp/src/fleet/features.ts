@@ -55,6 +55,8 @@ const FEATURES = [
   'declared-drivers',
   // It starts no shard of a program that has only partly arrived from another cluster.
   'awaited-shards',
+  // It says what it has for a recovery, carries one out, and as a leader changes the members for another member.
+  'recovery',
 ] as const
 
 /** Something that a node understands from some version on. */

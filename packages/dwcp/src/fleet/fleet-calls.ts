@@ -39,6 +39,7 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['trace', 3_000],
   ['security', 5_000],
   ['disks', 5_000],
+  ['holdings', 10_000],
   ['rest', 5_000],
   ['secret-key', 5_000],
   ['logs', 6_000],

@@ -97,7 +97,9 @@ export type FleetRequest =
   | WorkloadRequest
   | LogRequest
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
-  | { readonly kind: 'security'; readonly workload?: never }
+  | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
+  | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
+  | ({ readonly kind: 'reconfigure'; readonly workload?: never } & Readonly<Record<'add' | 'learn' | 'remove', readonly NodeId[]>>)
   | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 
 type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?: number } & (

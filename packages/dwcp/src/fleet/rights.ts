@@ -8,7 +8,7 @@ import { DwcpError, type NodeId, type Principal } from '@dwcp/interface'
  * - `request`: send requests to its workloads. Everyone who can connect may.
  * - `send`: migrate a workload to it. Every node may; in a group, only members.
  * - `deploy`: start, move, upgrade, revive and end workloads there. This needs `view`; with a trust store also the trusted domain, and in
- *   a group membership.
+ *   a group membership. Under Raft, whose members trust each other, it also lets a member pass on a change of the members, or a recovery.
  * - `administer`: all the rest, such as a drain, the store and the node's files. No peer may.
  */
 export type Right = 'view' | 'request' | 'send' | 'deploy' | 'administer'

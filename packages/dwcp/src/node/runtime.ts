@@ -47,6 +47,7 @@ import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
 import type { NodeChange, NodeOptions } from './node-options.js'
 import type { NodeWarnings } from './node-warnings.js'
+import type { RecoveryNotes } from './recovery-notes.js'
 import type { Survivors } from './survivors.js'
 
 /** What all parts of a node are started with. */
@@ -62,6 +63,7 @@ export interface NodeContext {
   readonly survivors: Survivors
   readonly warnings: NodeWarnings
   readonly diskWatch: DiskWatch
+  readonly recoveries: RecoveryNotes
   readonly changes: Broadcast<NodeChange>
   /** Aborted with `ERR_CORE_CLOSED` when the node begins to close. */
   readonly closing: AbortSignal

@@ -35,6 +35,7 @@ import { nodesIn } from '../workloads/crash-recovery.js'
 import { followDeclaredStops } from '../workloads/declared-stops.js'
 import { NodeCounter } from '../workloads/node-counts.js'
 import { backupAccess, untilRestored } from './backup-access.js'
+import { requireSameNode } from './directory-owner.js'
 import { shareMemberAddresses } from './member-addresses.js'
 import { createNode } from './node.js'
 import { checkNodeOptions, withoutOff } from './node-arguments.js'
@@ -44,6 +45,7 @@ import type { DwcpNode, NodeChange, NodeOptions } from './node-options.js'
 import { prepareProgramParts } from './node-programs.js'
 import { serveRequests } from './node-requests.js'
 import { watchWarnings } from './node-warnings.js'
+import { RecoveryNotes } from './recovery-notes.js'
 import { openRuntime, type Runtime } from './runtime.js'
 import { Survivors } from './survivors.js'
 
@@ -79,8 +81,8 @@ async function startOnce(options: NodeOptions): Promise<DwcpNode> {
   const owned = new Owned()
   const closing = new SharedAbort()
   let closed: Promise<void> | undefined
-  const close = (): Promise<void> => {
-    closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${options.id} is closed`))
+  const close = (why = 'is closed'): Promise<void> => {
+    closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${options.id} ${why}`))
     closed ??= owned.close()
     return closed
   }
@@ -95,7 +97,7 @@ async function startOnce(options: NodeOptions): Promise<DwcpNode> {
 /** Opens each part after those that it needs. They close in the reverse order. */
 async function openParts(
   options: NodeOptions,
-  { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: () => Promise<void> },
+  { own, closing, close }: { readonly own: Own; readonly closing: AbortSignal; readonly close: (why?: string) => Promise<void> },
 ): Promise<DwcpNode> {
   const { clock = systemClock, capacity, dataDirectory, id, labels, tls, trust, plaintext, postQuantum } = options
   const logger = completeLogger(options.logger)
@@ -125,8 +127,10 @@ async function openParts(
   const isInUse = (): boolean => options.group !== undefined || room.reserved().length > 0
   const diskWatch = own(new DiskWatch({ dataDirectory, isInUse }))
   await diskWatch.findMounts()
+  const recoveries = await RecoveryNotes.open(options, logger)
   const survivors = own(new Survivors({ dataDirectory, kinds, room, logger }))
   await survivors.find()
+  await requireSameNode(options, survivors.names)
   const formerFleet = options.group?.recoverFromCluster ?? options.group?.successorOf
   const onChange = (status: FlagsStatus): void => changes.send({ kind: 'flags', status })
   const flags = own(await openNodeFlags({ path: options.flags, dataDirectory, fleet: name, formerFleet, onChange, logger }))
@@ -175,10 +179,11 @@ async function openParts(
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
   const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
+  if (group) own(recoveries.exchange(group.group, transport))
   if (group) own(shareMemberAddresses(group.group, network, logger))
 
   const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
-  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, ...shares }
+  const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, recoveries, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
   const opened: { runtime?: Runtime } = {}
@@ -227,7 +232,7 @@ async function openParts(
     operations,
     programs,
     state: shared.state,
-    close,
+    close: () => close(),
   })
   fleet.calls.answerWith((...call) => operations.answer(...call))
   runtime.durable.start({
@@ -263,5 +268,6 @@ async function openParts(
     admission = own(await admitToGroup({ ...voting, directory: options.membership, self: id, clock, logger }))
   if (options.control) own(await operations.listen(dataDirectory))
   rules.open()
+  recoveries.leftOut.then(close).catch((error: unknown) => logger.error({ error }, 'this node could not be closed'))
   return node
 }

@@ -52,8 +52,14 @@ export const SECURITY_OPERATIONS: Operations = {
         if (!fleet.view.supports(id, 'security-reports')) throw new Error('it has an older version')
         return v.parse(Security, await fleet.calls.call(id, { kind: 'security' }, signal))
       }
-      // A node that was drained is not missed.
-      const listed = node.fleet.nodes().flatMap(({ id, isDraining, state }) => (isDraining && state === 'gone' ? [] : [id]))
+      // A node that was drained, or was taken out of the group, is not missed.
+      const listed = node.fleet
+        .nodes()
+        .filter(
+          ({ id, isDraining, state }) =>
+            !(isDraining && state === 'gone') && (state === 'alive' || !(group && fleet.view.metadata(id)?.isInGroup)),
+        )
+        .map(({ id }) => id)
       const nodes = [...new Set([...listed, ...(group ? membersOf(group.group) : [])])].map((id) =>
         ask(id).then(
           (security) => ({ id, security }),

@@ -8,11 +8,12 @@ import type { Operation } from './entry/operation.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
 import { FLEET_OPERATIONS } from './fleet-operations.js'
-import { GROUP_OPERATIONS } from './group-operations.js'
+import { GROUP_OPERATIONS, GROUP_PEER_OPERATIONS } from './group-operations.js'
 import { LOG_OPERATIONS, LOG_PEER_OPERATIONS } from './log-operations.js'
 import { LOSS_OPERATIONS } from './loss-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
+import { RECOVERY_OPERATIONS, RECOVERY_PEER_OPERATIONS } from './recovery-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
 import { STATE_OPERATIONS } from './state-operations.js'
 import { STOP_OPERATIONS } from './stop-operations.js'
@@ -38,6 +39,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,
     ...GROUP_OPERATIONS,
+    ...RECOVERY_OPERATIONS,
     ...STORE_OPERATIONS,
     ...STATE_OPERATIONS,
   }),
@@ -46,6 +48,9 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 /** All that other nodes can call, by its name on the wire. */
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
   ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS, ...ENV_PEER_OPERATIONS, ...LOG_PEER_OPERATIONS }).map(
+    ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
+  ),
+  ...Object.entries({ ...GROUP_PEER_OPERATIONS, ...RECOVERY_PEER_OPERATIONS }).map(
     ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
   ),
   ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(

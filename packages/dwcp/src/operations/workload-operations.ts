@@ -165,6 +165,17 @@ export const WORKLOAD_OPERATIONS: Operations = {
     handle: (options, { emit, node, signal }) =>
       node.drain({ ...withoutUndefined(options), signal, onProgress: throttle(emit, ({ moved }) => moved.length) }),
   }),
+
+  undrain: operation({
+    summary: 'Lets a drained node take workloads and copies again.',
+    ...ADMINISTER,
+    args: v.object({}),
+    result: v.null(),
+    async handle(_args, { node }) {
+      node.fleet.setDraining(false)
+      return null
+    },
+  }),
 }
 
 async function run(

@@ -242,21 +242,19 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   expect(await run(['cluster', 'remove', 'e'])).toEqual(done('e removed\n'))
 })
 
-test('members come and go, and whoever does not lead names who does', { timeout: 60_000 }, async () => {
+test('members come and go, by an order to any member', { timeout: 60_000 }, async () => {
   const d = await startNode('d', '-')
   const { leader, members } = JSON.parse((await run(['cluster', 'status', '--json'])).stdout)
   expect(members.incoming).toEqual(['a', 'b', 'c'])
   const other = ['a', 'b', 'c'].find((id) => id !== leader) ?? ''
-  const refused = await run(['cluster', 'add', 'd', ...at(other)])
-  expect(refused).toMatchObject({ status: 1, stderr: `dwcp: ERR_ACP_NOT_LEADER: "${other}" does not lead the group: ask "${leader}"\n` })
-  expect(await run(['cluster', 'add', 'd'])).toEqual(done('d added\n'))
+  expect(await run(['cluster', 'add', 'd', ...at(other)])).toEqual(done('d added\n'))
   await run(['kv', 'put', 'late', 'too'])
   expect(await run(['kv', 'get', 'late', ...at('d')])).toEqual(done('too\n'))
   const { nodes } = JSON.parse((await run(['cluster', 'status', '--json'])).stdout)
   expect(nodes[0].contact).toBe('in touch')
   expect((await run(['cluster', 'status'])).stdout).toMatch(/^\w leads, in term \d+\n {2}node +part +role +applied\n {2}a +votes/)
   expect(await run(['cluster', 'add', 'nobody'])).toMatchObject({ status: 1, stderr: expect.stringContaining('nobody cannot be reached') })
-  expect(await run(['cluster', 'remove', 'd'])).toEqual(done('d removed\n'))
+  expect(await run(['cluster', 'remove', 'd', ...at(other)])).toEqual(done('d removed\n'))
   d.kill('SIGKILL')
 })
 

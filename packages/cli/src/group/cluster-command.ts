@@ -1,19 +1,18 @@
 import { resolve } from 'node:path'
 import { PassThrough } from 'node:stream'
 import { type ControlArguments, readFileLimited, writeWholeFile } from '@dwcp/base'
-import { DwcpError } from '@dwcp/interface'
 import { Argument } from 'commander'
 import type { Command } from '../command.js'
-import { hasFields } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
-import { cliError, usageError } from '../errors.js'
+import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { outputFor, printNotice } from '../output.js'
+import { outputFor } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
+import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
 import { addInitCommand } from './init-command.js'
-import { addMemberFlags, ask, type MemberFlags, type MemberStatus, type ReachedMember, statusIn, withMember } from './members.js'
-import { findSigner, type SigningFlags } from './operators.js'
+import { addMemberFlags, ask, type MemberFlags, type ReachedMember, withMember } from './members.js'
+import { addRecoveryCommands, warnOfLosses } from './recovery-commands.js'
 import { addEvidenceCommand, addStatusCommand } from './status-commands.js'
 
 /** The timeout is long, because a store may contain a gigabyte. */
@@ -23,8 +22,6 @@ const LEFT_OUT = 'left out: the shared state, durable workloads and the authorit
 /** The API takes this much in one request. */
 const MAX_UPLOAD_BYTES = 64 << 20
 
-type ChangeFlags = MemberFlags & SigningFlags
-
 export function addClusterCommand(program: Command): void {
   const cluster = program
     .command('cluster')
@@ -33,6 +30,7 @@ export function addClusterCommand(program: Command): void {
   addInitCommand(cluster)
   addStatusCommand(cluster)
   addChangeCommands(cluster)
+  addRecoveryCommands(cluster)
   addEvidenceCommand(cluster)
   addMemberFlags(cluster.command('bury'))
     .description(
@@ -41,8 +39,9 @@ export function addClusterCommand(program: Command): void {
     .argument('<name>')
     .option('--force', 'also if the node has a virtual machine, or the only copy of a durable workload, which it deletes if it comes back')
     .dryRun()
-    .action((name: string, { force, ...flags }: MemberFlags & { readonly force?: boolean }) => {
+    .action(async (name: string, { force, ...flags }: MemberFlags & { readonly force?: boolean }) => {
       const args = { node: checkNodeId(name), ...(force && { force }) }
+      if (force) await warnOfLosses([name], flags)
       return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
     })
   addMemberFlags(cluster.command('backup'), BACKUP_TIMEOUT_MS)
@@ -95,59 +94,28 @@ function addChangeCommands(cluster: Command): void {
     .argument('<names...>')
     .option('--force', 'also if they run workloads, or have the only copy of a durable one')
     .dryRun()
-    .action((names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) =>
-      changeMembers({ remove: names.map(checkNodeId), ...(force && { force }) }, flags, `${names.join(', ')} removed`),
-    )
+    .action(async (names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) => {
+      const remove = names.map(checkNodeId)
+      if (force) await warnOfLosses(remove, flags)
+      return changeMembers({ remove, ...(force && { force }) }, flags, `${names.join(', ')} removed`)
+    })
   addChangeFlags(cluster.command('switch'))
     .description('Switches the running group to another protocol. All members must run. The switch to raft needs the key of an operator.')
     .addArgument(new Argument('<protocol>').choices(['raft', 'pbft']))
     .action(switchProtocol)
 }
 
-const addChangeFlags = (command: Command): Command =>
-  addMemberFlags(command)
-    .option('--identity <directory>', 'under PBFT, sign the order with the authority in this directory')
-    .option(
-      '--operator-key <file>',
-      'under PBFT, sign the order with this private key (PEM) (default: a key of this user that the group follows)',
-    )
-
 async function changeMembers(args: ControlArguments, flags: ChangeFlags & DryRunFlags, done: string): Promise<void> {
   if (flags.dryRun) return runOperation('group.reconfigure', args, flags)
-  await change('group.reconfigure', args, flags)
+  await changeGroup('group.reconfigure', args, flags)
   outputFor(flags.json).tell(done, { ...args, done: true })
 }
 
 async function switchProtocol(protocol: 'raft' | 'pbft', flags: ChangeFlags, { output }: Command): Promise<void> {
-  const { epoch, operators } = await change('group.switch', { protocol }, flags)
+  const { epoch, operators } = await changeGroup('group.switch', { protocol }, flags)
   output.line(`the group runs ${protocol}, in epoch ${epoch}`)
   if (operators?.length === 0) output.line(output.palette.yellow('its members name no common --operator, so it cannot return to raft'))
   output.record({ protocol, epoch, done: true })
-}
-
-/** Makes a change, under PBFT with a signed order if there is a key for it. @returns the member's status afterwards. */
-async function change(op: string, args: ControlArguments, flags: ChangeFlags): Promise<MemberStatus> {
-  using signal = listenForInterruption()
-  const limits = { signal, timeout: flags.timeout }
-  return await withMember(flags, async (member) => {
-    const { evidence, id, operators } = member.status
-    if (op === 'group.switch' && evidence === undefined) throw cliError('ERR_CLI_CONTROL', `"${id}" runs a build without PBFT: upgrade it`)
-    const sign = operators && (await findSigner(flags, operators))
-    if (args['protocol'] === 'raft' && operators?.length && !sign) {
-      const how = 'give --identity with the directory of the authority, or --operator-key'
-      throw new DwcpError(
-        'ERR_ACP_ORDER_NEEDED',
-        `under Raft one member that lies can break the group, so an operator must sign this order: ${how}`,
-      )
-    }
-    const answer = await ask(member, op, sign ? { ...args, toSign: true } : args, limits)
-    if (hasFields<{ readonly warning: string }>(answer, 'warning')) printNotice(`dwcp: ${answer.warning}`)
-    if (sign && hasFields<{ readonly order: string }>(answer, 'order')) {
-      const signature = Buffer.from(sign(Buffer.from(answer.order, 'base64'))).toString('base64')
-      await ask(member, op, { ...args, signature }, limits)
-    }
-    return (await statusIn(member)) ?? member.status
-  })
 }
 
 /** Does what `kv.backup` or `kv.restore` does, with a file of this machine and a node that cannot reach it. */

@@ -15,20 +15,26 @@ import { portsText } from './workload-text.js'
 interface DrainFlags extends DirectoryFlags {
   readonly timeout?: number
   readonly toUntrusted?: boolean
+  readonly undo?: boolean
 }
 
 export function addDrainCommand(program: Command): void {
   addDirectoryFlag(program.command('drain'))
     .summary('move all workloads away from a node')
     .description(
-      'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted. The command fails if something has to stay. Ctrl-C cancels the drain.',
+      'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay. Ctrl-C cancels the drain.',
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
+    .option('--undo', 'let a drained node take workloads and copies again')
     .jsonLines()
-    .action(async ({ dir, timeout, toUntrusted }: DrainFlags, { output }: Command) => {
+    .action(async ({ dir, timeout, toUntrusted, undo }: DrainFlags, { output }: Command) => {
       using signal = listenForInterruption()
       const { caller } = await findOnlyNode(dir, 'which one to drain')
+      if (undo) {
+        await caller.call('undrain', {}, { signal }).finally(() => caller.close())
+        return output.tell('the node takes workloads and copies again', stamped('info', { event: 'undrained' }))
+      }
       const { stayed, copies } = await showDrain(output, async (onProgress) => {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)

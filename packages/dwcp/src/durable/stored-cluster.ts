@@ -25,14 +25,15 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   const directory = join(dataDirectory, 'durable')
   const stored = await storedCluster(dataDirectory)
   if (stored === undefined || !(await readdir(directory)).some((name) => name.endsWith('.image'))) return
-  const refusal = (problem: string): DwcpError =>
-    new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}, or move that folder away to give them up`)
+  const refusal = (problem: string): DwcpError => new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}`)
   if (stored !== clusterOf(group) && stored !== (group?.recoverFromCluster ?? group?.successorOf)) {
-    const how = stored === NO_GROUP ? 'without a group' : `in the group of the cluster "${stored}"`
-    throw refusal(`that ran ${how}: start the node as before`)
+    if (stored === NO_GROUP) throw refusal('that ran without a group: start the node as before')
+    const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group goes on from that one`
+    throw refusal(`that ran in the group of the cluster "${stored}": start the node as before${along}`)
   }
   const records = join(dataDirectory, stored === NO_GROUP ? 'ownership/ownership.journal' : 'consensus')
-  if (!existsSync(records)) throw refusal(`whose ownership is unknown, since ${records} is missing: restore it`)
+  if (!existsSync(records))
+    throw refusal(`whose ownership is unknown, since ${records} is missing: restore it, or move that folder away to give them up`)
 }
 
 async function storedCluster(dataDirectory: string): Promise<string | undefined> {
@@ -41,4 +42,5 @@ async function storedCluster(dataDirectory: string): Promise<string | undefined>
 }
 
 const fileIn = (dataDirectory: string): string => join(dataDirectory, 'durable', 'cluster')
-const clusterOf = (group: GroupNames | undefined): string => (group === undefined ? NO_GROUP : (group.cluster ?? 'dwcp'))
+/** The name of the group's cluster, which is empty without a group. */
+export const clusterOf = (group: GroupNames | undefined): string => (group === undefined ? NO_GROUP : (group.cluster ?? 'dwcp'))

@@ -70,7 +70,14 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
   const { dataDirectory, tls, survivors: _, ...environment } = place
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
-    const group = await joinGroup({ ...options, operators: options.operators ?? authoritiesOf(tls), ...environment, storage })
+    // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.
+    const { recoverFromCluster: _former, successorOf: _formerByOldName, ...waiting } = options
+    const group = await joinGroup({
+      ...(options.members.length === 0 ? waiting : options),
+      operators: options.operators ?? authoritiesOf(tls),
+      ...environment,
+      storage,
+    })
     // Both are opened at once, even if this node does not use them. Otherwise commands of other members for them would block all later
     // ones.
     const kv = openKv(group, { clock: place.clock })

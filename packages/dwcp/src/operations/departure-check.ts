@@ -1,4 +1,5 @@
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
 
 const NAMED_MAX = 10
@@ -18,11 +19,12 @@ export function checkDeparture(
   const isUp = (id: NodeId): boolean => id === node.id || node.links().some(({ peer, up }) => up && peer === id)
   const find = (test: (grant: Grant) => boolean): readonly WorkloadId[] =>
     grants.filter((grant) => grant.ended === undefined && test(grant)).map(({ workload }) => workload)
+  // A node that was removed may still run, and its copy gets no further answers.
+  const canTakeOver = (id: NodeId): boolean => !names.includes(id) && isUp(id) && membersOf(node.group).includes(id)
   const who = names.join(', ')
   const stranded = find(({ owner }) => step === 'remove' && names.includes(owner) && isUp(owner))
   const onlyCopies = find(
-    ({ keepers = [], workload }) =>
-      keepers.some((id) => names.includes(id)) && keepers.every((id) => names.includes(id) || !isUp(id)) && !stranded.includes(workload),
+    ({ keepers = [], workload }) => keepers.some((id) => names.includes(id)) && !keepers.some(canTakeOver) && !stranded.includes(workload),
   )
   const machines = find(
     ({ owner, workload }) => step === 'bury' && names.includes(owner) && fleet.view.outlivingHolder(workload)?.node === owner,

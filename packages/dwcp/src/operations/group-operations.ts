@@ -2,16 +2,19 @@ import type { MemberChanges } from '@dwcp/acp'
 import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import { membersOf } from '../membership/group-members.js'
 import type { DwcpNode } from '../node/node-options.js'
 import { checkDeparture } from './departure-check.js'
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { type Fate, fatesOf, keepNewestCopies, surveyMembers } from './member-survey.js'
 
 const LINK_MS = 5000
 const AGAINST_FLAGS = 'the flags keep this node’s consensus at v1, which has only Raft; a switch to PBFT is made all the same'
 
 const Names = v.optional(v.array(Text), [])
+const Changes = v.object({ add: Names, learn: Names, remove: Names })
 const Signing = v.object({ toSign: Flag, signature: v.optional(Base64) })
 const Order = v.object({ order: v.optional(Base64) })
 
@@ -43,7 +46,7 @@ export const GROUP_OPERATIONS: Operations = {
     summary:
       'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost.',
     ...ADMINISTER,
-    args: v.object({ add: Names, learn: Names, remove: Names, force: Flag, ...Signing.entries }),
+    args: v.object({ ...Changes.entries, force: Flag, ...Signing.entries }),
     result: Order,
     async preview({ add, learn, remove, force }, context) {
       const { node, signal } = context
@@ -59,9 +62,8 @@ export const GROUP_OPERATIONS: Operations = {
     },
     async handle({ add, learn, remove, force, ...signing }, context) {
       const { node, signal } = context
-      const { protocol, role } = node.group.status()
-      const mayChange = role === 'leader' || protocol === 'pbft'
-      if (mayChange) await waitForLinks(node, [...add, ...learn], signal)
+      const { leader, protocol } = node.group.status()
+      const mayChange = leader !== undefined || protocol === 'pbft'
       if (remove.length > 0 && !force)
         checkDeparture(
           'remove',
@@ -69,7 +71,7 @@ export const GROUP_OPERATIONS: Operations = {
           mayChange ? await unlessAborted(signal, node.ownership.grants()) : node.ownership.allKnown(),
           context,
         )
-      return reconfigure({ add, addLearners: learn, remove }, signing, context)
+      return changeMembers({ add, learn, remove }, signing, context)
     },
   }),
 
@@ -96,11 +98,14 @@ export const GROUP_OPERATIONS: Operations = {
       const { node, signal } = context
       if (name === node.id) throw new RangeError(`"${name}" is this node, which is not dead`)
       const live = (await unlessAborted(signal, node.ownership.grants())).filter(({ ended }) => ended === undefined)
+      const stale = await staleCopiesWithout(name, context)
       const effects = live.flatMap(({ active, keepers, owner, workload }) => {
         if (keepers === undefined)
           return owner === name ? `${workload} would end${active ? '' : ', unless its former owner takes it back'}` : []
         if (!keepers.includes(name)) return []
-        return keepers.length === 1
+        const older = stale.find(({ id }) => id === workload)
+        if (older !== undefined) return `${workload} would go on from an older copy on ${older.node}`
+        return keepers.every((keeper) => keeper === name || !membersOf(node.group).includes(keeper))
           ? `${workload} would end, and its only copy would be given up`
           : `${workload} would lose its copy on ${name}`
       })
@@ -108,10 +113,55 @@ export const GROUP_OPERATIONS: Operations = {
     },
     async handle({ node: name, force }, context) {
       await checkBurial(name, force, context)
+      // The end of a workload would delete a copy that is no longer listed, although that is the only one left.
+      if (force) await keepNewestCopies(await staleCopiesWithout(name, context), context)
       await context.node.ownership.declareNodeDead(name, { signal: context.signal })
       return null
     },
   }),
+}
+
+/** The call with which a member has its leader change the members. */
+export const GROUP_PEER_OPERATIONS: Operations = {
+  reconfigure: operation({
+    summary: 'Changes the members of a Raft group that this node leads, for another member. Under Raft, members trust each other.',
+    right: 'deploy',
+    args: Changes,
+    result: Order,
+    async handle({ add, learn, remove }, context) {
+      if (context.node.group.status().protocol !== 'raft')
+        throw operationError('only under Raft does a member change the group for another')
+      await waitForLinks(context.node, [...add, ...learn], context.signal)
+      await context.node.group.reconfigure({ add, addLearners: learn, remove }, { signal: context.signal })
+      return {}
+    },
+  }),
+}
+
+/** Changes the members. Under Raft that is left to the leader, unless its version takes no such call. */
+export async function changeMembers(
+  changes: Readonly<Record<'add' | 'learn' | 'remove', readonly string[]>>,
+  signing: { readonly toSign?: boolean | undefined; readonly signature?: string | undefined },
+  context: OperationContext,
+): Promise<{ readonly order?: string | undefined }> {
+  const { fleet, node, signal } = context
+  const { add, learn, remove } = changes
+  const { leader, protocol, role } = node.group.status()
+  if (role === 'leader' || protocol === 'pbft') await waitForLinks(node, [...add, ...learn], signal)
+  else if (leader !== undefined && fleet.view.supports(leader, 'recovery')) {
+    await fleet.calls.call(leader, { kind: 'reconfigure', ...changes }, signal)
+    // The caller's next command should find the change here. A member that was removed hears no more of the group.
+    if (!remove.includes(node.id)) await unlessAborted(signal, node.ownership.grants())
+    return {}
+  }
+  return reconfigure({ add, addLearners: learn, remove }, signing, context)
+}
+
+/** The workloads of which only a copy is left that the group no longer lists, once a node is buried. */
+async function staleCopiesWithout(name: string, context: OperationContext): Promise<readonly Fate[]> {
+  const grants = await unlessAborted(context.signal, context.node.ownership.grants())
+  const fates = fatesOf(grants, await surveyMembers(context, { except: [name] }), [name], context)
+  return fates.filter(({ id, fate }) => fate === 'stale' && context.node.ownership.known(id)?.keepers?.includes(name))
 }
 
 /** @throws `ERR_CORE_NODE_RUNNING`, and without `force` `ERR_CORE_DATA_AT_RISK` */

@@ -1,0 +1,152 @@
+import { isDwcpError } from '@dwcp/interface'
+import type { Command } from '../command.js'
+import { confirm } from '../confirm.js'
+import { answerWith, isUnknownOperation } from '../control/call.js'
+import { isApi } from '../control/control-socket.js'
+import type { DryRunFlags } from '../control/dry-run.js'
+import { cliError, usageError } from '../errors.js'
+import { listenForInterruption } from '../interruption.js'
+import { type Output, printNotice } from '../output.js'
+import { checkNodeId } from '../state-directory.js'
+import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
+import { quorumText } from './group-text.js'
+import { addMemberFlags, ask, type MemberFlags, type MemberStatus, type Question, withMember } from './members.js'
+import { type Backups, backupsOf, lossLines, type Survey, surveyLines } from './survey-text.js'
+
+/** New members must get the whole store first. */
+const TIMEOUT_MS = 5 * 60_000
+const DRY_RUN = 'this was a dry run: nothing was changed'
+
+export function addRecoveryCommands(cluster: Command): void {
+  addMemberFlags(cluster.command('recover'), TIMEOUT_MS)
+    .description(
+      'Lets a group that has lost its majority for good go on with all members that still run. It first shows what they have and what is lost. Make sure that the other hosts are off: their workloads would run twice. If it is interrupted, give it again.',
+    )
+    .option('--yes', 'do not ask whether the other members are down')
+    .dryRun()
+    .action(recover)
+  addChangeFlags(cluster.command('replace'), 'revoke the old key, and under PBFT sign the order,')
+    .description(
+      'Puts a running node in the place of a member that is dead: adds the new one, removes and buries the old one, and revokes its key. It first shows what is lost. Make sure that the old host is off. If it is interrupted, give it again.',
+    )
+    .argument('<old>')
+    .argument('<new>')
+    .option('--force', 'also if the old member has a virtual machine, or the only copy of a durable workload')
+    .dryRun()
+    .action(replace)
+}
+
+/** Says what a step with `--force` is about to lose. A node of an older version cannot tell. */
+export function warnOfLosses(names: readonly string[], flags: MemberFlags): Promise<void> {
+  return withGroup(flags, async (question) => {
+    try {
+      const survey = await surveyOf(question, 'group.survey', { without: names })
+      for (const line of lossLines(survey, await backupsOf(survey, question))) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
+    } catch (error) {
+      if (!isUnknownOperation(error)) throw error
+    }
+  })
+}
+
+async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boolean }, { output }: Command): Promise<void> {
+  const { plan, backups } = await withGroup(flags, async (question) => {
+    const survey = await surveyOf(question, 'group.survey', {})
+    return { plan: survey, backups: await show(survey, question, output) }
+  })
+  const { lost } = plan
+  if (lost.length > 0) output.line(`given up for good: ${lost.join(', ')}`)
+  if (flags.dryRun) return output.tell(DRY_RUN, { isDryRun: true })
+  if (!flags.yes) await confirm(`Are the hosts of all other members off (${lost.join(', ') || 'there are none'})?`, 'nothing was changed')
+  await withGroup(flags, async (question) => {
+    const done = await surveyOf(question, 'group.recover', { lost })
+    // With a majority, the group may know more than it did before.
+    const now = await backupsOf(done, question)
+    const said = lossLines(plan, backups)
+    output.lines(lossLines(done, now).filter((line) => !said.includes(line)))
+    const names = done.survivors.map(({ id }) => id).join(', ')
+    const next = lost.length === 0 ? [] : ['to replace each lost host: dwcp cluster replace OLD NEW']
+    output.tell([`the group goes on with ${names}`, ...next], { ...done, backups: now, done: true })
+  })
+}
+
+/**
+ * The new member catches up before it votes, and gets its vote in the same change in which the old one loses its own. The burial follows,
+ * since it cannot be taken back. Each step finds out for itself whether it is needed.
+ */
+async function replace(
+  old: string,
+  next: string,
+  flags: ChangeFlags & DryRunFlags & { readonly force?: boolean },
+  { output }: Command,
+): Promise<void> {
+  if (checkNodeId(old) === checkNodeId(next))
+    throw usageError(`give the new host another name than ${old}; a node that has lost only its data is started as before, and catches up`)
+  const forced = flags.force ? { force: true } : {}
+  const { change, identity } = await withGroup(flags, async (question, status) => {
+    if (status.hasMajority === false) {
+      const message = `the group has no majority: ${quorumText(status)}. Start them, or if they are lost for good, use "dwcp cluster recover"`
+      throw cliError('ERR_CLI_NO_ANSWER', message)
+    }
+    const survey = await surveyOf(question, 'group.survey', { without: [old] })
+    await show(survey, question, output)
+    await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
+    return { change: changeOf(old, next, status), identity: survey.identity }
+  })
+  const authority = await authorityIn(flags.identity ?? (flags.dir.some(isApi) ? undefined : identity))
+  if (flags.dryRun) {
+    const revoked = authority === undefined ? '' : ', and its key revoked'
+    return output.tell([`${next} would be a member; ${old} would be removed and buried${revoked}`, DRY_RUN], { isDryRun: true })
+  }
+  // Under PBFT each change begins an epoch, and so must not be repeated for nothing.
+  if (Object.keys(change).length > 0) await changeGroup('group.reconfigure', { ...change, ...forced }, flags)
+  output.line(`${next} is a member of the group, and ${old} is not`)
+  await withGroup(flags, (question) => question('group.bury', { node: old, ...forced }))
+  output.line(`${old} is buried`)
+  if (authority !== undefined) {
+    await (await import('@dwcp/core')).revokeMember(authority, old)
+    output.line(`the key of ${old} is revoked`)
+  } else if (identity !== undefined)
+    output.line(output.palette.yellow(`the key of ${old} is still valid: on a host with the authority, run "dwcp trust revoke ${old}"`))
+  output.record({ old, new: next, isRevoked: authority !== undefined, done: true })
+}
+
+/** A member that runs can hand everything over, which is better than to be buried. */
+async function requireBurial(old: string, next: string, check: () => Promise<unknown>): Promise<void> {
+  try {
+    await check()
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_CLI_NODE_RUNNING')) throw error
+    throw usageError(`${old} still runs: run "dwcp cluster add ${next}", then "dwcp drain" on ${old}, stop it, and give this command again`)
+  }
+}
+
+/** The new member votes unless the old one was only a learner. */
+function changeOf(
+  old: string,
+  next: string,
+  { members: { incoming, learners, outgoing } }: MemberStatus,
+): Record<string, readonly string[]> {
+  const isMember = [...incoming, ...learners, ...outgoing].includes(old)
+  const isAdded = incoming.includes(next) || (learners.includes(old) && learners.includes(next))
+  return { ...(!isAdded && { [learners.includes(old) ? 'learn' : 'add']: [next] }), ...(isMember && { remove: [old] }) }
+}
+
+async function authorityIn(directory: string | undefined): Promise<string | undefined> {
+  return directory !== undefined && (await import('@dwcp/core')).hasAuthority(directory) ? directory : undefined
+}
+
+async function show(survey: Survey, question: Question, output: Output): Promise<Backups> {
+  const backups = await backupsOf(survey, question)
+  output.tell(surveyLines(survey, backups), { ...survey, backups })
+  return backups
+}
+
+const surveyOf = async (question: Question, op: string, args: object): Promise<Survey> =>
+  answerWith<Survey>(await question(op, args), 'survivors', 'lost', 'workloads')
+
+async function withGroup<T>(flags: MemberFlags, use: (question: Question, status: MemberStatus) => Promise<T>): Promise<T> {
+  using signal = listenForInterruption()
+  return await withMember(flags, (member) =>
+    use((op, args) => ask(member, op, { ...args }, { signal, timeout: flags.timeout }), member.status),
+  )
+}

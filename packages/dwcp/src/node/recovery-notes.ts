@@ -1,0 +1,132 @@
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import type { Group } from '@dwcp/acp'
+import { Deferred, disposable, readFileLimited, replaceFile, SerialQueue } from '@dwcp/base'
+import { DwcpError, type Logger, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
+import { encode } from '@msgpack/msgpack'
+import * as v from 'valibot'
+import { clusterOf } from '../durable/stored-cluster.js'
+import { messageParser, Name } from '../links/message-parser.js'
+import { membersOf } from '../membership/group-members.js'
+import type { NodeOptions } from './node-options.js'
+
+/** What a member remembers of the recoveries of its group. */
+export interface RecoveryNote {
+  readonly cluster: string
+  /** The epoch that the last recovery has begun, or was about to begin. */
+  readonly epoch: number
+  /** The members that were left out. */
+  readonly lost: readonly NodeId[]
+  /** The survivors that are to vote again. Only the member that carries the recovery out has this, until it is finished. */
+  readonly voters?: readonly NodeId[]
+}
+
+/** Nodes of former versions ignore this channel and this file. */
+const CHANNEL = 'recovery'
+const FILE = 'recovery.json'
+const MAX_BYTES = 1 << 20
+const Sent = v.object({ cluster: Name, epoch: v.pipe(v.number(), v.safeInteger()), lost: v.array(Name) })
+const Stored = v.pipe(v.string(), v.parseJson(), v.object({ ...Sent.entries, voters: v.exactOptional(v.array(Name)) }))
+const parseNote = messageParser(Sent)
+
+/**
+ * Keeps members that were left out of a recovery from going on as a group of their own, which they could if they were a majority. Each
+ * survivor tells them as soon as they connect. That is before they can elect a leader, since a restarted member waits an election timeout
+ * for the voters that it does not hear. They then leave the group, and refuse each further start.
+ */
+export class RecoveryNotes {
+  readonly #options: NodeOptions
+  readonly #logger: Logger
+  readonly #leftOut = new Deferred<string>()
+  readonly #writes = new SerialQueue()
+  #note: RecoveryNote | undefined
+  #tellAll = (): void => undefined
+
+  private constructor(options: NodeOptions, logger: Logger, note: RecoveryNote | undefined) {
+    this.#options = options
+    this.#logger = logger
+    this.#note = note
+  }
+
+  /** @throws `ERR_CORE_NO_MEMBER` if this node was left out */
+  static async open(options: NodeOptions, logger: Logger): Promise<RecoveryNotes> {
+    const path = join(options.dataDirectory, FILE)
+    const stored = existsSync(path) ? v.safeParse(Stored, String(await readFileLimited(path, { maxBytes: MAX_BYTES }))) : undefined
+    // The survivors tell a member again that it was left out, so a damaged file need not stop the start.
+    if (stored?.success === false) logger.warn({ path }, 'the note on the last recovery of the group cannot be read')
+    const note = stored?.success && stored.output.cluster === clusterOf(options.group) ? stored.output : undefined
+    if (note?.lost.includes(options.id)) throw new DwcpError('ERR_CORE_NO_MEMBER', `node ${options.id} ${whyLeftOut(options)}`)
+    return new RecoveryNotes(options, logger, note)
+  }
+
+  get last(): RecoveryNote | undefined {
+    return this.#note
+  }
+
+  /** Resolves with the reason when this node has heard that it was left out, and has left its group. It must then be closed. */
+  get leftOut(): Promise<string> {
+    return this.#leftOut.promise
+  }
+
+  /** Stores a note, and passes it on if its recovery has taken place. */
+  async write(note: RecoveryNote): Promise<void> {
+    await this.#writes.run(() => replaceFile(join(this.#options.dataDirectory, FILE), (file) => file.writeFile(JSON.stringify(note))))
+    this.#note = note
+    this.#tellAll()
+  }
+
+  /** Tells each node that connects, and listens to the other members. */
+  exchange(group: Group, transport: MessageTransport): Disposable {
+    const closing = new AbortController()
+    const linked = new Set<NodeId>()
+    const tell = (peer: NodeId): void => {
+      const note = this.#note
+      if (note === undefined || group.status().epoch < note.epoch) return
+      // A name may have been added again, with an empty directory.
+      const lost = note.lost.filter((id) => !membersOf(group).includes(id))
+      if (lost.includes(peer) || membersOf(group).includes(peer))
+        transport.send(peer, CHANNEL, encode({ cluster: note.cluster, epoch: note.epoch, lost }), { class: 'consensus' })
+    }
+    this.#tellAll = () => linked.forEach(tell)
+    const report = (error: unknown): void => {
+      if (!closing.signal.aborted) this.#logger.error({ error }, 'the note on the last recovery of the group could not be stored or sent')
+    }
+    const receiver = transport.receive(CHANNEL, (from, bytes) => {
+      if (bytes.length === 0) tell(from.nodeId)
+      else this.#receive(group, from, parseNote(bytes)).catch(report)
+    })
+    const follow = async (): Promise<void> => {
+      for await (const { kind, peer } of transport.peers({ signal: closing.signal })) {
+        if (kind === 'down') linked.delete(peer.nodeId)
+        if (kind !== 'up') continue
+        linked.add(peer.nodeId)
+        tell(peer.nodeId)
+        // An empty message asks for the note, which may have come before this node listened for it.
+        if (membersOf(group).includes(peer.nodeId)) transport.send(peer.nodeId, CHANNEL, new Uint8Array(), { class: 'consensus' })
+      }
+    }
+    follow().catch(report)
+    return disposable(() => {
+      closing.abort()
+      receiver[Symbol.dispose]()
+    })
+  }
+
+  async #receive(group: Group, { domain, nodeId }: Principal, note: RecoveryNote | undefined): Promise<void> {
+    const { commitIndex, epoch, protocol, term } = group.status()
+    // Under PBFT the word of one member counts for nothing.
+    const isBelieved = protocol === 'raft' && domain === 'trusted' && membersOf(group).includes(nodeId)
+    if (!isBelieved || note?.cluster !== clusterOf(this.#options.group)) return
+    if (!note.lost.includes(group.id)) return note.epoch > (this.#note?.epoch ?? 0) ? this.write(note) : undefined
+    // With an empty directory, this is a new node of the same name.
+    if (epoch >= note.epoch || (term === 0 && commitIndex === 0)) return
+    try {
+      await Promise.all([group.close(), this.write(note)])
+    } finally {
+      this.#leftOut.resolve(whyLeftOut(this.#options))
+    }
+  }
+}
+
+const whyLeftOut = ({ dataDirectory }: NodeOptions): string =>
+  `was given up as lost when its group was recovered, and would run workloads twice. Its copies stay in ${dataDirectory}: keep that directory if it may have the last copy of a workload (docs/guides/recovery.md). To add this host again, start it with an empty directory and --group -`

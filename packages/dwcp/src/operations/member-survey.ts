@@ -1,0 +1,178 @@
+// Asks the members of a group what they have, and says what becomes of each workload without some of them. It needs no majority.
+import { withoutUndefined } from '@dwcp/base'
+import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { clusterOf } from '../durable/stored-cluster.js'
+import { membersOf } from '../membership/group-members.js'
+import type { OperationContext } from './entry/operation.js'
+import { Count, Text } from './entry/schemas.js'
+import { groupHealthOf } from './health.js'
+
+interface Position {
+  readonly term: number
+  readonly index: number
+}
+
+/** What one member says of itself. */
+export interface Holdings {
+  readonly id: NodeId
+  readonly cluster: string
+  readonly epoch: number
+  /** Absent if the group cannot go on from its log. */
+  readonly logEnd?: Position | undefined
+  readonly hasMajority: boolean
+  /** Whether it has begun a recovery that is not finished. */
+  readonly isRecovering: boolean
+  readonly linked: readonly NodeId[]
+  readonly runs: readonly WorkloadId[]
+  readonly copies: readonly (Position & { readonly id: WorkloadId })[]
+}
+
+/** What becomes of a workload. */
+export interface Fate {
+  readonly id: WorkloadId
+  /**
+   * - `runs`: it runs on `node`.
+   * - `resumes`: it goes on from the newest copy, which `node` has.
+   * - `stale`: the same, but that copy was no longer kept up to date.
+   * - `waits`: it depends on `node`, which does not answer and is not given up.
+   * - `lost`: no copy is left of it. `node` has older disks, if it is present.
+   * - `ends`: it is not durable, and ran on a lost node.
+   */
+  readonly fate: 'runs' | 'resumes' | 'stale' | 'waits' | 'lost' | 'ends'
+  readonly node?: NodeId | undefined
+}
+
+/** How long a member has to connect, if it may just have been started. */
+const CONNECT_MS = 2_000
+/** How long gossip may take to tell the version of a member that has connected. */
+const GOSSIP_MS = 5_000
+
+const End = v.object({ term: Count, index: Count })
+export const HoldingsSchema: v.GenericSchema<unknown, Holdings> = v.object({
+  id: Text,
+  cluster: Text,
+  epoch: Count,
+  logEnd: v.optional(End),
+  hasMajority: v.boolean(),
+  isRecovering: v.boolean(),
+  linked: v.array(Text),
+  runs: v.array(Text),
+  copies: v.array(v.object({ id: Text, ...End.entries })),
+})
+export const FateSchema: v.GenericSchema<unknown, Fate> = v.object({
+  id: Text,
+  fate: v.picklist(['runs', 'resumes', 'stale', 'waits', 'lost', 'ends']),
+  node: v.optional(Text),
+})
+
+/** Positive if the first log ends later than the second. */
+export const lead = (one: Position | undefined, other: Position | undefined): number =>
+  (one?.term ?? -1) - (other?.term ?? -1) || (one?.index ?? -1) - (other?.index ?? -1)
+
+/** Describes this member. */
+export async function holdingsOf(context: OperationContext): Promise<Holdings> {
+  const { node, runtime } = context
+  const { options, recoveries } = context.context
+  const { hasMajority } = await groupHealthOf(context)
+  const { epoch, members } = node.group.status()
+  const logEnd = node.group.logEnd?.()
+  // The only voter is a majority even before it has elected itself.
+  const isAlone = logEnd !== undefined && [...members.incoming, ...members.outgoing].every((id) => id === node.id)
+  const durable = runtime.durable.current
+  const { last } = recoveries
+  return {
+    id: node.id,
+    cluster: clusterOf(options.group),
+    epoch,
+    ...withoutUndefined({ logEnd }),
+    hasMajority: hasMajority || isAlone,
+    isRecovering: last?.voters !== undefined && epoch >= last.epoch,
+    linked: node.links().flatMap(({ peer, up }) => (up ? [peer] : [])),
+    runs: runtime.table.names(),
+    copies: (durable?.stores.list() ?? []).flatMap(({ id, content }) => {
+      const end = content?.ends.at(-1)
+      return end === undefined ? [] : [{ id, term: Math.max(0, end.term), index: Math.max(0, end.index) }]
+    }),
+  }
+}
+
+/**
+ * Asks the members. Those that do not answer, or whose version cannot, are missing from the result.
+ *
+ * @param options - `connects` also waits a moment for members that have no link yet.
+ */
+export async function surveyMembers(
+  context: OperationContext,
+  { connects = false, except = [] }: { readonly connects?: boolean; readonly except?: readonly NodeId[] },
+): Promise<readonly Holdings[]> {
+  const { fleet, node, signal } = context
+  const { network } = context.context
+  // A member that has just come to the next epoch knows its leader before it knows the members.
+  const { leader = node.id } = node.group.status()
+  const others = [...new Set([...membersOf(node.group), leader])].filter((id) => id !== node.id && !except.includes(id))
+  const isAsked = (id: NodeId): boolean => network.isConnected(id) && fleet.view.supports(id, 'recovery')
+  if (connects) {
+    for (const id of others) network.greetings.dial(id)
+    await fleet.view.until(() => others.every(isAsked), CONNECT_MS)
+  }
+  await fleet.view.until(() => others.every((id) => !network.isConnected(id) || fleet.view.metadata(id) !== undefined), GOSSIP_MS)
+  const ask = async (id: NodeId): Promise<readonly Holdings[]> => {
+    const answer = v.safeParse(HoldingsSchema, await fleet.calls.call(id, { kind: 'holdings' }, signal).catch(() => undefined))
+    return answer.success && answer.output.id === id ? [answer.output] : []
+  }
+  const answers = await Promise.all(others.filter(isAsked).map(ask))
+  signal.throwIfAborted()
+  const own = except.includes(node.id) ? [] : [await holdingsOf(context)]
+  return [...own, ...answers.flat()].toSorted((one, other) => (one.id < other.id ? -1 : 1))
+}
+
+/** Says what becomes of each workload once the `lost` nodes are given up. */
+export function fatesOf(
+  grants: readonly Grant[],
+  survivors: readonly Holdings[],
+  lost: readonly NodeId[],
+  { fleet: { disks, view }, node: { group } }: OperationContext,
+): readonly Fate[] {
+  const members = membersOf(group)
+  const isSilent = (node: NodeId): boolean => members.includes(node) && !lost.includes(node) && !survivors.some(({ id }) => id === node)
+  const running = new Map(survivors.map(({ id, runs }) => [id, new Set(runs)]))
+  const copies = new Map<WorkloadId, readonly (Position & { readonly node: NodeId })[]>()
+  for (const { id: node, copies: own } of survivors)
+    for (const copy of own) copies.set(copy.id, [...(copies.get(copy.id) ?? []), { ...copy, node }])
+  const lostOne = (id: WorkloadId): Fate => {
+    const older = disks.known().filter((one) => one.id === id && one.sizeBytes > 0 && !lost.includes(one.node))
+    return { id, fate: 'lost', ...withoutUndefined({ node: older.toSorted((one, other) => other.generation - one.generation)[0]?.node }) }
+  }
+  const ofDurable = (id: WorkloadId, keepers: readonly NodeId[] | undefined): Fate => {
+    const isListed = ({ node }: { readonly node: NodeId }): boolean => keepers?.includes(node) ?? true
+    const all = (copies.get(id) ?? []).toSorted((one, other) => lead(other, one) || Number(isListed(other)) - Number(isListed(one)))
+    const [newest] = all
+    if (newest !== undefined && all.some(isListed)) return { id, fate: 'resumes', node: newest.node }
+    const silent = keepers?.find(isSilent)
+    if (silent !== undefined) return { id, fate: 'waits', node: silent }
+    return newest === undefined ? lostOne(id) : { id, fate: 'stale', node: newest.node }
+  }
+  const ofGrant = ({ ended, keepers, owner, workload: id }: Grant): readonly Fate[] => {
+    if (ended !== undefined) return []
+    if (running.get(owner)?.has(id)) return [{ id, fate: 'runs', node: owner }]
+    if (keepers !== undefined) return [ofDurable(id, keepers)]
+    return lost.includes(owner) ? [{ id, fate: 'ends' }] : []
+  }
+  // A member that was restarted without a majority has not applied its log. It still has its copies, and what the others had published.
+  const recorded = new Set(grants.map(({ workload }) => workload))
+  const away = view.durableAway().filter((id) => view.publishedAs(id).some(({ node }) => lost.includes(node)))
+  const unrecorded = [...new Set([...copies.keys(), ...away])].filter((id) => !recorded.has(id))
+  const known = [...grants.flatMap(ofGrant), ...unrecorded.map((id) => ofDurable(id, undefined))]
+  const off = disks.off().filter(({ id, node, sizeBytes }) => lost.includes(node) && sizeBytes > 0 && !known.some((one) => one.id === id))
+  return [...known, ...off.map(({ id }) => lostOne(id))].toSorted((one, other) => (one.id < other.id ? -1 : 1))
+}
+
+/** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */
+export async function keepNewestCopies(fates: readonly Fate[], { node: { ownership } }: OperationContext): Promise<void> {
+  for (const { id, fate, node } of fates) {
+    const grant = ownership.known(id)
+    if ((fate === 'resumes' || fate === 'stale') && node !== undefined && grant?.keepers?.includes(node) === false)
+      await ownership.nameKeeper?.(grant, node)
+  }
+}

@@ -18,6 +18,8 @@ export interface ApiOperations {
   'prefetch': { args: { workload: string; to: string }; result: core.PrefetchReport }
   /** Moves all workloads and copies away. Events tell the progress. */
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
+  /** Lets a drained node take workloads and copies again. */
+  'undrain': { args: Record<string, unknown>; result: null }
   /** Takes the piece `data` at `offset` of the tar file with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks. */
   'image.upload': { args: { digest: string; lengthBytes: number; offset?: number; data?: string }; result: { receivedBytes: number } }
   /** Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its disk. */
@@ -92,6 +94,10 @@ export interface ApiOperations {
   'group.switch': { args: { protocol: "raft" | "pbft"; toSign?: boolean; signature?: string }; result: { order?: string; warning?: string } }
   /** Declares a node dead. `force` gives up the only copies that it has, and its machines. */
   'group.bury': { args: { node: string; force?: boolean; dryRun?: boolean }; result: null }
+  /** Says what each member has, and what becomes of each workload `without` some nodes. If that is left out, it describes what `group.recover` would do, and refuses as that does. */
+  'group.survey': { args: { without?: ReadonlyArray<string> }; result: { survivors: ReadonlyArray<{ id: string; cluster: string; epoch: number; logEnd?: { term: number; index: number }; hasMajority: boolean; isRecovering: boolean; linked: ReadonlyArray<string>; runs: ReadonlyArray<string>; copies: ReadonlyArray<{ id: string; term: number; index: number }> }>; lost: ReadonlyArray<string>; workloads: ReadonlyArray<{ id: string; fate: "runs" | "resumes" | "stale" | "waits" | "lost" | "ends"; node?: string }>; source?: string; isPartial?: boolean; identity?: string } }
+  /** Lets a Raft group that has lost its majority go on with all members that answer, or finishes an interrupted recovery. `lost` confirms that the nodes which `group.survey` has named are down for good. */
+  'group.recover': { args: { lost: ReadonlyArray<string> }; result: { survivors: ReadonlyArray<{ id: string; cluster: string; epoch: number; logEnd?: { term: number; index: number }; hasMajority: boolean; isRecovering: boolean; linked: ReadonlyArray<string>; runs: ReadonlyArray<string>; copies: ReadonlyArray<{ id: string; term: number; index: number }> }>; lost: ReadonlyArray<string>; workloads: ReadonlyArray<{ id: string; fate: "runs" | "resumes" | "stale" | "waits" | "lost" | "ends"; node?: string }>; source?: string; isPartial?: boolean; identity?: string } }
   /** Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one. */
   'kv.range': { args: { key?: string; prefix?: string; after?: string; revision?: number }; result: { revision: number; isMore: boolean; entries: ReadonlyArray<Record<string, unknown>> } }
   /** Writes a key. */

@@ -2,7 +2,7 @@
 import type { ArchiveStore } from './archives.js'
 import type { Clock } from './clock.js'
 import type { DiskStore } from './disks.js'
-import type { DurableSettings, OutputGate, ReplicaDisk, StoredWorkload } from './durability.js'
+import type { CopyCheck, CopyVerdict, DurableSettings, OutputGate, ReplicaDisk, StoredWorkload } from './durability.js'
 import type { GuestNetwork, GuestNetworkSite } from './guest-network.js'
 import type { Grant, WorkloadId } from './ownership.js'
 import type { StoredBytes } from './stored-bytes.js'
@@ -122,4 +122,11 @@ export interface ReplicaStore extends AsyncDisposable {
   copy?(id: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<void>
   /** Why this node could not boot its copy now. It changes nothing, and never rejects. */
   whyUnfit?(id: WorkloadId): Promise<string | undefined>
+  /** Checks this node's copy while it is in use. It rejects if it cannot tell. Without it, the copies of a driver are never checked. */
+  verify?(id: WorkloadId, check: CopyCheck): Promise<CopyVerdict>
+  /**
+   * Lists a copy without `content` and with this `damage`, until a checkpoint has replaced it. Its files stay. A workload that runs on it
+   * must end as `failed`. Without this method, a bad copy is only reported.
+   */
+  markDamaged?(id: WorkloadId, damage: string): Promise<void>
 }

@@ -62,7 +62,41 @@ export interface StoredWorkload {
   readonly outlivesNode?: boolean
   /** Whether it still runs on this copy, which therefore cannot have come back from a snapshot. */
   readonly isRunning?: boolean
+  /** Why it is known to be damaged. */
+  readonly damage?: string
 }
+
+/** One check of a copy, as {@link ReplicaStore.verify} gets it. */
+export interface CopyCheck {
+  /** `files` comes every few seconds, and only looks whether a file is gone or cut. `bytes` reads all that a start would read. */
+  readonly depth: 'files' | 'bytes'
+  /** Whether somebody waits for the result. */
+  readonly isOrdered: boolean
+  /** The same object for all copies of one round, so that a file which they share need be read only once. */
+  readonly round: object
+  /** Await this after each piece that was read. It keeps to the node's rate, and rejects when `signal` has aborted. */
+  readonly pace: (bytes: number) => Promise<void>
+  /** Whether the version of another node checks copies. */
+  readonly canAsk: (node: string) => boolean
+  readonly signal: AbortSignal
+}
+
+/** What a check has found. */
+export interface CopyVerdict {
+  /** Why the workload could not start from this node's copy. */
+  readonly fault?: string | undefined
+  /** Set if the store has mended that already. */
+  readonly isRepaired?: boolean | undefined
+  /** The faults that a comparison has found on other nodes, by their names. The store has ended their links. */
+  readonly replicaFaults?: Readonly<Record<string, string>> | undefined
+  /** Present for as long as this copy differs from another one, and nothing says which is right. */
+  readonly difference?: string | undefined
+  /** When all its bytes were last found right, as a time of day. */
+  readonly verifiedMs?: number | undefined
+  /** When its files were last written, as a time of day. */
+  readonly writtenMs?: number | undefined
+}
+
 /** One copy, on this node or on another one. The owner has at most one `checkpoint` in progress, for which an `append` must not wait. */
 export interface ReplicaDisk {
   /** Resolves when the records are synced. They are one, or at most 1 MiB. */
@@ -129,6 +163,8 @@ export interface PrimaryReplica {
   addDisk(name: string, disk: ReplicaDisk, options: AddDiskOptions): Promise<void>
   /** Stops writing to a disk and waiting for it. */
   removeDisk(name: string): void
+  /** Writes this node's copy anew from the workload's memory. @returns false if the memory does not have all of it */
+  rewrite?(): Promise<boolean>
   /** Holds all answers back, or lets them go out again. */
   holdAnswers(isHeld: boolean): void
   /** Nothing that the workload says goes out before this call. The node makes it when it has required the keepers of the epoch. */

@@ -51,6 +51,8 @@ export type {
 } from './driver.js'
 export type {
   AddDiskOptions,
+  CopyCheck,
+  CopyVerdict,
   DiskContent,
   DurableSettings,
   LogPosition,

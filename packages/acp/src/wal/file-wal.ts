@@ -4,6 +4,7 @@ import type { DwcpError } from '@dwcp/interface'
 import { type Disks, isFull } from './disk.js'
 import { LogState } from './log-state.js'
 import { CONFIRMATION, type RecordContent, recordBytes } from './record.js'
+import { findDamage } from './segment-check.js'
 import { readSegments, segmentName } from './segment-files.js'
 import type { LogRecord, SegmentWriter } from './segment-writer.js'
 import type { SnapshotFiles } from './snapshot-file.js'
@@ -12,6 +13,7 @@ import {
   type LogId,
   type LogWrite,
   nameOf,
+  type Pace,
   type RecoveredLog,
   type StoredState,
   type Wal,
@@ -57,6 +59,10 @@ export class FileWal implements Wal {
   readonly #byName = new Map<string, FileLog>()
   #lastLog: number
   #firstSegment: number
+  /** Damage in the segments before this one was reported. The log writes to none of them any more. */
+  #soundSegment = 0
+  /** The damage that was found, until a new segment is begun. That fails on a full disk. */
+  #damage: string | undefined
   #jobs: Job[] = []
   #working: Promise<void> | undefined
   /** Whether the last record confirms that all before it were synced. */
@@ -143,6 +149,24 @@ export class FileWal implements Wal {
     return this.#writer.number > this.#firstSegment + MOST_SEGMENTS && log.needs(this.#firstSegment)
   }
 
+  async leaveDamage(pace?: Pace): Promise<string | undefined> {
+    const { directory, logs } = this.#found
+    const isNeeded = (segment: number): boolean => {
+      if (segment < Math.max(this.#firstSegment, this.#soundSegment)) return false
+      for (let older = this.#firstSegment; older <= segment; older++) if ([...logs.values()].some((log) => log.needs(older))) return true
+      return segment === this.#writer.number
+    }
+    this.checkOpen()
+    const damage = this.#damage ?? (await findDamage(directory, this.#writer, isNeeded, pace))
+    this.checkOpen()
+    if (damage === undefined) return undefined
+    this.#soundSegment = this.#writer.number + 1
+    this.#damage = damage
+    await this.commit(undefined, CONFIRMATION)
+    this.#damage = undefined
+    return damage
+  }
+
   /** Reads a log's entries from disk again. */
   async reread(log: LogState): Promise<void> {
     while (this.#working) await this.#working
@@ -226,7 +250,9 @@ export class FileWal implements Wal {
     )
     const freesSpace = jobs.some(({ content }) => content.snapshot ?? content.isRemoval)
     try {
-      if (!this.#writer.hasRoom(bytes)) await this.#advance(bytes, freesSpace)
+      const isDamaged = this.#writer.number < this.#soundSegment
+      if (isDamaged) await this.#writer.unprepare()
+      if (isDamaged || !this.#writer.hasRoom(bytes)) await this.#advance(bytes, freesSpace)
     } catch (error) {
       return this.#refuse(error, jobs)
     }

@@ -17,6 +17,8 @@ export interface LogRecord {
 
 /** Writes the current segment. Once it is half full, the next one is prepared, so that no write waits for its allocation. */
 export class SegmentWriter {
+  /** How much of the current segment is synced. It is 0 while that is not known. */
+  syncedBytes = 0
   readonly #disk: Disk
   readonly #aside: Disk
   readonly #directory: string
@@ -43,6 +45,12 @@ export class SegmentWriter {
 
   get number(): number {
     return this.#number
+  }
+
+  /** Forgets the segment that was prepared, since its file may be gone. */
+  async unprepare(): Promise<void> {
+    await this.#next?.catch(() => undefined)
+    this.#next = undefined
   }
 
   hasRoom(bytes: number): boolean {
@@ -82,6 +90,7 @@ export class SegmentWriter {
     const formerCheck = this.#check
     const partial = this.#pathOfNext
     this.#number += 1
+    this.syncedBytes = 0
     this.#seed = randomBytes(4).readUInt32LE()
     this.#endBytes = 0
     const start = this.#encode(heads, SEGMENT_HEADER_BYTES)
@@ -107,6 +116,7 @@ export class SegmentWriter {
       throw error
     }
     this.#file = file
+    this.syncedBytes = start.length
     this.#lengthBytes = lengthBytes
     if (formerFile === undefined) return
     await this.#disk.run([['truncate', formerFile, formerEndBytes]]).catch((error: unknown) => {
@@ -134,6 +144,7 @@ export class SegmentWriter {
       this.#lengthBytes = 0
       throw error
     }
+    this.syncedBytes = this.#endBytes
     if (this.#next || this.#endBytes < this.#lengthBytes / 2) return
     this.#next = this.#create(this.#segmentBytes)
     // `prepare` handles the error when the segment is needed.

@@ -1,4 +1,4 @@
-import { type FileHandle, open } from 'node:fs/promises'
+import { type FileHandle, open, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { crc32 } from 'node:zlib'
 import { codeOf, readInto } from '@dwcp/base'
@@ -71,6 +71,11 @@ export class SnapshotFiles {
     const state = {
       lengthBytes,
       read: () => readSnapshot(this.#pathOf(file), file),
+      requireFile: async () => {
+        const { mtimeMs, size } = await stat(this.#pathOf(file))
+        if (size !== HEADER_BYTES + lengthBytes) throw walError('ERR_ACP_DAMAGED', `${this.#pathOf(file)} is not as it was written`)
+        return mtimeMs
+      },
       discard: async () => void (await this.#disk.run([['remove', this.#pathOf(file)]])),
     }
     this.#files.set(state, file)

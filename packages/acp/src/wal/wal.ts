@@ -29,6 +29,8 @@ export interface StoredState {
   readonly lengthBytes: number
   /** Reads the state in pieces. @throws `ERR_ACP_DAMAGED` if it is damaged, which may show only at its end. */
   read(): AsyncIterable<Uint8Array>
+  /** Resolves with the time at which its file was written. @throws `ENOENT`, or `ERR_ACP_DAMAGED` if that is cut. */
+  requireFile?(): Promise<number>
   /** Deletes the state. Call it when no log refers to it and nobody reads it. Otherwise it stays until the log is opened again. */
   discard(): Promise<void>
 }
@@ -87,11 +89,19 @@ export interface WalLog {
   remove(): Promise<void>
 }
 
+/** Is awaited after so many bytes were read. */
+export type Pace = (bytes: number) => Promise<void>
+
 /** The write-ahead log of all groups in a process. */
 export interface Wal extends AsyncDisposable {
   log(id: LogId): WalLog
   /** The names of all logs, in the order in which they were first written. */
   logs(): readonly LogId[]
+  /**
+   * Looks for a file of entries that is gone or cut, and with `pace` for a changed byte. If there is one, the log goes on in a new file and
+   * resolves with what it has found. The entries of all logs must then be written again.
+   */
+  leaveDamage?(pace?: Pace): Promise<string | undefined>
   /** Closes the log after all pending writes. Idempotent. */
   close(): Promise<void>
 }

@@ -13,7 +13,7 @@ import type { MachineSite } from '../machine-site.js'
 import { Arrival } from '../off/arrival.js'
 import { CATCH_UP_BYTE } from '../primary/changes.js'
 import { readCopyRecord } from '../primary/copy-record.js'
-import { BlockHashesSchema } from '../primary/disk-blocks.js'
+import { CheckQuestionSchema } from '../primary/disk-check.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
 import { MachineCopy } from './machine-copy.js'
 
@@ -23,11 +23,12 @@ type OpenParts = Pick<DurabilitySite, 'clock' | 'transport'>
 type Run = (spec: WorkloadSpec, isFromCopy: boolean) => Promise<HostedWorkload>
 
 const CHANNEL = 'dwcp.kept-disks.1'
-const HASHES_TIMEOUT_MS = 50_000
+const ANSWER_TIMEOUT_MS = 50_000
 /** A question may overtake the head of its catch-up, and waits so many times for it. */
 const HEAD_POLLS = 1_000
 const POLL_MS = 10
-const Question = v.object({ workload: v.string(), token: v.string(), disk: Count, fromBytes: Count })
+const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()) })
+const HashesQuestion = v.object({ disk: Count, fromBytes: Count })
 
 /** How machines are durable. It also is the driver's `keeping`. */
 export function machineDurability(site: MachineSite, run: Run): Durability & Keeping {
@@ -45,6 +46,8 @@ export function machineDurability(site: MachineSite, run: Run): Durability & Kee
 
 async function openCopies(site: MachineSite, run: Run, { clock, transport }: OpenParts): Promise<CopyStore & ReplicaStore> {
   const copies = new Map<string, MachineCopy>()
+  /** The machines that run on their copies. */
+  const primaries = new Map<string, ReplicatedDisks>()
   const copyOf = (id: string): MachineCopy => {
     const copy = copies.get(id) ?? new MachineCopy(site, id)
     copies.set(id, copy)
@@ -60,7 +63,13 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     channel: CHANNEL,
     maxRemembered: 64,
     async answer(_from, question) {
-      const { disk, fromBytes, token, workload } = v.parse(Question, question)
+      const { step, token, workload } = v.parse(Question, question)
+      if (step !== undefined) {
+        const asked = v.parse(CheckQuestionSchema, question)
+        const copy = copies.get(workload) ?? new MachineCopy(site, workload)
+        return asked.step === 'exists' ? { exists: copy.exists } : copy.check.answer(token, asked)
+      }
+      const { disk, fromBytes } = v.parse(HashesQuestion, question)
       for (let polls = 0; polls < HEAD_POLLS && copies.get(workload)?.token !== token; polls++) await sleep(clock, POLL_MS)
       if (copies.get(workload)?.token !== token) throw protocolError('no such catch-up is under way')
       return copyOf(workload).hashes(disk, fromBytes)
@@ -70,9 +79,11 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
     // Known from here on, so that a record on the disk is found even if the next step fails.
     const copy = copyOf(id)
-    await replica.begin(epoch, async (node, question, signal) =>
-      v.parse(BlockHashesSchema, await requests.request(node, { ...question, workload: id }, { timeoutMs: HASHES_TIMEOUT_MS, signal })),
+    await replica.begin(epoch, (node, question, signal) =>
+      requests.request(node, { ...question, workload: id }, { timeoutMs: ANSWER_TIMEOUT_MS, signal }),
     )
+    primaries.set(id, replica)
+    void replica.finished.then(() => primaries.get(id) === replica && primaries.delete(id))
     await copy.dropAside()
     await copy.read()
   }
@@ -106,11 +117,17 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     async boot(id) {
       const record = await copyOf(id).read()
       const lineage = record?.position && (await copyOf(id).bringBack())
-      if (!record || !lineage) throw machineError('ERR_MACHINE_DISKS', `the copy of ${id} on this node is not whole`)
+      const why = record?.damage === undefined ? 'is not whole' : `is bad: ${record.damage}`
+      if (!record || !lineage) throw machineError('ERR_MACHINE_DISKS', `the copy of ${id} on this node ${why}`)
       const boot = { replaces: [], isForced: true, ...(lineage.note !== undefined && { note: lineage.note }) }
       return run({ id, machine: lineage.machine, durable: record.settings, boot: { ...boot, isFromCopy: true } }, true)
     },
     whyUnfit: async (id) => copies.get(id)?.whyUnfit(),
+    verify: (id, check) => (primaries.get(id)?.comparison ?? copyOf(id).check).verify(check),
+    markDamaged(id, damage) {
+      const mark = (): Promise<void> => copyOf(id).markDamaged(damage)
+      return primaries.get(id)?.abandon(mark) ?? mark()
+    },
     setAside: async (id) => copies.get(id)?.setAside(),
     retire: async (id, isOwner) => copies.get(id)?.retire(isOwner),
     async [Symbol.asyncDispose]() {
@@ -122,7 +139,7 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
 
 function describe({ record }: MachineCopy): StoredWorkload | undefined {
   if (record === undefined) return undefined
-  const { id, mark = '', position, settings } = record
+  const { damage, id, mark = '', position, settings } = record
   const content = position && { life: '', checkpointIndex: 0, checkpointDigest: mark, ends: [position] }
-  return { id, content, settings, program: undefined, outlivesNode: true }
+  return { id, content, settings, program: undefined, outlivesNode: true, ...(damage !== undefined && { damage }) }
 }

@@ -215,7 +215,7 @@ export class Machine implements HostedWorkload {
   async #describe(): Promise<WorkloadManifest> {
     await this.#exports.undone
     this.#orders.requireIdle()
-    this.replica?.requireOpen()
+    await this.replica?.requireMovable()
     const { qmp } = this.#qemu
     const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
     this.#definition = definition

@@ -187,7 +187,8 @@ export class NbdClient implements Disposable {
 
 /** The protocol has the error numbers of Linux. */
 function diskError(number: number): Error {
-  return diskRefusal(getSystemErrorMap().get(-number)?.[1] ?? `error ${number}`)
+  const [code, reason = `error ${number}`] = getSystemErrorMap().get(-number) ?? []
+  return new DwcpError('ERR_MACHINE_DISKS', diskRefusal(reason).message, { details: { isInputOutputError: code === 'EIO' } })
 }
 
 export function diskRefusal(reason: string): Error {

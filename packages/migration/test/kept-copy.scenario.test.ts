@@ -42,7 +42,10 @@ async function openOwner(keys: object = {}) {
   await once(socket, 'connect')
   const qmp = new Qmp(socket, () => new Error('QEMU has ended'))
   await qmp.call('qmp_capabilities')
-  await replica.begin(1, (name, { disk, fromBytes }) => (copies.get(name) as MachineCopy).hashes(disk, fromBytes))
+  await replica.begin(1, (name, question) => {
+    const { disk, fromBytes } = question as { disk: number; fromBytes: number }
+    return (copies.get(name) as MachineCopy).hashes(disk, fromBytes)
+  })
   replica.open()
   const filesOf = (name: string) => new MachineSite(root, join(root, name)).filesOf('vm')
   const keeper = (name: string): MachineCopy => {

@@ -40,6 +40,7 @@ export interface DurableParts {
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void
   }
+  readonly verifyBytesPerSecond?: number | undefined
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger

@@ -19,6 +19,7 @@ import { withKind } from '../fleet/room.js'
 import { RETRY_MS } from '../limits.js'
 import { requireNotStopped } from '../workloads/stopped.js'
 import { withBackupHead, withoutBackupHead } from './backup-head.js'
+import { CopyChecks } from './copy-checks.js'
 import { DowngradeRepair } from './downgrade-repair.js'
 import { durableArrival } from './durable-arrival.js'
 import type { DurableParts } from './durable-parts.js'
@@ -60,6 +61,7 @@ const isPrimary = (workload: HostedWorkload): workload is Primary => workload.re
 export class DurableWorkloads implements AsyncDisposable {
   readonly stores: ReplicaStores
   readonly loaded: LoadedWorkloads
+  readonly checks: CopyChecks
   /** After a restart, workloads are read a few at a time, and first those for which a client asks. */
   readonly loads: LoadQueue<WorkloadId> = new LoadQueue(availableParallelism())
   /** Present in a group, once that has answered. */
@@ -80,6 +82,7 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#repair = parts.group ? undefined : new DowngradeRepair(parts)
     this.#marks = new WorkloadMarks(parts)
     this.stores = new ReplicaStores(parts)
+    this.checks = new CopyChecks(parts, this)
     this.loaded = new LoadedWorkloads(parts, {
       stores: this.stores,
       isHeld: (workload) => hooks.isHeld(workload),
@@ -106,6 +109,7 @@ export class DurableWorkloads implements AsyncDisposable {
     const owned = ownership.allKnown().flatMap((grant) => (this.#isOwn(grant) ? [grant.workload] : []))
     for (const id of owned) room.restore(id, needsIn(this.stores.get(id)?.settings))
     for (const id of new Set([...owned, ...this.stores.list().map((each) => each.id)])) this.review(id)
+    this.checks.start()
     if (group === undefined) return
     this.#started = this.#startKeepers(group)
     this.#inBackground(undefined, this.#started)

@@ -17,6 +17,8 @@ const MAX_EARLY_APPENDS = 16
 /** The keeper's end of one link. It writes what the owner sends to this node's disk, and acknowledges nothing once it is closed. */
 export class CopyWriter {
   readonly id: LinkId
+  /** Whether the owner counts on a copy here, since this link has described one or has stored a checkpoint. */
+  hasCopy = false
   readonly #options: WriterOptions
   readonly #owner: NodeId
   readonly #token = randomInt(1, 2 ** 48)
@@ -83,6 +85,7 @@ export class CopyWriter {
       if (written === undefined) throw protocolError('a checkpoint has no bytes')
       this.#writing.set(kind, written)
       await written
+      this.hasCopy = true
     } catch (error) {
       // The owner repeats a refused checkpoint as a whole one, over the same link.
       if (kind === 'append') void this.close(messageOf(error))
@@ -106,6 +109,7 @@ export class CopyWriter {
   async #open(earlier: Promise<void> | undefined): Promise<void> {
     await earlier
     const stored = await this.#options.store.find(this.id.workload)
+    this.hasCopy = stored?.content !== undefined
     this.#opened = { kind: 'opened', token: this.#token, content: stored?.content }
     this.#reply(this.#opened)
   }

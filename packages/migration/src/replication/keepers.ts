@@ -83,6 +83,16 @@ export class Keepers implements AsyncDisposable {
     return this.#led.get(workload)?.replication.status
   }
 
+  /** Tells the owner that this node's copy no longer counts. The store must list it without content, so that nobody takes over from it. */
+  refuse(workload: WorkloadId, damage: string): void {
+    this.#standbys.get(workload)?.refuse(damage)
+  }
+
+  /** How long ago another owner has said that this node's copy has every answer. Undefined if none has said so to this process. */
+  ageMsOf(workload: WorkloadId): number | undefined {
+    return this.#standbys.get(workload)?.ageMs
+  }
+
   /** Whether this node would take the workload over now, if it were not arriving here. */
   isOwnerOverdue(workload: WorkloadId): boolean {
     return this.#standbys.get(workload)?.isOwnerOverdue ?? false

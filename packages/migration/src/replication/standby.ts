@@ -71,6 +71,8 @@ export class Standby {
   readonly #news = new Notifier()
   /** When the owner was last heard, or its epoch began. */
   #heardMs: number
+  /** When an owner has last said that this copy has every answer. */
+  #currentMs: number | undefined
   /** When the connection to the owner ended, unless the owner was heard since. */
   #disconnectedMs = Number.POSITIVE_INFINITY
   /** When the owner of this epoch first asked to be replaced. */
@@ -91,6 +93,10 @@ export class Standby {
 
   get keepsForOther(): boolean {
     return this.#isKeeper && !this.#isOwner
+  }
+
+  get ageMs(): number | undefined {
+    return this.#currentMs === undefined ? undefined : this.#nowMs - this.#currentMs
   }
 
   get isOwnerOverdue(): boolean {
@@ -169,6 +175,12 @@ export class Standby {
     if (epoch === this.#grant.epoch) this.#role = this.#options.isOldCopy?.(error) ? 'outdated' : 'failed'
   }
 
+  /** Ends a link whose owner counts on the copy. One that is about to replace the copy goes on. */
+  refuse(damage: string): void {
+    this.#isProven = false
+    if (this.#writer?.hasCopy) void this.#writer.close(`its copy is bad: ${damage}`)
+  }
+
   async retry(): Promise<void> {
     while (this.#step !== 'following') await sleep(this.#options.clock, HEARTBEAT_MS, this.#node.closing)
     this.#retryAtMs = 0
@@ -188,7 +200,10 @@ export class Standby {
     }
     this.#hear()
     const link = this.#writer?.id.epoch === epoch ? this.#writer.id.link : 0
-    if (message.kind === 'heartbeat' && message.link === link && link > 0) this.#isProven = true
+    if (message.kind === 'heartbeat' && message.link === link && link > 0) {
+      this.#isProven = true
+      this.#currentMs = this.#nowMs
+    }
     if (message.link === link) this.#writer?.receive(message, this.#node.isDraining, this.#isProven)
     else if (message.kind === 'open' && message.link > link) this.#open(message)
   }

@@ -15,6 +15,8 @@ export interface CopyRecord {
   readonly position?: LogPosition | undefined
   /** The bitmap of the owner's QEMU that has all places in which the disks may differ from its own. */
   readonly mark?: string | undefined
+  /** Why the disks cannot be trusted. They then have no position, and the next catch-up does not build on them. */
+  readonly damage?: string | undefined
 }
 
 const FILE = 'kept.json'
@@ -26,6 +28,7 @@ const Stored = v.pipe(
     settings: v.looseObject({}),
     position: v.optional(v.object({ term: Count, index: Count })),
     mark: v.optional(v.string()),
+    damage: v.optional(v.string()),
   }),
 )
 

@@ -1,31 +1,37 @@
 import { randomBytes, randomUUID } from 'node:crypto'
 import { every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
-import type { AddDiskOptions, DurableSettings, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
+import type { AddDiskOptions, DiskContent, DurableSettings, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
 import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
-import { announcedRuns, type PeerPipe } from '../../engine/pages/peer-pipe.js'
-import { encodePipeRun } from '../../engine/pages/pipe-frame.js'
-import { frameHeader } from '../../engine/pages/state-framing.js'
+import * as v from 'valibot'
+import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
-import { firstPassBytes, granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
-import { lineageRequirements } from '../disks/lineage.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
-import { CATCH_UP_BYTE, type Change, type DiskWrite, encodeChange } from './changes.js'
+import { catchUp } from './catch-up.js'
+import { type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
-import type { BlockHashes } from './disk-blocks.js'
-import { CATCH_UP_PREFIX, type MissingParts, missingWrites } from './missing-writes.js'
+import { BlockHashesSchema } from './disk-blocks.js'
+import { CheckAnswerSchema } from './disk-check.js'
+import { DiskComparison } from './disk-comparison.js'
+import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import { tapWrites } from './write-tap.js'
 
-/** Asks a keeper for the hashes of its copy, during the catch-up that has this token. */
-export type AskHashes = (
-  node: string,
-  question: { token: string; disk: number; fromBytes: number },
-  signal: AbortSignal,
-) => Promise<BlockHashes>
+/** Sends a question to the store of a keeper. It has the token of that keeper's catch-up. */
+type AskKeeper = (node: string, question: object, signal: AbortSignal) => Promise<unknown>
+
+interface Link {
+  readonly feed: ReplicaFeed
+  readonly ending: LinkedAbort
+  readonly tap: AbortSignal
+  readonly token: string
+  /** Tells the keeper that the guest has ended, if it has missed no write. */
+  seal(): void
+}
 
 interface ReplicaParts {
   readonly record: MachineRecord
@@ -54,6 +60,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly id: string
   readonly settings: DurableSettings
   readonly finished: Promise<HostedEnd>
+  readonly comparison: DiskComparison
   readonly #parts: ReplicaParts
   readonly #definition: MachineDefinition
   readonly #closing = new AbortController()
@@ -61,13 +68,13 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #stores = new SerialQueue()
   /** The keepers whose last catch-up has used a pipe and failed. */
   readonly #failedPipes = new Set<string>()
-  readonly #feeds = new Map<string, Readonly<{ feed: ReplicaFeed; ending: LinkedAbort; tap: AbortSignal; seal(): void }>>()
+  readonly #feeds = new Map<string, Link>()
   readonly #gate = new Gate(() => this.#changed.notify())
   /** The keepers that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
   /** The last mark of each keeper, also of one that is away. */
   readonly #marks = new Map<string, string>()
-  #lead: { readonly epoch: number; readonly askHashes: AskHashes } | undefined
+  #lead: { readonly epoch: number; readonly ask: AskKeeper } | undefined
   #tap: { readonly signal: AbortSignal; readonly ready: Promise<void> } | undefined
   /** Counts the writes, the frames and the records of this epoch. */
   #index = 0
@@ -77,6 +84,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   #hasWritten = false
   #isShut = false
   #isHandingOver = false
+  #isAbandoned = false
 
   constructor(parts: ReplicaParts) {
     this.id = parts.record.id
@@ -84,19 +92,37 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.finished = parts.finished
     this.#parts = parts
     this.#definition = parts.record.definition
+    this.comparison = new DiskComparison({
+      ...parts,
+      definition: this.#definition,
+      keepers: () =>
+        new Map([...this.#feeds].flatMap(([name, { ending, feed, tap }]) => (feed.isStarted ? [[name, [ending.signal, tap]]] : []))),
+      ask: async (name, question, signal) =>
+        v.parse(CheckAnswerSchema, await this.#ask(name, { ...question, token: this.#feeds.get(name)?.token ?? '' }, signal)),
+      flush: (names, signal) => this.#reach(names, signal),
+      refuse: (name, fault) => this.#feeds.get(name)?.ending.abort(this.#error(`its copy is bad: ${fault}`)),
+    })
   }
 
   /** @throws `ERR_MACHINE_STATE`, which is retryable, until this process has given the machine to its keepers */
-  requireOpen(): void {
+  async requireMovable(): Promise<void> {
     if (!this.#gate.isOpen)
       throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
+    await this.comparison.requireTrusted()
+  }
+
+  /** Ends QEMU, so that a keeper boots the machine. From the call on nothing passes the gate, and no record of these disks is written. */
+  async abandon(markDamaged: () => Promise<void>): Promise<void> {
+    this.#isAbandoned = true
+    this.shut()
+    await this.#stores.run(markDamaged).finally(() => this.#parts.qemu.end())
   }
 
   /** Makes these disks this node's copy in an epoch. A second call does nothing. */
-  async begin(epoch: number, askHashes: AskHashes): Promise<void> {
+  async begin(epoch: number, ask: AskKeeper): Promise<void> {
     if (this.#lead !== undefined) return
-    this.#lead = { epoch, askHashes }
-    await this.#store()
+    this.#lead = { epoch, ask }
+    await Promise.all([this.#store(), this.comparison.begin()])
     let ticks = 0
     const timer = every(systemClock, TICK_MS, () => this.#tick(++ticks))
     onAbort(this.#closing.signal, () => timer[Symbol.dispose]())
@@ -153,7 +179,8 @@ export class ReplicatedDisks implements PrimaryReplica {
       lastIndex = ++this.#index
       feed.push({ index: lastIndex, bytes: encodeChange({ kind: 'mark', mark: finalMark(this.#epoch) }) })
     }
-    this.#feeds.set(name, { feed, ending, tap: tap.signal, seal })
+    const link = { feed, ending, tap: tap.signal, token: randomUUID(), seal }
+    this.#feeds.set(name, link)
     // The keeper still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
     const tapEnd = onAbort(tap.signal, () => {
       lastIndex = this.#index
@@ -175,7 +202,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       // After a catch-up with a pipe has failed, the next one goes without.
       const pipe = async (): Promise<PeerPipe | undefined> => (this.#failedPipes.has(name) ? undefined : (opening ??= disk.openPipe?.()))
       try {
-        await disk.checkpoint(this.#catchUp(name, feed, { theirMark: content?.checkpointDigest, pipe }, reading.signal), reading.signal)
+        await disk.checkpoint(this.#catchUp(name, link, content, { pipe, signal: reading.signal }), reading.signal)
         this.#failedPipes.delete(name)
       } catch (error) {
         if (opening !== undefined) this.#failedPipes.add(name)
@@ -275,6 +302,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   #store(mark?: string, onDrawn?: () => void): Promise<void> {
     const { id, settings } = this
     return this.#stores.run(async () => {
+      if (this.#isAbandoned) throw this.#error('its disks are damaged')
       const index = ++this.#index
       onDrawn?.()
       await writeCopyRecord(this.#parts.files, { id, settings, position: { term: this.#epoch, index }, mark })
@@ -299,6 +327,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     const { qemu } = this.#parts
     const ending = new LinkedAbort(this.#closing.signal)
     const former = this.#tap?.ready
+    this.comparison.forgetDigests()
     const start = async (): Promise<void> => {
       await former?.catch(() => undefined)
       const left = [...((await readDisks(qemu.qmp, this.#definition))[0]?.writtenBytes.keys() ?? [])]
@@ -319,6 +348,7 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   #onWrite(write: DiskWrite, signal: AbortSignal): Promise<void> | undefined {
     this.#hasWritten = true
+    this.comparison.noteWrite(write)
     this.#push({ kind: 'write', ...write })
     const isFull = (): boolean => this.#gate.isOpen && this.#unsyncedBytes() > WINDOW_BYTES
     const wait = async (): Promise<void> => {
@@ -334,42 +364,32 @@ export class ReplicatedDisks implements PrimaryReplica {
     for (const { feed, tap } of this.#feeds.values()) if (!tap.aborted) feed.push(queued)
   }
 
-  async *#catchUp(
-    name: string,
-    feed: ReplicaFeed,
-    { pipe, theirMark }: Pick<MissingParts, 'pipe'> & { readonly theirMark: string | undefined },
-    signal: AbortSignal,
-  ): AsyncGenerator<Uint8Array> {
-    const { files, qemu, record } = this.#parts
-    const definition = this.#definition
-    const framed = (batch: Uint8Array): readonly Uint8Array[] => [frameHeader(batch), batch]
-    const drained = (): readonly Uint8Array[] => {
-      this.#changed.notify()
-      return feed.drain().flatMap(framed)
-    }
-    const disks = await readDisks(qemu.qmp, definition)
-    const since = knownStates(disks).find((state) => state === theirMark)
-    const token = randomUUID()
-    const requires = {
-      definition: definition.name,
-      run: record.run,
-      ...(await this.#parts.requirements()),
-      ...(await lineageRequirements(files)),
-    }
-    yield Uint8Array.of(CATCH_UP_BYTE)
-    yield* framed(Buffer.from(JSON.stringify({ token, since, fileBytes: firstPassBytes(disks, undefined), requires })))
-    const askHashes = (disk: number, fromBytes: number): Promise<BlockHashes> =>
-      this.#lead?.askHashes(name, { token, disk, fromBytes }, signal) ?? Promise.reject(this.#error('it has not begun'))
-    for await (const read of missingWrites({ qemu, disks, since, askHashes, pipe, signal })) {
-      if ('pipe' in read) {
-        const run = { region: read.disk, lengthBytes: disks[read.disk]?.sizeBytes ?? 0, usesBaseline: false }
-        yield* announcedRuns(read.pipe, read, framed(encodePipeRun(run)))
-      } else yield* framed(Buffer.concat(read.map((write) => encodeChange({ kind: 'write', ...write }))))
-      yield* drained()
-    }
-    // A write that the tap has missed would be in no stream.
-    signal.throwIfAborted()
-    yield* [...drained(), ...framed(encodeChange({ kind: 'mark', mark: this.#mark }))]
+  #catchUp(name: string, { feed, token }: Link, content: DiskContent | undefined, parts: Pick<MissingParts, 'pipe' | 'signal'>) {
+    return catchUp({
+      ...this.#parts,
+      ...parts,
+      token,
+      theirMark: content?.checkpointDigest,
+      admit: (isCompared) => this.comparison.requireTrusted({ name, isOverwritten: isCompared && content !== undefined }),
+      askHashes: async (disk, fromBytes) => v.parse(BlockHashesSchema, await this.#ask(name, { token, disk, fromBytes }, parts.signal)),
+      drain: () => {
+        this.#changed.notify()
+        return feed.drain()
+      },
+      mark: () => this.#mark,
+    })
+  }
+
+  #ask(name: string, question: object, signal: AbortSignal): Promise<unknown> {
+    return this.#lead?.ask(name, question, signal) ?? Promise.reject(this.#error('it has not begun'))
+  }
+
+  async #reach(names: readonly string[], signal: AbortSignal): Promise<void> {
+    const index = this.#index
+    const links = names.flatMap((name) => this.#feeds.get(name) ?? [])
+    for (const { feed } of links) feed.hurry()
+    while (links.some(({ ending, feed }) => !ending.signal.aborted && feed.syncedIndex < index))
+      await unlessAborted(signal, this.#changed.wait())
   }
 
   #tick(ticks: number): void {

@@ -9,12 +9,13 @@ import { MAX_BATCH_BYTES } from '../primary/changes.js'
 /** An entry begins with the length of its batch, and the XXH3-128 of that. */
 const HEAD_BYTES = 20
 
-/** Adds a batch to a file that is open for appending. */
-export async function writeEntry(file: FileHandle, batch: Uint8Array): Promise<void> {
+/** Adds a batch to a file that is open for appending. @returns the length of its entry */
+export async function writeEntry(file: FileHandle, batch: Uint8Array): Promise<number> {
   const head = Buffer.alloc(HEAD_BYTES)
   head.writeUInt32BE(batch.length)
   head.set((await loadHash()).xxh3_128(batch), 4)
   await writeAll(file, Buffer.concat([head, batch]))
+  return HEAD_BYTES + batch.length
 }
 
 /** Yields the batches of a journal. A torn last entry was never acknowledged. @throws `ERR_MACHINE_DISKS` for any other damage */

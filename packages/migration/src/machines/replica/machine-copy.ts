@@ -20,9 +20,11 @@ import type { MachineSite } from '../machine-site.js'
 import { MAX_BATCH_BYTES } from '../primary/changes.js'
 import { type CopyRecord, readCopyRecord, removeCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
 import type { BlockHashes } from '../primary/disk-blocks.js'
+import { isInputOutputError } from '../primary/disk-check.js'
 import { livingPid } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { requirementsOf, requireSameDefinition } from '../running/requirements.js'
+import { KeptCheck } from './kept-check.js'
 import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
 
 const Head = v.pipe(
@@ -40,6 +42,7 @@ export class MachineCopy implements StateDisk {
   record: CopyRecord | undefined
   /** The token of the catch-up that is under way. */
   token: string | undefined
+  readonly check: KeptCheck
   readonly #site: MachineSite
   readonly #id: string
   /** The machine's directory. */
@@ -55,6 +58,8 @@ export class MachineCopy implements StateDisk {
   #ownerBytes = 0
   /** The definitions that were last found to agree. Comparing them may start QEMU, so it is not repeated. */
   #agreed = ''
+  /** Why the disks cannot be trusted. It holds even if it could not be written to the record. */
+  #damage: string | undefined
 
   constructor(site: MachineSite, id: string) {
     this.#site = site
@@ -62,6 +67,17 @@ export class MachineCopy implements StateDisk {
     this.#own = site.filesOf(id)
     this.#aside = new MachineFiles(`${this.#own.directory}.kept`)
     this.#journal = join(this.#aside.directory, 'kept.journal')
+    this.check = new KeptCheck({
+      files: () => this.#files(),
+      open: () => this.#open,
+      inTurn: (task) => this.#inTurn(task),
+      markDamaged: (damage) => this.markDamaged(damage),
+    })
+  }
+
+  /** Whether this node has disks of the machine that something could start from. */
+  get exists(): boolean {
+    return this.record?.position !== undefined || (this.record === undefined && this.#own.hasDisks)
   }
 
   /** Whether a QEMU has these disks, and so they cannot have come back from a snapshot. */
@@ -72,6 +88,10 @@ export class MachineCopy implements StateDisk {
   /** A copy that has lost a disk, or cannot be read, is not whole. */
   read(): Promise<CopyRecord | undefined> {
     return this.#inTurn(async () => {
+      // A take-over must not wait for the next check.
+      const found = await this.#open?.watch.look()
+      if (found !== undefined) await this.#markDamaged(found.fault)
+      if (this.#damage !== undefined) return this.record
       const own = await readCopyRecord(this.#own)
       if (own === undefined && existsSync(this.#journal) && this.#open === undefined) await this.#opened().catch(() => undefined)
       const record = own ?? this.#open?.record ?? (await readCopyRecord(this.#aside))
@@ -81,6 +101,11 @@ export class MachineCopy implements StateDisk {
       this.record = record && (isWhole ? record : { ...record, position: undefined })
       return this.record
     })
+  }
+
+  /** Keeps the machine from booting from these disks, also after a restart. They stay until a catch-up replaces them. */
+  markDamaged(damage: string): Promise<void> {
+    return this.#inTurn(() => this.#markDamaged(damage))
   }
 
   /** Compares this node's definition with the one for which the copy was made. */
@@ -153,6 +178,7 @@ export class MachineCopy implements StateDisk {
     return this.#inTurn(async () => {
       await this.#close()
       await remove(this.#aside)
+      this.#damage = undefined
     })
   }
 
@@ -185,7 +211,7 @@ export class MachineCopy implements StateDisk {
         if (!isOwner && (await this.#own.readMark()) === undefined) await this.#own.markAsCopy(undefined)
         await removeCopyRecord(this.#own)
       }
-      const isWhole = (await readCopyRecord(this.#aside))?.position !== undefined
+      const isWhole = this.#damage === undefined && (await readCopyRecord(this.#aside))?.position !== undefined
       if (isWhole && !hasRunHere && !this.isRunning && (await this.#mayReplaceOwn())) {
         // It may be the last copy, so its disks stay even if its journal is damaged.
         const mark = (await this.#settled())?.record.mark
@@ -200,6 +226,7 @@ export class MachineCopy implements StateDisk {
         await this.#close()
       } else await this.#close().then(() => remove(this.#aside))
       this.record = undefined
+      this.#damage = undefined
     })
   }
 
@@ -219,11 +246,19 @@ export class MachineCopy implements StateDisk {
     const lineage = { ...arriving, generation: arriving.generation - 1 }
     const paths = aside.disksOf(definition)
     await this.#setAside()
+    if ((this.#damage ?? (await readCopyRecord(aside))?.damage) !== undefined) {
+      // The owner has a better copy, and is sending it. Pages that a failed sync has lost would compare equal, so no file is used again.
+      await this.#close()
+      for (const path of aside.presentDisks()) await rm(path)
+      await remove(aside)
+      this.#damage = undefined
+    }
     this.#ownerBytes = fileBytes
     await this.#requireRoom(JOURNAL_BYTES)
     await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
     // The journal is about the disks as they are now.
     let record = (await readCopyRecord(aside))?.position && (await this.#settled())?.record
+    if (this.#damage !== undefined) throw machineError('ERR_MACHINE_DISKS', this.#damage)
     const sizes = await Promise.all(paths.map(sizeOfDisk))
     const isSameLayout =
       String(await aside.definedDisks()) === String(paths) && definition.disks.every(({ size }, at) => size === sizes[at])
@@ -248,6 +283,7 @@ export class MachineCopy implements StateDisk {
     this.record = open.record
     this.#sequence = undefined
     this.token = token
+    this.check.begin(token)
     return open
   }
 
@@ -295,11 +331,26 @@ export class MachineCopy implements StateDisk {
       const copy = await this.#opened()
       await copy.settle()
       return copy
-    } catch {
-      await this.#close()
+    } catch (error) {
+      await this.#closeAfter(error)
       await this.#requireRoom(JOURNAL_BYTES)
       return undefined
     }
+  }
+
+  /** The directory that has the copy. */
+  async #files(): Promise<MachineFiles> {
+    return this.isRunning || (await readCopyRecord(this.#own)) !== undefined ? this.#own : this.#aside
+  }
+
+  async #markDamaged(damage: string): Promise<void> {
+    await this.#close()
+    if (this.record === undefined) return
+    this.#damage = damage
+    this.record = { id: this.#id, settings: this.record.settings, damage }
+    const files = await this.#files()
+    // Best effort: the directory may be gone, or its disk may have failed.
+    await writeCopyRecord(files, this.record).catch(() => removeCopyRecord(files).catch(() => undefined))
   }
 
   async #setAside(): Promise<void> {
@@ -313,6 +364,9 @@ export class MachineCopy implements StateDisk {
     if (this.#open !== undefined) return this.#open
     const record = await readCopyRecord(this.#aside)
     if (record === undefined) throw machineError('ERR_MACHINE_DISKS', `this node has no copy of ${this.#id}`)
+    // A journal that is repeated would give the record a position again.
+    const damage = this.#damage ?? record.damage
+    if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the copy of ${this.#id} on this node is bad: ${damage}`)
     this.#open = await OpenCopy.open(this.#aside, record)
     return this.#open
   }
@@ -323,9 +377,16 @@ export class MachineCopy implements StateDisk {
     this.#sequence = undefined
   }
 
-  /** After a failure it is not known what the disks have, so they are opened again from the journal. */
+  /**
+   * After a failure it is not known what the disks have, so they are opened again from the journal. That does not help after a failed sync:
+   * the kernel takes the pages that it has lost for written, and the next sync succeeds.
+   */
+  #closeAfter(error: unknown): Promise<void> {
+    return isInputOutputError(error) ? this.#markDamaged(messageOf(error)) : this.#close()
+  }
+
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    return this.#turns.run(() => work().catch((error: unknown) => this.#close().then(() => Promise.reject(error))))
+    return this.#turns.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error))))
   }
 }
 

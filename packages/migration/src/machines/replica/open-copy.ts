@@ -1,11 +1,11 @@
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { type FileHandle, open, rename, rm } from 'node:fs/promises'
+import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { syncDirectory } from '@dwcp/base'
+import { SerialQueue, syncDirectory } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
@@ -13,8 +13,9 @@ import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import { decodeBatch } from '../primary/changes.js'
-import { type CopyRecord, writeCopyRecord } from '../primary/copy-record.js'
+import { type CopyRecord, readCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
 import { type BlockHashes, hashBlocks } from '../primary/disk-blocks.js'
+import { type CheckAnswer, FileWatch, type Reading, readDisk } from '../primary/disk-check.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { diskRefusal, NbdClient } from '../stream/nbd-client.js'
 import { reusedBuffers } from '../stream/socket-reader.js'
@@ -29,20 +30,25 @@ interface ServedDisk {
 export const JOURNAL_BYTES: number = 32 << 20
 /** How long the server of an earlier process may take to let go of a disk. */
 const LOCK_WAIT_MS = 5_000
-/** This node's own connection to a disk, and one for each lane that a transport can open. */
-const MAX_CLIENTS = 65
+/** This node's own two connections to a disk, and one for each lane that a transport can open. */
+const MAX_CLIENTS = 66
 const POLL_MS = 4
 const SAID_CHARACTERS = 500
 
 /** A keeper's disks while it writes to them. Wait for each call before the next, and close it after any failure. */
 export class OpenCopy {
   record: CopyRecord
+  readonly watch: FileWatch
   readonly #files: MachineFiles
   readonly #path: string
   readonly #disks: ServedDisk[] = []
   readonly #sizes: number[] = []
   /** The connections of a pipe's threads, by disk. */
   readonly #piped = new Map<number, Socket[]>()
+  /** The connections of comparisons, by disk. */
+  readonly #readers = new Map<number, NbdClient>()
+  readonly #reads = new SerialQueue()
+  #isClosed = false
   #journal: FileHandle | undefined
   #journalBytes = 0
   #staged: FileHandle | undefined
@@ -50,6 +56,7 @@ export class OpenCopy {
   private constructor(files: MachineFiles, record: CopyRecord) {
     this.record = record
     this.#files = files
+    this.watch = new FileWatch(files)
     this.#path = join(files.directory, 'kept.journal')
   }
 
@@ -77,9 +84,9 @@ export class OpenCopy {
       this.#journal = await open(this.#path, 'a')
       await syncDirectory(this.#files.directory)
     }
-    await writeEntry(this.#journal, batch)
+    const entryBytes = await writeEntry(this.#journal, batch)
     await this.#journal.datasync()
-    this.#journalBytes += batch.length
+    this.#journalBytes += entryBytes
   }
 
   async apply(batch: Uint8Array): Promise<void> {
@@ -138,6 +145,29 @@ export class OpenCopy {
     this.#journalBytes = 0
     await rm(this.#path, { force: true })
     await syncDirectory(this.#files.directory)
+    // It notes how long the files are, so that it finds a later cut.
+    await this.watch.look()
+  }
+
+  async settleIfNeeded(): Promise<void> {
+    if (this.#journal !== undefined) await this.settle()
+  }
+
+  /** Whether a restart would miss batches, because the journal or the record is gone or cut. */
+  async isJournalLost(): Promise<boolean> {
+    if ((await readCopyRecord(this.#files)) === undefined) return true
+    const [held, named] = await Promise.all([this.#journal?.stat(), stat(this.#path).catch(() => undefined)])
+    return held !== undefined && (named?.ino !== held.ino || held.size < this.#journalBytes)
+  }
+
+  /** Reads for a comparison. Unlike the other calls, it may run at any time. */
+  read(reading: Reading): Promise<CheckAnswer> {
+    const { disk, lengthBytes, offsetBytes } = reading
+    return this.#reads.run(async () => {
+      if (this.#isClosed || offsetBytes + lengthBytes > (this.#sizes[disk] ?? -1)) throw protocolError('a read does not fit the copy')
+      const client = this.#readers.get(disk) ?? (await this.#openReader(disk))
+      return readDisk(client, reading)
+    })
   }
 
   async hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
@@ -149,11 +179,21 @@ export class OpenCopy {
 
   /** Leaves the journal as it is, and resolves when no process has the disks open. */
   async close(): Promise<void> {
+    this.#isClosed = true
     this.#closePiped()
+    for (const client of this.#readers.values()) client[Symbol.dispose]()
     for (const { client } of this.#disks) client[Symbol.dispose]()
     await Promise.allSettled([this.#journal?.close(), this.#staged?.close(), ...this.#disks.map(({ ended }) => ended)])
     // Best effort: the next opening deletes it too. It may be what has filled the disk.
     await rm(`${this.#path}.part`, { force: true }).catch(() => undefined)
+  }
+
+  async #openReader(disk: number): Promise<NbdClient> {
+    await using directory = await open(this.#files.directory, 'r')
+    const client = await NbdClient.open(await connectIn(directory, socketOf(disk)), '')
+    this.#readers.set(disk, client)
+    if (this.#isClosed) client[Symbol.dispose]()
+    return client
   }
 
   #closePiped(): void {

@@ -1,5 +1,7 @@
+import { existsSync } from 'node:fs'
 import { type SerialQueue, sleepUntilAborted } from '@dwcp/base'
 import { systemClock } from '@dwcp/interface'
+import { moduleTraits } from '../module/class-module.js'
 import { type CheckpointSink, lendCheckpoint } from './checkpoint-copies.js'
 import type { CheckpointPart, CheckpointState } from './checkpoint-format.js'
 import type { CheckpointSchedule } from './checkpoint-schedule.js'
@@ -7,7 +9,7 @@ import { isDamage } from './disk-health.js'
 import type { DiskSet } from './disk-set.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
-import type { Sleeper } from './sleeper.js'
+import { Sleeper } from './sleeper.js'
 
 interface CheckpointerParts {
   readonly runtime: Runtime
@@ -54,6 +56,17 @@ export class Checkpointer {
       )
     }
     return files.run(() => schedule.take(write))
+  }
+
+  /** Writes all pages to new files. The caller has the workload's turn. @returns false if some are only in the damaged ones */
+  async takeWhole(): Promise<boolean> {
+    const instance = this.#parts.instance()
+    if (instance instanceof Sleeper) return false
+    // A shard reads most pages from its image, and ends at one that is damaged. An image that was only deleted is still open.
+    if (moduleTraits(instance.module).sleeps && existsSync(this.#parts.disk.imageFile.path)) return false
+    instance.hasBase = false
+    await this.take()
+    return true
   }
 
   /** Writes the first checkpoint of an instance that replaces the present one. The caller has the workload's turn. */

@@ -13,6 +13,10 @@ export class DiskHealth {
     this.#onFailed = onFailed
   }
 
+  get failure(): DwcpError<WorkloadErrorCode> | undefined {
+    return this.#failure
+  }
+
   /** @throws `ERR_WORKLOAD_DISK_FULL`, `ERR_WORKLOAD_DISK_FAILED`, and errors of `write` that do not come from the disk. */
   async guard<Result>(write: () => Promise<Result>): Promise<Result> {
     if (this.#failure !== undefined) throw this.#failure
@@ -55,8 +59,11 @@ export function isDamage(error: unknown): boolean {
   )
 }
 
+/** What is wrong, without the advice that an error of damage adds. */
+export const reasonOf = (error: unknown): string => messageOf((isDwcpError(error) && error.details['reason']) || error)
+
 export function damaged(workload: string, cause: unknown): DwcpError<WorkloadErrorCode> {
-  const reason = messageOf((isDwcpError(cause) && cause.details['reason']) || cause)
+  const reason = reasonOf(cause)
   const message = `the copy of "${workload}" on this disk cannot be used: ${reason}; use another copy or a backup`
   return wasmError('ERR_WORKLOAD_DAMAGED', message, { workload, reason }, cause)
 }

@@ -1,5 +1,7 @@
 import type {
   AddDiskOptions,
+  CopyCheck,
+  CopyVerdict,
   DurableSettings,
   DwcpError,
   Grant,
@@ -198,6 +200,10 @@ export interface DurableStore extends AsyncDisposable {
    * @param options - `isKeeper` says that the owner writes to this node's disk, so that the target need not.
    */
   target(options?: { readonly isKeeper?: boolean }): DurableTarget
+  /** Checks a copy against its checksums, while it is in use. Records in a damaged file of the log are written again from memory. */
+  verify?(id: string, check: CopyCheck): Promise<CopyVerdict>
+  /** Refuses to use a copy until a whole checkpoint has replaced it. If its workload is loaded, that fails. */
+  markDamaged?(id: string, damage: string): void
   /** Deletes a workload from the disk. If it is loaded, it is closed first. */
   remove(id: string): Promise<void>
   /** Closes the loaded workloads and the write-ahead log. */

@@ -19,6 +19,7 @@ import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js
 import { Image, memoryStartOf } from './image.js'
 import { endsOf } from './log-records.js'
 import type { PipedPart } from './piped-pages.js'
+import { namesOf, type PageWatcher, requireFiles, type Stored, type StoredFiles } from './stored-check.js'
 import type { StoredSnapshot, WorkloadLog } from './write-ahead-log.js'
 
 interface LocalDiskOptions {
@@ -42,16 +43,6 @@ export interface LogEnd extends LogPosition {
   readonly life: string
 }
 
-interface Stored {
-  readonly state: CheckpointState
-  readonly image: ImageLayout
-  readonly snapshot: StoredSnapshot
-  /** The digest of the memory that the snapshot's pages change. Undefined if the image is the whole checkpoint. */
-  readonly base: string | undefined
-  /** Whether this checkpoint has brought its module. After a restart that is not known, and a keeper refuses it without one. */
-  readonly hasModule?: boolean
-}
-
 /**
  * One workload on this node's disk: an image, a snapshot with the pages that changed since, and the records behind that. Each change
  * takes effect by one write to the log, and no page is overwritten while it is the only copy.
@@ -61,6 +52,7 @@ export class LocalDisk {
   readonly #options: LocalDiskOptions
   readonly #logWrites = new SerialQueue()
   readonly #fileWrites = new SerialQueue()
+  readonly #watchers = new Set<PageWatcher>()
   #stored: Stored | undefined
   #records: LogRecord[] = []
   /** The index of the checkpoint in the write-ahead log. It never goes back, while a copy may be replaced by one with a lower index. */
@@ -109,6 +101,11 @@ export class LocalDisk {
     }
   }
 
+  get files(): StoredFiles {
+    const { directory } = this.#options
+    return { directory, current: () => this.#require(), inTurn: (task) => this.#fileWrites.run(task), watchers: this.#watchers }
+  }
+
   endsAt({ life, index, term }: LogEnd): boolean {
     const { content } = this
     const last = content?.ends.at(-1)
@@ -145,6 +142,11 @@ export class LocalDisk {
     const { log } = this.#options
     if (log.isInTheWay && this.damage === undefined)
       await this.#logWrites.run(() => (log.isInTheWay ? this.#append([...this.#records]) : undefined))
+  }
+
+  /** Writes the records again, after the log has left a damaged file. */
+  rewriteRecords(): Promise<void> {
+    return this.#logWrites.run(() => (this.content === undefined ? undefined : this.#append([...this.#records])))
   }
 
   async write(parts: AsyncGenerator<CheckpointPart>, signal: AbortSignal): Promise<void> {
@@ -321,13 +323,20 @@ export class LocalDisk {
   }
 
   /** Puts the pages of the snapshot into the image. After a crash this is done again, however far it had come. */
-  async #updateImage({ state, image, snapshot, base }: Stored): Promise<void> {
+  async #updateImage(stored: Stored): Promise<void> {
+    const { state, image, snapshot, base } = stored
+    // An image that was cut would be filled up with zeros, which only a check of all bytes finds.
+    await requireFiles(this.#options.directory, stored)
     if (base === undefined) return
     await using file = await Image.open(this.#options.directory, image, 'r+')
     // Memory that has grown must read as zeros, and not as the state with which a new image ends.
     await file.resize(image.memoryBytes)
     if (state.memoryBytes > image.memoryBytes) await file.resize(state.memoryBytes)
-    for await (const part of decodeParts(snapshot.read())) if (part.kind === 'pages') await file.writePages(part.pages, part.bytes)
+    for await (const part of decodeParts(snapshot.read())) {
+      if (part.kind !== 'pages') continue
+      for (const watcher of this.#watchers) watcher(part.pages, part.bytes)
+      await file.writePages(part.pages, part.bytes)
+    }
     await file.sync()
   }
 
@@ -390,8 +399,6 @@ export class LocalDisk {
     return this.#stored
   }
 }
-
-const namesOf = ({ name, moduleName }: ImageLayout): readonly string[] => (moduleName === undefined ? [name] : [name, moduleName])
 
 async function writeModuleFile(directory: string, name: string, module: Uint8Array): Promise<void> {
   await using file = await Image.open(directory, { name, moduleBytes: module.length, memoryBytes: 0 }, 'wx')

@@ -22,6 +22,12 @@ export class MemoryDigest {
     this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
   }
 
+  /** Does the same for pages that were hashed elsewhere. */
+  set(pages: Uint32Array, hashes: Uint8Array): void {
+    this.#tree.set(0, pages, hashes)
+    this.#pages = Math.max(this.#pages, (pages.at(-1) ?? -1) + 1)
+  }
+
   /** Returns a part that updates this digest while its pages are carried. */
   watch(part: PipedPart): PipedPart {
     return { ...part, carry: (sink) => this.#follow(part.carry(sink)) }
@@ -65,8 +71,7 @@ export class MemoryDigest {
 
   async *#follow(runs: AsyncIterable<RunResult>): AsyncGenerator<RunResult> {
     for await (const run of runs) {
-      this.#tree.set(0, run.pages, run.hashes)
-      this.#pages = Math.max(this.#pages, (run.pages.at(-1) ?? -1) + 1)
+      this.set(run.pages, run.hashes)
       yield run
     }
   }

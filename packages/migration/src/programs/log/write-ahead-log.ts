@@ -4,6 +4,7 @@ import type { LogPosition, LogRecord } from '@dwcp/interface'
 export interface StoredSnapshot {
   readonly lengthBytes: number
   read(): AsyncIterable<Uint8Array>
+  requireFile?(): Promise<number>
   discard(): Promise<void>
 }
 
@@ -28,5 +29,6 @@ export interface WorkloadLog {
 export interface WriteAheadLog {
   log(id: { readonly cluster: string; readonly group: string; readonly epoch: number }): WorkloadLog
   logs(): readonly { readonly group: string }[]
+  leaveDamage?(pace?: (bytes: number) => Promise<void>): Promise<string | undefined>
   close(): Promise<void>
 }

@@ -205,6 +205,10 @@ export class DurableProgram implements DurableWorkload {
     return this.#exclusive(() => this.#checkpointer.take())
   }
 
+  rewrite(): Promise<boolean> {
+    return this.#exclusive(() => (this.#move === 'stopped' ? Promise.resolve(false) : this.#checkpointer.takeWhole()))
+  }
+
   copy(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
     const lent = this.#checkpointer.lend(sink, signal, () => this.#checkSettled())
     // The files of a sleeper may be damaged. Waking verifies them, and lets a keeper take over.

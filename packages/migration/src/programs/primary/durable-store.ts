@@ -3,7 +3,7 @@ import { readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
 import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
-import type { LogRecord, StoredWorkload } from '@dwcp/interface'
+import type { CopyCheck, CopyVerdict, LogRecord, StoredWorkload } from '@dwcp/interface'
 import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { durableSettings } from '../../replication/settings.js'
@@ -13,7 +13,7 @@ import type { WasmDriverOptions } from '../driver/wasm-options.js'
 import { wasmError } from '../errors.js'
 import { summaryOf } from '../log/checkpoint-copies.js'
 import { decodeParts } from '../log/checkpoint-format.js'
-import { DiskHealth } from '../log/disk-health.js'
+import { DiskHealth, damaged, reasonOf } from '../log/disk-health.js'
 import { DiskTarget } from '../log/disk-target.js'
 import type { CheckpointSummary, DurableStore, DurableTarget, DurableWorkload } from '../log/durable-types.js'
 import { Instance, type Runtime } from '../log/instance.js'
@@ -21,6 +21,7 @@ import { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
 import { Sleeper } from '../log/sleeper.js'
+import { verifyStored } from '../log/stored-check.js'
 import type { WorkloadLog, WriteAheadLog } from '../log/write-ahead-log.js'
 import { wasmLimits } from '../worker/worker-limits.js'
 import { DurableProgram } from './durable-program.js'
@@ -70,6 +71,10 @@ class FileStore implements DurableStore {
   readonly #health: DiskHealth
   readonly #entries = new Map<string, Entry>()
   readonly #turns = new KeyedSerialQueue<string>()
+  /** What each round of checks has found in the log, which all copies share. */
+  readonly #logChecks = new WeakMap<object, string | undefined>()
+  /** The damage after which not all records were written again yet. */
+  #logDamage: string | undefined
   readonly #closed = new AbortController()
   #closing: Promise<void> | undefined
 
@@ -197,6 +202,28 @@ class FileStore implements DurableStore {
     })
   }
 
+  async verify(id: string, check: CopyCheck): Promise<CopyVerdict> {
+    const disk = this.#entries.get(id)?.disk
+    if (disk === undefined) return {}
+    try {
+      if (!this.#logChecks.has(check.round)) this.#logChecks.set(check.round, await this.#health.guard(() => this.#mendLog(check)))
+    } catch (error) {
+      const fault = this.#health.failure?.message ?? this.#logDamage
+      if (fault === undefined) throw error
+      return { fault }
+    }
+    const verdict = await verifyStored(disk.files, this.#runtime.hash, check)
+    const mended = this.#logChecks.get(check.round)
+    return verdict.fault === undefined && mended !== undefined ? { ...verdict, fault: mended, isRepaired: true } : verdict
+  }
+
+  markDamaged(id: string, damage: string): void {
+    const entry = this.#entries.get(id)
+    if (entry === undefined) return
+    entry.disk.damage = damaged(id, damage)
+    entry.workload?.fail(entry.disk.damage, wasmError('ERR_WORKLOAD_STOPPED', `"${id}" goes on from another copy; ask again`))
+  }
+
   remove(id: string): Promise<void> {
     return this.#turns.run(id, async () => {
       const entry = this.#entries.get(id)
@@ -232,6 +259,16 @@ class FileStore implements DurableStore {
     }
     await Promise.all([...this.#entries.values()].map(close))
     await this.#wal.close()
+  }
+
+  /** Each disk has its records in memory, so a damaged log costs no copy. @returns the damage that it has mended */
+  async #mendLog({ depth, pace }: CopyCheck): Promise<string | undefined> {
+    const damage = (await this.#wal.leaveDamage?.(depth === 'bytes' ? pace : undefined)) ?? this.#logDamage
+    if (damage === undefined) return undefined
+    this.#logDamage = damage
+    for (const { disk } of [...this.#entries.values()]) await disk.rewriteRecords()
+    this.#logDamage = undefined
+    return damage
   }
 
   async #restore(
@@ -311,5 +348,5 @@ function unload(entry: Entry): void {
 function describe(disk: LocalDisk): StoredWorkload | undefined {
   const { id, content, damage } = disk
   if (content !== undefined) return { id, content, settings: disk.state.profile.settings, program: disk.state.program }
-  return damage && { id, content, settings: undefined, program: undefined }
+  return damage && { id, content, settings: undefined, program: undefined, damage: reasonOf(damage) }
 }

@@ -2,6 +2,8 @@ import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
 import { openWal } from '@dwcp/acp'
 import {
+  type CopyCheck,
+  type CopyVerdict,
   type DurableStart,
   DwcpError,
   type HostedWorkload,
@@ -112,6 +114,14 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
 
   copy(id: WorkloadId, sink: (bytes: StoredBytes) => Promise<void>, signal?: AbortSignal): Promise<void> {
     return this.require(id).copy(sink, signal)
+  }
+
+  async verify(id: WorkloadId, check: CopyCheck): Promise<CopyVerdict> {
+    return (await this.#store.verify?.(id, check)) ?? {}
+  }
+
+  async markDamaged(id: WorkloadId, damage: string): Promise<void> {
+    this.#store.markDamaged?.(id, damage)
   }
 
   async requireName(spec: WorkloadSpec): Promise<void> {

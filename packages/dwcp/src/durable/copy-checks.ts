@@ -1,0 +1,226 @@
+import { LinkedAbort, messageOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { type CopyCheck, type CopyVerdict, DwcpError, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
+import type { Keepers } from '@dwcp/migration/durable'
+import type { CopyFinding, CopyStatus } from '../workloads/copy-types.js'
+import type { ReportedProblem } from '../workloads/health-types.js'
+import type { DurableParts } from './durable-parts.js'
+import type { LoadedWorkloads } from './loaded-workloads.js'
+import type { ReplicaStores } from './replica-stores.js'
+
+/** What the checks need of the life cycle. */
+interface LifeCycle {
+  readonly stores: ReplicaStores
+  readonly loaded: LoadedWorkloads
+  readonly keepers: Keepers | undefined
+  readonly closing: AbortSignal
+  busy(id: WorkloadId): Promise<void> | undefined
+  owned(id: WorkloadId): unknown
+}
+
+/** What the checks have found out about one copy. */
+interface Known extends Pick<CopyVerdict, 'difference' | 'verifiedMs' | 'writtenMs'> {
+  /** A fault that nothing could mend. Only a check that goes as deep can say that it is over. */
+  readonly lasting?: { readonly fault: string; readonly depth: CopyCheck['depth'] } | undefined
+}
+
+/** The pauses between two rounds over all copies. */
+const PAUSE_MS = { files: 3_000, bytes: 15_000 } as const
+const VERIFY_BYTES_PER_SECOND = 8 << 20
+/** What opening the files of a copy counts as, so that the rate also bounds the work for many small copies. */
+const COPY_BYTES = 256 << 10
+/** A look at the files rests this long after each copy. */
+const LOOK_REST_MS = 1
+/** A check that makes no progress for this long is given up, so that one disk or process that hangs does not stop all others. */
+const STALL_MS = { files: 10_000, bytes: 60_000 } as const
+
+/**
+ * Checks the copies on this node in the background, whatever their kind. A frequent round looks for files that are gone or cut, and a paced
+ * one reads each byte. A bad copy is written anew if its workload can do that. Otherwise it stops counting, and a good one takes its place.
+ * The last copy is only reported.
+ */
+export class CopyChecks {
+  /** How many bytes the checks that were ordered have read since this node started. */
+  orderedBytes = 0
+  readonly #parts: DurableParts
+  readonly #life: LifeCycle
+  readonly #known = new Map<WorkloadId, Known>()
+  /** Only one round reads bytes at a time. */
+  readonly #reads = new SerialQueue()
+  /** Ends the round that reads in the background. */
+  #background: LinkedAbort | undefined
+  /** The copy that the background has read last. A round that an order has ended goes on behind it. */
+  #lastRead = ''
+
+  constructor(parts: DurableParts, life: LifeCycle) {
+    this.#parts = parts
+    this.#life = life
+  }
+
+  start(): void {
+    const { verifyBytesPerSecond = VERIFY_BYTES_PER_SECOND } = this.#parts
+    void this.#repeat(PAUSE_MS.files, () => this.#round(this.#names(), 'files', this.#life.closing))
+    if (verifyBytesPerSecond > 0) void this.#repeat(PAUSE_MS.bytes, () => this.#readInBackground(verifyBytesPerSecond))
+  }
+
+  /** Reads all copies, or that of one workload, as fast as the disk allows. @returns what is wrong, also if it was mended at once */
+  async verify(only: WorkloadId | undefined, signal: AbortSignal): Promise<readonly CopyFinding[]> {
+    using ending = new LinkedAbort(signal, this.#life.closing)
+    this.#background?.abort()
+    return await unlessAborted(
+      ending.signal,
+      this.#reads.run(() => this.#round(this.#names(only), 'bytes', ending.signal)),
+    )
+  }
+
+  /** Describes the copies on this node, sorted by name. It reads no disk. */
+  list(only?: WorkloadId): readonly CopyStatus[] {
+    return this.#names(only).flatMap((id) => {
+      const stored = this.#life.stores.get(id)
+      return stored === undefined ? [] : [this.#describe(stored)]
+    })
+  }
+
+  problems(): readonly ReportedProblem[] {
+    return [...this.#known].flatMap(([id, { difference, lasting }]) => {
+      const problem = (message: string): readonly ReportedProblem[] => [{ kind: 'copy', workload: id, message }]
+      if (lasting !== undefined) return problem(`the copy of ${id} is bad, and no good one can take its place: ${lasting.fault}`)
+      return difference === undefined ? [] : problem(`the disks of ${id} may be bad: ${difference}; all copies are kept`)
+    })
+  }
+
+  #names(only?: WorkloadId): readonly WorkloadId[] {
+    return this.#life.stores
+      .list(only)
+      .flatMap(({ id }) => (only === undefined || id === only ? [id] : []))
+      .sort()
+  }
+
+  #describe({ content, damage, id }: StoredWorkload): CopyStatus {
+    const { clock, ownership, self } = this.#parts
+    const { keepers, loaded } = this.#life
+    const { difference, lasting, verifiedMs, writtenMs } = this.#known.get(id) ?? {}
+    const grant = ownership.known(id)
+    const isListed = grant?.ended === undefined && grant?.keepers?.includes(self) === true
+    const fault = damage ?? lasting?.fault
+    const sinceWriteMs = writtenMs ? Math.max(0, clock.nowMs() - writtenMs) : undefined
+    const ageMs = loaded.get(id) === undefined ? (keepers?.ageMsOf(id) ?? sinceWriteMs) : 0
+    const isWhole = content !== undefined
+    return {
+      workload: id,
+      node: self,
+      role: this.#life.owned(id) ? 'owner' : isListed ? 'replica' : 'spare',
+      state: fault !== undefined ? 'bad' : !isWhole ? 'incomplete' : difference === undefined ? 'healthy' : 'differs',
+      ...withoutUndefined({ reason: fault ?? difference, position: content?.ends.at(-1) }),
+      ...(isWhole && withoutUndefined({ ageMs, verifiedMs })),
+    }
+  }
+
+  async #repeat(pauseMs: number, round: () => Promise<unknown>): Promise<void> {
+    const { closing } = this.#life
+    while (!closing.aborted) {
+      await sleepUntilAborted(this.#parts.clock, pauseMs, closing)
+      // A round rejects only when it is ended.
+      await round().catch(() => undefined)
+    }
+  }
+
+  async #readInBackground(bytesPerSecond: number): Promise<void> {
+    using ending = new LinkedAbort(this.#life.closing)
+    this.#background = ending
+    await this.#reads.run(() => {
+      const names = this.#names()
+      const next = names.findLastIndex((id) => id <= this.#lastRead) + 1
+      return this.#round([...names.slice(next), ...names.slice(0, next)], 'bytes', ending.signal, bytesPerSecond)
+    })
+  }
+
+  /** @param bytesPerSecond - Without it, a round that reads bytes was ordered. */
+  async #round(
+    names: readonly WorkloadId[],
+    depth: CopyCheck['depth'],
+    signal: AbortSignal,
+    bytesPerSecond?: number,
+  ): Promise<readonly CopyFinding[]> {
+    const { clock, logger, peers, self } = this.#parts
+    const isOrdered = depth === 'bytes' && bytesPerSecond === undefined
+    const round = {}
+    const findings: CopyFinding[] = []
+    for (const id of this.#known.keys()) if (depth === 'bytes' && this.#life.stores.get(id) === undefined) this.#known.delete(id)
+    for (const id of names) {
+      signal.throwIfAborted()
+      using ending = new LinkedAbort(signal)
+      const stalled = (): Error => new DwcpError('ERR_CORE_NO_ANSWER', `its check has made no progress for ${STALL_MS[depth]} ms`)
+      const rest = async (restMs: number): Promise<void> => {
+        ending.abortAfter(clock, restMs + STALL_MS[depth], stalled)
+        await (restMs > 0 ? sleep(clock, restMs, ending.signal) : new Promise(setImmediate))
+        ending.signal.throwIfAborted()
+      }
+      const restMsFor = (bytes: number): number => (bytesPerSecond === undefined ? 0 : (1000 * bytes) / bytesPerSecond)
+      const pace = (bytes: number): Promise<void> => {
+        if (isOrdered) this.orderedBytes += bytes
+        return rest(restMsFor(bytes))
+      }
+      const canAsk = (node: string): boolean => peers.supports(node, 'copy-checks')
+      try {
+        await rest(depth === 'files' ? LOOK_REST_MS : restMsFor(COPY_BYTES))
+        findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, canAsk, signal: ending.signal })))
+      } catch (error) {
+        signal.throwIfAborted()
+        logger.debug({ workload: id, error }, 'a copy could not be checked')
+        findings.push({ workload: id, node: self, outcome: 'not verified', reason: messageOf(error) })
+      }
+      if (bytesPerSecond !== undefined) this.#lastRead = id
+    }
+    return findings
+  }
+
+  async #check(id: WorkloadId, check: CopyCheck): Promise<readonly CopyFinding[]> {
+    const { logger, self } = this.#parts
+    const { loaded, stores } = this.#life
+    const { content, damage } = stores.get(id) ?? {}
+    const finding = (outcome: CopyFinding['outcome'], reason: string, node = self): CopyFinding => ({ workload: id, node, outcome, reason })
+    if (content === undefined) {
+      this.#known.delete(id)
+      // A store may find damage by itself, as when a sync fails, and an idle owner would not hear of it.
+      if (damage !== undefined) this.#life.keepers?.refuse(id, damage)
+      return damage === undefined ? [] : [finding('bad', damage)]
+    }
+    const store = stores.of(stores.kindOf(id) ?? '')
+    if (store.verify === undefined) return [finding('not verified', 'its driver cannot check copies')]
+    const workload = loaded.get(id)
+    const isUnsettled = (): boolean => this.#life.busy(id) !== undefined || loaded.get(id) !== workload
+    const unsettled = [finding('not verified', 'the workload is being started, moved or changed')]
+    if (isUnsettled()) return unsettled
+    const verdict = await unlessAborted(check.signal, store.verify(id, check))
+    if (isUnsettled()) return unsettled
+    const { difference, fault, replicaFaults = {} } = verdict
+    const isMended = fault === undefined || verdict.isRepaired === true || (await unlessAborted(check.signal, this.#mend(id, fault)))
+    const former = this.#known.get(id)
+    const unseen = check.depth === 'files' && former?.lasting?.depth === 'bytes' ? former.lasting : undefined
+    const lasting = unseen ?? (isMended ? undefined : { fault, depth: check.depth })
+    const verifiedMs = fault === undefined ? (verdict.verifiedMs ?? former?.verifiedMs) : undefined
+    this.#known.set(id, { difference, lasting, verifiedMs, writtenMs: verdict.writtenMs })
+    const bad = [
+      ...(fault === undefined ? [] : [finding('bad', fault)]),
+      ...Object.entries(replicaFaults).map(([node, reason]) => finding('bad', reason, node)),
+    ]
+    // A fault that lasts is a problem of the node, and is logged once as that.
+    for (const { node, reason } of isMended ? bad : []) logger.error({ workload: id, node, reason }, 'a copy is bad, and is replaced')
+    return difference === undefined ? bad : [...bad, finding('differs', difference)]
+  }
+
+  /** @returns false if the copy stays as it is, since nothing better is known */
+  async #mend(id: WorkloadId, fault: string): Promise<boolean> {
+    const { loaded, stores } = this.#life
+    const workload = loaded.get(id)
+    if (await workload?.replica.rewrite?.().catch(() => false)) return true
+    if (loaded.get(id) !== workload || this.#life.busy(id) !== undefined) return false
+    const store = stores.of(stores.kindOf(id) ?? '')
+    const hasReplica = (this.#life.keepers?.status(id)?.keepers.length ?? 0) > 1
+    if (store.markDamaged === undefined || (this.#life.owned(id) && !hasReplica)) return false
+    // A workload that runs on the copy fails by this, and so its keepers are asked to take over.
+    await store.markDamaged(id, fault)
+    this.#life.keepers?.refuse(id, fault)
+    return true
+  }
+}

@@ -1,0 +1,52 @@
+import type { LogPosition, NodeId, WorkloadId } from '@dwcp/interface'
+
+/** One copy of a workload. */
+export interface CopyStatus {
+  readonly workload: WorkloadId
+  readonly node: NodeId
+  /**
+   * - `owner`, `replica`: answers wait for it.
+   * - `spare`: it is no longer written, or is still catching up.
+   * - `off`: the newest disks of a workload that is off.
+   * - `old`: disks that a workload has left behind.
+   */
+  readonly role: 'owner' | 'replica' | 'spare' | 'off' | 'old'
+  /** `healthy` says that no check has found anything, and `unknown` that none looks at it, or that its node does not answer. */
+  readonly state: 'healthy' | 'bad' | 'differs' | 'incomplete' | 'unknown'
+  readonly reason?: string | undefined
+  /** How long ago it was last known to have every answer. After a restart of its node, that is counted from the last write to its files. */
+  readonly ageMs?: number | undefined
+  /** When all its bytes were last found right, as a time of day. A node forgets that when it restarts. */
+  readonly verifiedMs?: number | undefined
+  /** Of the copies of one workload, that with the highest term, and then index, is the newest. */
+  readonly position?: LogPosition | undefined
+  /** Orders the disks of a workload that are no durable copies. */
+  readonly generation?: number | undefined
+}
+
+/** What a verification has found wrong with a copy. */
+export interface CopyFinding {
+  readonly workload: WorkloadId
+  readonly node: NodeId
+  readonly outcome: 'bad' | 'differs' | 'not verified'
+  readonly reason: string
+}
+
+/** The last backup in one place. */
+export interface BackupCopy {
+  readonly place: string
+  readonly tenant?: string | undefined
+  readonly ageMs: number
+  /** When a drill has last restored from that place since, as a time of day. */
+  readonly verifiedMs?: number | undefined
+}
+
+/** The result of the operations `copies.list` and `copies.verify`. */
+export interface CopiesReport {
+  readonly copies: readonly CopyStatus[]
+  readonly backups: readonly BackupCopy[]
+  /** The nodes that have not said what they have. */
+  readonly unanswered: readonly { readonly node: NodeId; readonly reason: string }[]
+  /** Only `copies.verify` has it. A bad copy may have been replaced already. */
+  readonly findings?: readonly CopyFinding[]
+}

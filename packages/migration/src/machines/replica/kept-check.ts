@@ -1,0 +1,70 @@
+import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
+import { protocolError } from '../../replication/messages.js'
+import type { MachineFiles } from '../machine-files.js'
+import { type CheckAnswer, type CheckQuestion, FileWatch } from '../primary/disk-check.js'
+import type { OpenCopy } from './open-copy.js'
+
+interface KeptParts {
+  /** The directory that has the copy now. */
+  files(): Promise<MachineFiles>
+  /** Undefined while no owner writes to the copy. */
+  open(): OpenCopy | undefined
+  /** Runs a task when all writes so far are applied. */
+  inTurn<Result>(task: () => Promise<Result>): Promise<Result>
+  markDamaged(fault: string): Promise<void>
+}
+
+/** The keeper's side of the checks of a machine's copy. It has no checksums, so only the owner can have its bytes compared. */
+export class KeptCheck {
+  /** The token of the last catch-up. Only the owner knows it, so nobody else can read the copy or have it replaced. */
+  #token: string | undefined
+  #verifiedMs: number | undefined
+  readonly #parts: KeptParts
+
+  constructor(parts: KeptParts) {
+    this.#parts = parts
+  }
+
+  /** Call this when a catch-up begins. */
+  begin(token: string): void {
+    this.#token = token
+    this.#verifiedMs = undefined
+  }
+
+  async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
+    const { files, inTurn, open } = this.#parts
+    const token = this.#token
+    const { fault, watch, isJournalLost } = await inTurn(async () => {
+      const current = open()?.watch ?? new FileWatch(await files())
+      const found = await current.look()
+      // The disks have all that the journal had, so it is enough to sync them.
+      const isLost = found === undefined && (await open()?.isJournalLost()) === true
+      if (isLost) await open()?.settle()
+      return { fault: found?.fault, watch: current, isJournalLost: isLost }
+    })
+    const known = { verifiedMs: this.#verifiedMs, writtenMs: watch.writtenMs }
+    if (isJournalLost) return { ...known, fault: 'its journal or its record was gone or cut', isRepaired: true }
+    const tables = fault === undefined && depth === 'bytes' && isOrdered && open() === undefined ? await watch.checkTables(true) : undefined
+    return { ...known, fault: token === this.#token ? (fault ?? tables) : undefined }
+  }
+
+  async answer(token: string, question: Exclude<CheckQuestion, { readonly step: 'exists' }>): Promise<CheckAnswer> {
+    const { inTurn, markDamaged, open } = this.#parts
+    if (token !== this.#token) throw protocolError('this copy has not caught up with that owner')
+    if (question.step === 'end') {
+      if (question.fault === undefined) this.#verifiedMs = Date.now()
+      else await markDamaged(question.fault)
+      return {}
+    }
+    const copy = await inTurn(async () => {
+      // With an empty journal, the disks are all that there is to check.
+      if (question.step === 'begin') await open()?.settleIfNeeded()
+      return open()
+    })
+    if (copy === undefined) throw protocolError('no owner writes to this copy')
+    // Reads take no turn, so that no write waits for them.
+    if (question.step !== 'begin') return copy.read(question)
+    const fault = (await copy.watch.look())?.fault ?? (await copy.watch.checkTables(question.isOrdered))
+    return fault === undefined ? {} : { fault }
+  }
+}

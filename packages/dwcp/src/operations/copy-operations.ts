@@ -1,0 +1,210 @@
+import { every, messageOf, unlessLate, withoutUndefined } from '@dwcp/base'
+import type { NodeId, WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import { Name } from '../links/message-parser.js'
+import { membersOf } from '../membership/group-members.js'
+import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../workloads/copy-types.js'
+import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
+import { Amount, Count, Text } from './entry/schemas.js'
+
+/** So many copies or findings, with reasons of this length, fit into a message. */
+const PAGE_ITEMS = 64
+const REASON_CHARACTERS = 400
+const PROGRESS_MS = 500
+/** The control plane needs a majority for its answer, and copies are listed without one. */
+const BACKUPS_MS = 3_000
+
+const Time = v.optional(Amount)
+const Copy = v.object({
+  workload: Text,
+  node: Text,
+  role: v.picklist(['owner', 'replica', 'spare', 'off', 'old']),
+  state: v.picklist(['healthy', 'bad', 'differs', 'incomplete', 'unknown']),
+  reason: v.optional(v.string()),
+  ageMs: Time,
+  verifiedMs: Time,
+  position: v.optional(v.object({ term: Count, index: Count })),
+  generation: v.optional(Count),
+})
+const Findings = v.array(
+  v.object({ workload: Text, node: Text, outcome: v.picklist(['bad', 'differs', 'not verified']), reason: v.string() }),
+)
+const Page = v.object({ copies: v.array(Copy), orderedBytes: Count })
+const Which = v.object({ workload: v.optional(Name) })
+const REPORT = {
+  copies: v.array(Copy),
+  backups: v.array(v.object({ place: v.string(), tenant: v.optional(Text), ageMs: Amount, verifiedMs: Time })),
+  unanswered: v.array(v.object({ node: Text, reason: v.string() })),
+}
+const Maybe = v.optional(v.string())
+const Overview = v.object({ backups: v.array(v.object({ kind: v.string(), place: v.string(), tenant: Maybe, succeeded: Maybe })) })
+
+/** The copies of workloads on all nodes. No owner is needed for them. */
+export const COPY_OPERATIONS: Operations = {
+  'copies.list': operation({
+    summary:
+      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and the last backup in each place. `unanswered` has the nodes that have not said what they have.',
+    ...VIEW,
+    args: Which,
+    result: v.object(REPORT),
+    handle: ({ workload }, context) => survey(workload, context),
+  }),
+
+  'copies.verify': operation({
+    summary:
+      'Has each node read and compare its copies now, and then does `copies.list`. `findings` says what was wrong. Events `{ readBytes }` show the progress.',
+    ...DEPLOY,
+    args: Which,
+    result: v.object({ ...REPORT, findings: Findings }),
+    async handle({ workload }, context) {
+      const { copies } = await survey(workload, context)
+      const nodes = [...new Set(copies.flatMap(({ node, state }) => (state === 'unknown' ? [] : [node])))]
+      using _progress = await followProgress(nodes, context)
+      const found = await Promise.all(nodes.map((node) => verifyOn(node, workload, copies, context)))
+      const silent = copies.flatMap(({ node, reason, role, state, workload: id }): readonly CopyFinding[] =>
+        state === 'unknown' && reason !== undefined && (role === 'owner' || role === 'replica')
+          ? [{ workload: id, node, outcome: 'not verified', reason }]
+          : [],
+      )
+      // Both the owner and the keeper may have found the same fault.
+      const findings = new Map([...found.flat(), ...silent].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
+      return { ...(await survey(workload, context)), findings: [...findings.values()] }
+    },
+  }),
+}
+
+export const COPY_PEER_OPERATIONS: Operations = {
+  copies: operation({
+    summary: 'Describes the copies on this node whose names follow `after`.',
+    right: 'view',
+    args: v.object({ ...Which.entries, after: v.optional(v.string()) }),
+    result: Page,
+    handle: async ({ after, workload }, context) => pageHere(workload, after, context),
+  }),
+
+  'verify-copies': operation({
+    summary: 'Reads and compares the copies on this node.',
+    right: 'deploy',
+    args: Which,
+    result: Findings,
+    handle: ({ workload }, context) => verifyHere(workload, context),
+  }),
+}
+
+const shortened = <Item extends { readonly reason?: string | undefined }>(item: Item): Item =>
+  item.reason === undefined ? item : { ...item, reason: item.reason.slice(0, REASON_CHARACTERS) }
+
+/** @param after - Without it, only the progress is given. */
+function pageHere(workload: WorkloadId | undefined, after: string | undefined, { runtime }: OperationContext): v.InferOutput<typeof Page> {
+  const checks = runtime.durable.current?.checks
+  const copies = after === undefined ? [] : (checks?.list(workload) ?? []).filter((copy) => copy.workload > after)
+  return { copies: copies.slice(0, PAGE_ITEMS).map(shortened), orderedBytes: checks?.orderedBytes ?? 0 }
+}
+
+/** If there are too many findings, those about bad copies come first. */
+async function verifyHere(workload: WorkloadId | undefined, { runtime, signal }: OperationContext): Promise<readonly CopyFinding[]> {
+  const findings = (await runtime.durable.current?.checks.verify(workload, signal)) ?? []
+  return findings
+    .toSorted((one, other) => one.outcome.localeCompare(other.outcome))
+    .slice(0, PAGE_ITEMS)
+    .map(shortened)
+}
+
+async function pageOn(node: NodeId, workload: WorkloadId | undefined, after: string | undefined, context: OperationContext) {
+  if (node === context.node.id) return pageHere(workload, after, context)
+  return v.parse(Page, await context.fleet.calls.call(node, { kind: 'copies', ...withoutUndefined({ workload, after }) }, context.signal))
+}
+
+async function verifyOn(
+  node: NodeId,
+  workload: WorkloadId | undefined,
+  copies: readonly CopyStatus[],
+  context: OperationContext,
+): Promise<readonly CopyFinding[]> {
+  const { fleet, signal } = context
+  if (node === context.node.id) return verifyHere(workload, context)
+  try {
+    return v.parse(Findings, await fleet.calls.call(node, { kind: 'verify-copies', ...withoutUndefined({ workload }) }, signal))
+  } catch (error) {
+    signal.throwIfAborted()
+    const reason = messageOf(error)
+    return copies.flatMap((copy) => (copy.node === node ? [{ workload: copy.workload, node, outcome: 'not verified', reason }] : []))
+  }
+}
+
+/** Sends how many bytes these nodes have read, until the result is disposed of. */
+async function followProgress(nodes: readonly NodeId[], context: OperationContext): Promise<Disposable> {
+  const counts = new Map<NodeId, { readonly first: number; readonly last: number }>()
+  const count = async (node: NodeId): Promise<void> => {
+    const page = await pageOn(node, undefined, undefined, context).catch(() => undefined)
+    if (page !== undefined) counts.set(node, { first: counts.get(node)?.first ?? page.orderedBytes, last: page.orderedBytes })
+  }
+  await Promise.all(nodes.map(count))
+  return every(context.context.clock, PROGRESS_MS, () => {
+    context.emit({ readBytes: [...counts.values()].reduce((sum, { first, last }) => sum + Math.max(0, last - first), 0) })
+    for (const node of nodes) void count(node)
+  })
+}
+
+async function survey(workload: WorkloadId | undefined, context: OperationContext): Promise<CopiesReport> {
+  const { fleet, node: self, runtime, signal } = context
+  const { group } = context.context
+  const isWanted = (id: WorkloadId): boolean => workload === undefined || id === workload
+  const copies = new Map<string, CopyStatus>()
+  const add = (copy: CopyStatus): void => {
+    const key = JSON.stringify([copy.workload, copy.node])
+    if (!copies.has(key)) copies.set(key, copy)
+  }
+  const unanswered = new Map<NodeId, string>()
+  const ask = async (node: NodeId): Promise<void> => {
+    if (node !== self.id && !fleet.view.isMember(node)) return void unanswered.set(node, 'it does not answer')
+    if (node !== self.id && !fleet.view.supports(node, 'copy-checks')) return void unanswered.set(node, 'it runs an older version')
+    for (let after: string | undefined = ''; after !== undefined; ) {
+      const page: readonly CopyStatus[] = (await pageOn(node, workload, after, context)).copies
+      for (const copy of page) add({ ...copy, node })
+      const last: string | undefined = page[PAGE_ITEMS - 1]?.workload
+      after = last !== undefined && last > after ? last : undefined
+    }
+  }
+  const grants = runtime.ownership.allKnown().filter((grant) => grant.ended === undefined && isWanted(grant.workload))
+  const members = group === undefined ? [] : membersOf(group.group)
+  const nodes = new Set([self.id, ...members, ...self.fleet.nodes().map(({ id }) => id)])
+  const asked = [...nodes].map((node) => ask(node).catch((error: unknown) => void unanswered.set(node, messageOf(error))))
+  const [backups] = await Promise.all([backupsOf(context), ...asked])
+  signal.throwIfAborted()
+  // Without a group, the record of a workload that has left is only history.
+  for (const { keepers = [], owner, workload: id } of grants.filter((grant) => group !== undefined || grant.owner === self.id))
+    for (const node of keepers) {
+      const silence = nodes.has(node) ? unanswered.get(node) : 'it is not in the fleet'
+      const known =
+        silence === undefined
+          ? ({ state: 'bad', reason: 'its node has no copy' } as const)
+          : ({ state: 'unknown', reason: silence } as const)
+      add({ workload: id, node, role: node === owner ? 'owner' : 'replica', ...known })
+    }
+  const newest = fleet.disks.newest()
+  for (const { generation, id, isIncomplete, isOff, node, problem, sizeBytes } of fleet.disks.known()) {
+    if (!isWanted(id) || (sizeBytes === 0 && !isIncomplete)) continue
+    const role = !newest.some((one) => one.id === id && one.node === node) ? 'old' : isOff ? 'off' : 'owner'
+    add({ workload: id, node, role, generation, ...(isIncomplete ? { state: 'bad', reason: problem } : { state: 'unknown' }) })
+  }
+  const order = (one: CopyStatus): number => Copy.entries.role.options.indexOf(one.role)
+  return {
+    copies: [...copies.values()].sort(
+      (one, other) => one.workload.localeCompare(other.workload) || order(one) - order(other) || one.node.localeCompare(other.node),
+    ),
+    backups,
+    unanswered: [...unanswered].map(([node, reason]) => ({ node, reason })),
+  }
+}
+
+/** The last backup in each place, as the control plane on this node knows them. It does not know which workloads each one has. */
+async function backupsOf({ context: { clock }, node, signal }: OperationContext): Promise<readonly BackupCopy[]> {
+  const overview = v.safeParse(Overview, await unlessLate(clock, BACKUPS_MS, node.operations.call('control.overview', {}, { signal })))
+  const outcomes = (overview.success ? overview.output.backups : []).map((one) => ({ ...one, atMs: Date.parse(one.succeeded ?? '') }))
+  return outcomes.flatMap(({ atMs, kind, place, tenant }) => {
+    if (kind !== 'backup' || Number.isNaN(atMs)) return []
+    const drill = outcomes.find((one) => one.kind === 'drill' && one.place === place && one.tenant === tenant && one.atMs >= atMs)
+    return [{ place, ageMs: Math.max(0, clock.nowMs() - atMs), ...withoutUndefined({ tenant, verifiedMs: drill?.atMs }) }]
+  })
+}

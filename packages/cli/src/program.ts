@@ -8,6 +8,7 @@ import { addInitCommand } from './dev/init-command.js'
 import { addDoctorCommand } from './doctor/doctor-command.js'
 import { EXIT } from './errors.js'
 import { addFlagsCommand } from './flags/flags-command.js'
+import { addCopiesCommand } from './fleet/copies-command.js'
 import { addFleetCommand } from './fleet/fleet-command.js'
 import { addForecastCommand } from './forecast/forecast-command.js'
 import { addTokenCommand } from './gateway/token-command.js'
@@ -87,6 +88,7 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Keep data:')
   addKvCommand(program)
   addStateCommand(program)
+  addCopiesCommand(program)
   addBackupCommand(program)
   program.commandsGroup('Operate a cluster:')
   addServiceCommand(program)

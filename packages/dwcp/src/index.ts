@@ -122,6 +122,8 @@ export type {
   ClassOptions,
   Clock,
   ClusterId,
+  CopyCheck,
+  CopyVerdict,
   CredentialSource,
   Decision,
   Digest,
@@ -448,6 +450,7 @@ export {
   v1MemoryBaselineId,
 } from './v1.js'
 export type { NamedCaller } from './workloads/batch-types.js'
+export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './workloads/copy-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { CallCounts, FigurePoint, WorkloadFigures } from './workloads/figure-types.js'
 export type {

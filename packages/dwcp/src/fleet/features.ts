@@ -57,6 +57,8 @@ const FEATURES = [
   'awaited-shards',
   // It says what it has for a recovery, carries one out, and as a leader changes the members for another member.
   'recovery',
+  // It lists and verifies its copies, and compares those of a machine with its owner.
+  'copy-checks',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -44,6 +44,7 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['secret-key', 5_000],
   ['logs', 6_000],
   ['figures', 3_000],
+  ['copies', 3_000],
   ['order.console.read', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */

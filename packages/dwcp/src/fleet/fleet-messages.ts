@@ -96,6 +96,7 @@ export interface Origin {
 export type FleetRequest =
   | WorkloadRequest
   | LogRequest
+  | { readonly kind: 'copies' | 'verify-copies'; readonly workload?: WorkloadId; readonly after?: string }
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }

@@ -62,6 +62,7 @@ const NODE_OPTIONS: { readonly [Name in keyof NodeOptions]?: Check } = {
   siblingBaselines: amount,
   baselineBytes: amount,
   baselineStoreBytes: amount,
+  verifyBytesPerSecond: amount,
   stateBytes: amount,
   group: checkObject,
   libvirtSockets: checkName,

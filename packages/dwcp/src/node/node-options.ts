@@ -121,6 +121,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
    * then brings only what has changed since. 0 keeps them in memory only. @defaultValue 4 GiB
    */
   readonly baselineStoreBytes?: number
+  /** How fast the copies of durable workloads are read and verified in the background. With 0 they are not. @defaultValue 8 MiB */
+  readonly verifyBytesPerSecond?: number
   /** How many bytes of the eventual shared state one node may write. Give all nodes the same. @defaultValue 64 MiB */
   readonly stateBytes?: number
   /**

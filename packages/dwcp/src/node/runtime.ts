@@ -126,6 +126,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       ...common,
       dataDirectory,
       options: withHooks(options, hooks),
+      verifyBytesPerSecond: options.verifyBytesPerSecond,
       group,
       groupNames: options.group,
       transport,
@@ -137,6 +138,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     }),
   )
   own(context.warnings.add(() => durable.current?.loaded.problems() ?? []))
+  own(context.warnings.add(() => durable.current?.checks.problems() ?? []))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
   own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))

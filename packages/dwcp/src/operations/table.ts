@@ -4,6 +4,7 @@ import { ORDER_OPERATIONS } from '../kinds/machines/operations/order-operations.
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
 import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operations.js'
 import { UPGRADE_OPERATIONS } from '../kinds/programs/operations/upgrade-operations.js'
+import { COPY_OPERATIONS, COPY_PEER_OPERATIONS } from './copy-operations.js'
 import type { Operation } from './entry/operation.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
 import { FLAG_OPERATIONS } from './flag-operations.js'
@@ -35,6 +36,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
     ...LOSS_OPERATIONS,
+    ...COPY_OPERATIONS,
     ...FLEET_OPERATIONS,
     ...SECURITY_OPERATIONS,
     ...FLAG_OPERATIONS,
@@ -47,12 +49,15 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
 
 /** All that other nodes can call, by its name on the wire. */
 export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly entry: Operation }> = new Map([
-  ...Object.entries({ ...PEER_OPERATIONS, ...DISK_PEER_OPERATIONS, ...ENV_PEER_OPERATIONS, ...LOG_PEER_OPERATIONS }).map(
-    ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
-  ),
-  ...Object.entries({ ...GROUP_PEER_OPERATIONS, ...RECOVERY_PEER_OPERATIONS }).map(
-    ([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const,
-  ),
+  ...Object.entries({
+    ...PEER_OPERATIONS,
+    ...DISK_PEER_OPERATIONS,
+    ...ENV_PEER_OPERATIONS,
+    ...LOG_PEER_OPERATIONS,
+    ...COPY_PEER_OPERATIONS,
+    ...GROUP_PEER_OPERATIONS,
+    ...RECOVERY_PEER_OPERATIONS,
+  }).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
   ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),

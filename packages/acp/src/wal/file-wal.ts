@@ -4,7 +4,7 @@ import type { DwcpError } from '@dwcp/interface'
 import { type Disks, isFull } from './disk.js'
 import { LogState } from './log-state.js'
 import { CONFIRMATION, type RecordContent, recordBytes } from './record.js'
-import { findDamage } from './segment-check.js'
+import { findDamage, type Pace } from './segment-check.js'
 import { readSegments, segmentName } from './segment-files.js'
 import type { LogRecord, SegmentWriter } from './segment-writer.js'
 import type { SnapshotFiles } from './snapshot-file.js'
@@ -13,7 +13,6 @@ import {
   type LogId,
   type LogWrite,
   nameOf,
-  type Pace,
   type RecoveredLog,
   type StoredState,
   type Wal,

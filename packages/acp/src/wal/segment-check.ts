@@ -5,7 +5,9 @@ import { contentOf, headerAt } from './record.js'
 import { SEGMENT_HEADER_BYTES, segmentHeaderOf } from './segment.js'
 import { segmentName } from './segment-files.js'
 import type { SegmentWriter } from './segment-writer.js'
-import type { Pace } from './wal.js'
+
+/** Is awaited after so many bytes were read. */
+export type Pace = (bytes: number) => Promise<void>
 
 /** Records are checked on the calling thread, which gets a turn after so many bytes. */
 const STEP_BYTES = 32 << 10

@@ -89,19 +89,16 @@ export interface WalLog {
   remove(): Promise<void>
 }
 
-/** Is awaited after so many bytes were read. */
-export type Pace = (bytes: number) => Promise<void>
-
 /** The write-ahead log of all groups in a process. */
 export interface Wal extends AsyncDisposable {
   log(id: LogId): WalLog
   /** The names of all logs, in the order in which they were first written. */
   logs(): readonly LogId[]
   /**
-   * Looks for a file of entries that is gone or cut, and with `pace` for a changed byte. If there is one, the log goes on in a new file and
-   * resolves with what it has found. The entries of all logs must then be written again.
+   * Looks for a file of entries that is gone or cut, and with `pace`, which it awaits between reads, for a changed byte. If there is one, the
+   * log goes on in a new file and resolves with what it has found. The entries of all logs must then be written again.
    */
-  leaveDamage?(pace?: Pace): Promise<string | undefined>
+  leaveDamage?(pace?: (bytes: number) => Promise<void>): Promise<string | undefined>
   /** Closes the log after all pending writes. Idempotent. */
   close(): Promise<void>
 }

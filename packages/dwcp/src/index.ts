@@ -325,6 +325,7 @@ export {
   type DwcpClient,
   type WorkloadClient,
 } from './connect-client.js'
+export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './durable/copy-types.js'
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'
@@ -450,7 +451,6 @@ export {
   v1MemoryBaselineId,
 } from './v1.js'
 export type { NamedCaller } from './workloads/batch-types.js'
-export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './workloads/copy-types.js'
 export type { DurableOptions, DurableStatus } from './workloads/durable-types.js'
 export type { CallCounts, FigurePoint, WorkloadFigures } from './workloads/figure-types.js'
 export type {

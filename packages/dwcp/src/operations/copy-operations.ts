@@ -1,9 +1,9 @@
 import { every, messageOf, unlessLate, withoutUndefined } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durable/copy-types.js'
 import { Name } from '../links/message-parser.js'
 import { membersOf } from '../membership/group-members.js'
-import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../workloads/copy-types.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
 

@@ -1,7 +1,8 @@
 // Checks the files of a program's last checkpoint, while further checkpoints change them.
 import { subtle } from 'node:crypto'
-import { readFile, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
+import { readFileLimited } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { copyRuns } from '@dwcp/native-rdma/pipe'
@@ -39,6 +40,8 @@ export interface StoredFiles {
 
 const HASH_BYTES = 16
 const ATTEMPTS = 3
+/** Engines compile no longer module. */
+const MODULE_LIMIT = { maxBytes: 1 << 30, refuse: invalidState }
 
 export const namesOf = ({ name, moduleName }: ImageLayout): readonly string[] => (moduleName === undefined ? [name] : [name, moduleName])
 
@@ -88,7 +91,8 @@ async function requireBytes(files: StoredFiles, hash: Hash, { pace, signal }: Co
     const { image } = first
     await readSnapshot(first, pace)
     await using file = await Image.open(files.directory, image, 'r')
-    const laterModule = image.moduleName === undefined ? undefined : await readFile(join(files.directory, image.moduleName))
+    const laterModule =
+      image.moduleName === undefined ? undefined : await readFileLimited(join(files.directory, image.moduleName), MODULE_LIMIT)
     for await (const part of file.read(image.memoryBytes, laterModule, () => isWorthPiping(image.memoryBytes))) {
       if (part.kind === 'pages') await takeHashes(part.pages, hash.hashPages(part.bytes, PAGE_BYTES))
       if (part.kind === 'piped' && part.local !== undefined)

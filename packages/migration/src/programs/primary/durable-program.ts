@@ -205,9 +205,7 @@ export class DurableProgram implements DurableWorkload {
     return this.#exclusive(() => this.#checkpointer.take())
   }
 
-  rewrite(): Promise<boolean> {
-    return this.#exclusive(() => (this.#move === 'stopped' ? Promise.resolve(false) : this.#checkpointer.takeWhole()))
-  }
+  readonly rewrite = (): Promise<boolean> => this.#exclusive(async () => this.#move !== 'stopped' && this.#checkpointer.takeWhole())
 
   copy(sink: CheckpointSink, signal?: AbortSignal): Promise<void> {
     const lent = this.#checkpointer.lend(sink, signal, () => this.#checkSettled())

@@ -1,4 +1,4 @@
-import { readFile, writeFile } from 'node:fs/promises'
+import { readdir, readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { simulation, workloadPath } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
@@ -70,4 +70,19 @@ test('a client with one address finds the keeper that takes over from a frozen o
   await raise()
   a.child.kill('SIGSTOP')
   expect(await raise()).not.toBe('a')
+})
+
+test('copies lists a copy, and --verify fails once for a changed byte, which is mended', LONG, async () => {
+  const node = await start('run', 'kv', '--durable')
+  await node.prints('kv runs here')
+  expect(await node.dwcp('copies', '--verify')).toMatchObject({
+    status: 0,
+    stdout: expect.stringMatching(/kv .* owner +0 s +\d+ s ago +healthy/),
+  })
+  const [image = ''] = (await readdir(home, { recursive: true })).filter((name) => name.endsWith('.image'))
+  await writeFile(join(home, image), 'x', { flag: 'r+' })
+  expect(await node.dwcp('copies', 'kv', '--verify')).toMatchObject({ status: 4, stdout: expect.stringContaining('bad: ') })
+  const { status, stdout } = await node.dwcp('copies', 'kv', '--verify', '--json')
+  expect([status, JSON.parse(stdout)]).toMatchObject([0, { copies: [{ workload: 'kv', state: 'healthy' }], findings: [], unanswered: [] }])
+  expect(await node.dwcp('copies', 'other')).toMatchObject({ status: 1, stderr: expect.stringContaining('ERR_CLI_NO_WORKLOAD') })
 })

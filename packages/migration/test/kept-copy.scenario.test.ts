@@ -3,7 +3,7 @@ import { execFile, execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
-import { appendFile, cp, mkdtemp, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
+import { appendFile, cp, mkdtemp, open, readdir, readFile, rm, stat, truncate, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -13,6 +13,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { readLineage, writeLineage } from '../src/machines/disks/lineage.ts'
 import { createQemuDriver } from '../src/machines/driver/qemu-driver.ts'
 import { inspectHost } from '../src/machines/host.ts'
+import { MachineFiles } from '../src/machines/machine-files.ts'
 import { MachineSite } from '../src/machines/machine-site.ts'
 import { readCopyRecord } from '../src/machines/primary/copy-record.ts'
 import type { ReplicatedDisks } from '../src/machines/primary/replicated-disks.ts'
@@ -103,6 +104,30 @@ function mountSmallDisk(path: string): boolean {
 }
 
 describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, () => {
+  test('counts no more after one failed sync, and is made anew without its files', async () => {
+    const { booted, contentOf, drop, filesOf, io, keeper, link, root } = await openOwner()
+    await io('write -P 1 0 3M')
+    await link('k')
+    await drop('k')
+    await keeper('k').close()
+    // This qemu-nbd puts QEMU's own fault injection below the image, whose path comes last.
+    const real = execFileSync('sh', ['-c', 'command -v qemu-nbd'], { encoding: 'utf8' }).trim()
+    await writeFile(join(root, 'faults'), '[inject-error]\nevent = "write_aio"\niotype = "flush"\nerrno = "5"\nonce = "on"\n')
+    const script = `#!/bin/bash\nexec ${real} "\${@:1:$#-1}" "blkdebug:${join(root, 'faults')}:\${!#}"\n`
+    await writeFile(join(root, 'qemu-nbd'), script, { mode: 0o700 })
+    await io('write -P 2 1M 64k')
+    const { PATH } = process.env
+    process.env['PATH'] = `${root}:${PATH}`
+    await expect(link('k').finally(() => (process.env['PATH'] = PATH))).rejects.toThrow('i/o error')
+    const aside = `${filesOf('k').directory}.kept`
+    expect(await readCopyRecord(new MachineFiles(aside))).toEqual(expect.objectContaining({ damage: expect.stringContaining('i/o error') }))
+    await expect(keeper('k').bringBack()).rejects.toThrow('is bad')
+    await using former = await open(join(aside, 'disk-0.qcow2'))
+    await link('k')
+    expect((await former.stat()).nlink).toBe(0)
+    expect(await booted('k')).toBe(await contentOf('owner'))
+  })
+
   test.each([
     ['a mark', true],
     ['hashes', false],

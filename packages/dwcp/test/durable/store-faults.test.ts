@@ -257,7 +257,7 @@ test('a flipped byte in the module, the memory, the snapshot or a record is foun
     }
     await using damaged = await openStore(copy)
     await expect(damaged.recover('w', 1), text).rejects.toMatchObject({ code: 'ERR_WORKLOAD_DAMAGED' })
-    expect(damaged.list()).toEqual([{ id: 'w' }])
+    expect(damaged.list()).toEqual([{ id: 'w', damage: expect.any(String) }])
     expect(filesOf(copy, '.image')).toHaveLength(1)
   }
 })

@@ -1,0 +1,111 @@
+// The places where the copy of a machine can go bad. Those of programs are in ../durable/bad-copies.scenario.test.ts.
+import { readFile, rename } from 'node:fs/promises'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { copyProblems, FILE_FAULTS, findings, listCopies } from '../durable/file-faults.ts'
+import { answer, durableOn, openTrio, SOON, whole } from './kept-sites.ts'
+import { host, qemuImg, type Site } from './tiny-machines.ts'
+
+const PATTERN = 0x5a
+const keptDisk = ({ directory }: Site) => join(`${directory}.kept`, 'disk-0.qcow2')
+const placeIn = async (path: string) => [path, (await readFile(path)).indexOf(Buffer.alloc(4096, PATTERN)) + 70_000] as const
+
+async function openMachine(replicas = 1) {
+  const { named, sites } = await openTrio({}, { verifyBytesPerSecond: 0 })
+  const [a] = sites
+  await a.node.run({ machine: 'vm' }, { durable: { takeOverMs: 5000, replicas } })
+  await whole(a)
+  await a.onDisk(`write -P ${PATTERN} 8M 2M`)
+  await a.onDisk('flush')
+  await answer(a)
+  /** Waits until all copies that count are verified. */
+  const settled = async () => {
+    const counted = async () => {
+      await findings(a.node)
+      return (await listCopies(a.node)).copies.filter(({ role }) => role === 'owner' || role === 'replica')
+    }
+    let copies: Awaited<ReturnType<typeof counted>> = []
+    const right = { state: 'healthy', verifiedMs: expect.any(Number) }
+    await expect.poll(async () => (copies = await counted()), { ...SOON, interval: 300 }).toMatchObject(Array(replicas + 1).fill(right))
+    const [owner, keeper] = copies.map(({ node }) => named(node)) as [Site, Site]
+    await whole(owner)
+    return { owner, keeper }
+  }
+  return { a, named, settled }
+}
+
+async function expectPattern(site: Site): Promise<void> {
+  const raw = join(site.definitions, 'look.raw')
+  await site.onDisk('flush')
+  await qemuImg('convert', '-U', '-O', 'raw', site.disk, raw)
+  expect((await readFile(raw)).subarray(8 << 20, 10 << 20).equals(Buffer.alloc(2 << 20, PATTERN))).toBe(true)
+}
+
+describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout: 240_000 }, () => {
+  test.for(['keeper', 'owner'] as const)('is replaced on the %s, whether it was deleted, cut or changed', async (role) => {
+    const { a, settled } = await openMachine()
+    let { keeper, owner } = await settled()
+    for (const fault of ['deleted', 'cut', 'changed'] as const) {
+      const site = role === 'owner' ? owner : keeper
+      await FILE_FAULTS[fault](...(await placeIn(role === 'owner' ? site.disk : keptDisk(site))))
+      if (fault === 'changed') expect(await findings(a.node)).toContain(`vm on ${site.node.id}: bad`)
+      // Nobody asks for the others.
+      else
+        await expect.poll(() => durableOn(owner)?.keepers.join(), { ...SOON, interval: 1 }).not.toBe(`${owner.node.id},${keeper.node.id}`)
+      const next = role === 'owner' ? keeper : owner
+      await whole(next)
+      ;({ keeper, owner } = await settled())
+      expect(owner).toBe(next)
+      await expectPattern(owner)
+    }
+  })
+
+  test('is outvoted by two others, and writes during a comparison are no difference', async () => {
+    const { a, named } = await openMachine(2)
+    let isWriting = true
+    const writing = (async () => {
+      for (let count = 0; isWriting; count++) await a.onDisk(`write -P ${count % 80} ${(9 << 20) - 4096 * (count % 3)} 8k`)
+    })()
+    for (let round = 0; round < 4; round++) expect(await findings(a.node)).toEqual([])
+    await FILE_FAULTS.changed(...(await placeIn(keptDisk(named('b')))))
+    expect(await findings(a.node)).toEqual(['vm on b: bad'])
+    isWriting = false
+    await writing
+  })
+
+  test('is kept and reported while nothing says which of two is right, until the operator takes one away', async () => {
+    const { a, named, settled } = await openMachine()
+    const keeper = named((await whole(a))[0])
+    await FILE_FAULTS.changed(...(await placeIn(a.disk)))
+    expect(await findings(keeper.node)).toEqual(['vm on a: differs'])
+    await expect.poll(() => copyProblems(keeper.node), SOON).toEqual([expect.stringContaining(`differ from those on ${keeper.node.id}`)])
+    await expect(a.node.migrate('vm', keeper.node.id)).rejects.toThrow('nothing says which')
+    expect(await whole(a)).toEqual([keeper.node.id])
+    await rename(a.disk, join(a.definitions, 'distrusted.qcow2'))
+    await whole(keeper)
+    await settled()
+    await expectPattern(keeper)
+    await expect.poll(() => copyProblems(keeper.node), SOON).toEqual([])
+  })
+
+  test('is reported if all copies have the same change', async () => {
+    const { a, settled } = await openMachine()
+    const { keeper } = await settled()
+    for (const path of [a.disk, keptDisk(keeper)]) await FILE_FAULTS.changed(...(await placeIn(path)))
+    expect(await findings(a.node)).toEqual(['vm on a: differs'])
+    await a.onDisk(`write -P ${PATTERN} 8M 2M`)
+    expect(await findings(a.node)).toEqual([])
+  })
+
+  test('is found by its tables, and without a replica it is reported while the machine runs on', async () => {
+    const { a } = await openMachine(0)
+    const pid = await a.pid()
+    const image = await readFile(a.disk)
+    // The header says where the first table is, whose first entry says where the second is.
+    await FILE_FAULTS.changed(a.disk, Number(image.readBigUInt64BE(40)) + 5)
+    expect(await findings(a.node)).toEqual(['vm on a: bad'])
+    await expect.poll(() => copyProblems(a.node), SOON).toEqual([expect.stringMatching(/the copy of vm is bad.* is corrupt/)])
+    await a.expectRunning()
+    expect(await a.pid()).toBe(pid)
+  })
+})

@@ -42,6 +42,7 @@ answerParent({
     const { pausedMs, rounds } = await node.migrate(id, to, { exceedDowntime: true })
     return { pausedMs, pages: (rounds.at(-1)?.rawBytes ?? 0) / 4096 }
   },
+  verify: (workload: string) => node.operations.call('copies.verify', { workload }),
   workloads: async () => node.workloads(),
   checkpoints: async () => checkpoints.splice(0),
 })

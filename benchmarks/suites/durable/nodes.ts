@@ -2,7 +2,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { connectClient, type DurableOptions, simulation, type WorkloadClient, type WorkloadStatus } from '@dwcp/core'
+import { connectClient, type DurableOptions, type NodeOptions, simulation, type WorkloadClient, type WorkloadStatus } from '@dwcp/core'
 import { removeAtExit } from '../../harness/cleanup.js'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { Program } from './node-process.js'
@@ -56,11 +56,12 @@ export class Nodes implements AsyncDisposable {
     await this.ask(name, 'load')
   }
 
-  async start(id: string): Promise<void> {
+  async start(id: string, options: Partial<NodeOptions> = {}): Promise<void> {
     await this.load(id)
     const portOf = (peer: string): number | undefined =>
       ((id === 'a' || peer === 'a') && this.#wires ? this.#wires.ports : this.#ports).get(peer)
     await this.ask(id, 'start', {
+      ...options,
       id,
       epochFile: this.epochFile,
       dataDirectory: join(this.root, id),

@@ -58,10 +58,10 @@ async function openStage(names: readonly string[], options: Partial<NodeOptions>
     /** The file on a node that has the value of a workload, and the last place of that. */
     async placeOf(id: string, node: string, ending = '.image'): Promise<readonly [string, number]> {
       const directory = join(home.home, node, 'durable')
-      const names = await readdir(directory, { recursive: true })
+      const files = await readdir(directory, { recursive: true })
       // The pages of a snapshot replace those of its image.
       const endings = ending === '.image' ? ['.snapshot', ending] : [ending]
-      for (const name of endings.flatMap((end) => names.filter((one) => one.endsWith(end)))) {
+      for (const name of endings.flatMap((end) => files.filter((one) => one.endsWith(end)))) {
         const at = (await readFile(join(directory, name)).catch(() => Buffer.of())).lastIndexOf(values.get(id) as string)
         if (at >= 0) return [join(directory, name), at]
       }

@@ -3,7 +3,7 @@ import { open, rm, truncate } from 'node:fs/promises'
 import type { CopiesReport, DwcpNode, Health } from '../../src/index.ts'
 
 /** Each takes a file, and a place in it that a start would read. */
-export const FILE_FAULTS = {
+export const FILE_FAULTS: Record<'deleted' | 'cut' | 'changed', (path: string, at: number) => Promise<void>> = {
   deleted: (path: string) => rm(path),
   cut: (path: string, at: number) => truncate(path, at),
   async changed(path: string, at: number) {
@@ -11,7 +11,7 @@ export const FILE_FAULTS = {
     const { buffer } = await file.read(Buffer.alloc(1), 0, 1, at)
     await file.write(Uint8Array.of(buffer.readUInt8() ^ 1), 0, 1, at)
   },
-} as const
+}
 
 export const listCopies = (node: DwcpNode, workload?: string) => node.operations.call('copies.list', { workload }) as Promise<CopiesReport>
 

@@ -26,7 +26,9 @@ async function openMachine(replicas = 1) {
     }
     let copies: Awaited<ReturnType<typeof counted>> = []
     const right = { state: 'healthy', verifiedMs: expect.any(Number) }
-    await expect.poll(async () => (copies = await counted()), { ...SOON, interval: 300 }).toMatchObject(Array(replicas + 1).fill(right))
+    await expect
+      .poll(async () => (copies = await counted()), { ...SOON, interval: 300 })
+      .toMatchObject(Array.from({ length: replicas + 1 }, () => right))
     const [owner, keeper] = copies.map(({ node }) => named(node)) as [Site, Site]
     await whole(owner)
     return { owner, keeper }

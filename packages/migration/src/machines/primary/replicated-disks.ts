@@ -115,7 +115,11 @@ export class ReplicatedDisks implements PrimaryReplica {
   async abandon(markDamaged: () => Promise<void>): Promise<void> {
     this.#isAbandoned = true
     this.shut()
-    await this.#stores.run(markDamaged).finally(() => this.#parts.qemu.end())
+    try {
+      await this.#stores.run(markDamaged)
+    } finally {
+      await this.#parts.qemu.end()
+    }
   }
 
   /** Makes these disks this node's copy in an epoch. A second call does nothing. */

@@ -6,12 +6,12 @@ import type { OpenCopy } from './open-copy.js'
 
 interface KeptParts {
   /** The directory that has the copy now. */
-  files(): Promise<MachineFiles>
+  readonly files: () => Promise<MachineFiles>
   /** Undefined while no owner writes to the copy. */
-  open(): OpenCopy | undefined
+  readonly open: () => OpenCopy | undefined
   /** Runs a task when all writes so far are applied. */
-  inTurn<Result>(task: () => Promise<Result>): Promise<Result>
-  markDamaged(fault: string): Promise<void>
+  readonly inTurn: <Result>(task: () => Promise<Result>) => Promise<Result>
+  readonly markDamaged: (fault: string) => Promise<void>
 }
 
 /** The keeper's side of the checks of a machine's copy. It has no checksums, so only the owner can have its bytes compared. */

@@ -117,7 +117,7 @@ test('each export refuses wrong arguments with an error that says what is wrong'
       [(x) => trust.revoke(x), NO_TEXT],
     ],
     endGroupInvitation: [
-      [(x) => s.endGroupInvitation(x, item.signer as never, 1), NO_TEXT],
+      [(x) => s.endGroupInvitation(x, item.signer, 1), NO_TEXT],
       [(x) => s.endGroupInvitation(at, x, 1), NO_TEXT],
     ],
     invitedToGroup: [[(x) => s.invitedToGroup(x, 1), NO_TEXT]],

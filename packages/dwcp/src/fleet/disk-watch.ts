@@ -158,7 +158,7 @@ class DiskProbe implements Disposable {
     }
     const file = this.#file
     let second: Promise<void> | undefined
-    const timer = setInterval(() => (second ??= this.#syncInThread(file).finally(() => (second = undefined))), OVERDUE_MS).unref()
+    const timer = setInterval(() => void (second ??= this.#syncInThread(file).finally(() => (second = undefined))), OVERDUE_MS).unref()
     try {
       await file.write(BYTE, 0, 1, 0)
       await file.datasync()

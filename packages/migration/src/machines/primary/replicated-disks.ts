@@ -30,7 +30,7 @@ interface Link {
   readonly tap: AbortSignal
   readonly token: string
   /** Tells the keeper that the guest has ended, if it has missed no write. */
-  seal(): void
+  readonly seal: () => void
 }
 
 interface ReplicaParts {

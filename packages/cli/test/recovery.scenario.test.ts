@@ -105,7 +105,7 @@ test('recover takes all survivors along, says what is lost, lasts through restar
   })
   await expect(node('a').operations.call('group.recover', { lost: ['c', 'd'] })).rejects.toThrow('are now c, d, e: nothing was changed')
   expect((await dwcp('b', 'cluster', 'recover', '--dry-run')).stdout).toMatch(
-    /gone is lost: .*; the last backup is of 20.*, in .*backups\n/,
+    /gone is lost: .*; the last backup is of 20.*, written by a to .*backups\n/,
   )
   expect(voting('b')).toHaveLength(5)
 

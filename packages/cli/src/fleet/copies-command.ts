@@ -22,7 +22,7 @@ export function addCopiesCommand(program: Command): void {
   addDirectoryFlag(program.command('copies'))
     .summary('list the copies and backups of workloads, and verify them')
     .description(
-      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and the last backup in each place. It also works while the owner is gone.',
+      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. It also works while the owner is gone.',
     )
     .argument('[workload]')
     .option('--verify', 'read and compare the copies now; the exit status is 4 if one is bad or could not be verified')
@@ -56,8 +56,8 @@ function linesOf({ backups, copies, findings = [], unanswered }: CopiesReport): 
   const rows = [
     ...copies.map((one) => [one.workload, one.node, one.role, ageOf(one), verified(one.verifiedMs), stateOf(one)]),
     ...backups.map((one) => [
-      one.tenant ? `(${one.tenant})` : '(all)',
-      one.place,
+      one.workload ?? (one.tenant ? `(${one.tenant})` : '(all)'),
+      one.node === undefined ? one.place : `${one.place} from ${one.node}`,
       'backup',
       spanOf(one.ageMs),
       verified(one.verifiedMs),
@@ -65,7 +65,7 @@ function linesOf({ backups, copies, findings = [], unanswered }: CopiesReport): 
     ]),
   ]
   return [
-    ...(rows.length === 0 ? ['no copies'] : formatTable(['WORKLOAD', 'WHERE', 'COPY', 'AGE', 'VERIFIED', 'STATE'], rows)),
+    ...(rows.length === 0 ? ['no copies'] : formatTable(['workload', 'where', 'copy', 'age', 'verified', 'state'], rows)),
     ...unanswered.map(({ node, reason }) => `! ${node} has not said what it has: ${reason}`),
     ...findings.map(({ node, outcome, reason, workload }) => `! ${workload} on ${node}: ${outcome}: ${reason}`),
   ]

@@ -6,12 +6,12 @@ import { isApi } from '../control/control-socket.js'
 import type { DryRunFlags } from '../control/dry-run.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, printNotice } from '../output.js'
+import { printNotice } from '../output.js'
 import { checkNodeId } from '../state-directory.js'
 import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
 import { quorumText } from './group-text.js'
 import { addMemberFlags, ask, type MemberFlags, type MemberStatus, type Question, withMember } from './members.js'
-import { type Backups, backupsOf, lossLines, type Survey, surveyLines } from './survey-text.js'
+import { lossLines, type Survey, surveyLines } from './survey-text.js'
 
 /** New members must get the whole store first. */
 const TIMEOUT_MS = 5 * 60_000
@@ -41,7 +41,7 @@ export function warnOfLosses(names: readonly string[], flags: MemberFlags): Prom
   return withGroup(flags, async (question) => {
     try {
       const survey = await surveyOf(question, 'group.survey', { without: names })
-      for (const line of lossLines(survey, await backupsOf(survey, question))) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
+      for (const line of lossLines(survey)) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
     } catch (error) {
       if (!isUnknownOperation(error)) throw error
     }
@@ -49,10 +49,8 @@ export function warnOfLosses(names: readonly string[], flags: MemberFlags): Prom
 }
 
 async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boolean }, { output }: Command): Promise<void> {
-  const { plan, backups } = await withGroup(flags, async (question) => {
-    const survey = await surveyOf(question, 'group.survey', {})
-    return { plan: survey, backups: await show(survey, question, output) }
-  })
+  const plan = await withGroup(flags, (question) => surveyOf(question, 'group.survey', {}))
+  output.tell(surveyLines(plan), plan)
   const { lost } = plan
   if (lost.length > 0) output.line(`given up for good: ${lost.join(', ')}`)
   if (flags.dryRun) return output.tell(DRY_RUN, { isDryRun: true })
@@ -60,12 +58,11 @@ async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boole
   await withGroup(flags, async (question) => {
     const done = await surveyOf(question, 'group.recover', { lost })
     // With a majority, the group may know more than it did before.
-    const now = await backupsOf(done, question)
-    const said = lossLines(plan, backups)
-    output.lines(lossLines(done, now).filter((line) => !said.includes(line)))
+    const said = lossLines(plan)
+    output.lines(lossLines(done).filter((line) => !said.includes(line)))
     const names = done.survivors.map(({ id }) => id).join(', ')
     const next = lost.length === 0 ? [] : ['to replace each lost host: dwcp cluster replace OLD NEW']
-    output.tell([`the group goes on with ${names}`, ...next], { ...done, backups: now, done: true })
+    output.tell([`the group goes on with ${names}`, ...next], { ...done, done: true })
   })
 }
 
@@ -88,7 +85,7 @@ async function replace(
       throw cliError('ERR_CLI_NO_ANSWER', message)
     }
     const survey = await surveyOf(question, 'group.survey', { without: [old] })
-    await show(survey, question, output)
+    output.tell(surveyLines(survey), survey)
     await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
     return { change: changeOf(old, next, status), identity: survey.identity }
   })
@@ -133,12 +130,6 @@ function changeOf(
 
 async function authorityIn(directory: string | undefined): Promise<string | undefined> {
   return directory !== undefined && (await import('@dwcp/core')).hasAuthority(directory) ? directory : undefined
-}
-
-async function show(survey: Survey, question: Question, output: Output): Promise<Backups> {
-  const backups = await backupsOf(survey, question)
-  output.tell(surveyLines(survey, backups), { ...survey, backups })
-  return backups
 }
 
 const surveyOf = async (question: Question, op: string, args: object): Promise<Survey> =>

@@ -32,8 +32,11 @@ export interface CopyFinding {
   readonly reason: string
 }
 
-/** The last backup in one place. */
+/** The last backup in one place, or the newest that has one workload. */
 export interface BackupCopy {
+  /** That workload, and the node that has written the backup. */
+  readonly workload?: WorkloadId | undefined
+  readonly node?: NodeId | undefined
   readonly place: string
   readonly tenant?: string | undefined
   readonly ageMs: number

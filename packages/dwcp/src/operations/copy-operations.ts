@@ -33,7 +33,16 @@ const Page = v.object({ copies: v.array(Copy), orderedBytes: Count })
 const Which = v.object({ workload: v.optional(Name) })
 const REPORT = {
   copies: v.array(Copy),
-  backups: v.array(v.object({ place: v.string(), tenant: v.optional(Text), ageMs: Amount, verifiedMs: Time })),
+  backups: v.array(
+    v.object({
+      place: v.string(),
+      tenant: v.optional(Text),
+      workload: v.optional(Text),
+      node: v.optional(Text),
+      ageMs: Amount,
+      verifiedMs: Time,
+    }),
+  ),
   unanswered: v.array(v.object({ node: Text, reason: v.string() })),
 }
 const Maybe = v.optional(v.string())
@@ -43,7 +52,7 @@ const Overview = v.object({ backups: v.array(v.object({ kind: v.string(), place:
 export const COPY_OPERATIONS: Operations = {
   'copies.list': operation({
     summary:
-      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and the last backup in each place. `unanswered` has the nodes that have not said what they have.',
+      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. `unanswered` has the nodes that have not said what they have.',
     ...VIEW,
     args: Which,
     result: v.object(REPORT),
@@ -170,7 +179,7 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
   const members = group === undefined ? [] : membersOf(group.group)
   const nodes = new Set([self.id, ...members, ...self.fleet.nodes().map(({ id }) => id)])
   const asked = [...nodes].map((node) => ask(node).catch((error: unknown) => void unanswered.set(node, messageOf(error))))
-  const [backups] = await Promise.all([backupsOf(context), ...asked])
+  const [backups] = await Promise.all([backupsOf(workload, context), ...asked])
   signal.throwIfAborted()
   // Without a group, the record of a workload that has left is only history.
   for (const { keepers = [], owner, workload: id } of grants.filter((grant) => group !== undefined || grant.owner === self.id))
@@ -198,13 +207,19 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
   }
 }
 
-/** The last backup in each place, as the control plane on this node knows them. It does not know which workloads each one has. */
-async function backupsOf({ context: { clock }, node, signal }: OperationContext): Promise<readonly BackupCopy[]> {
+/** The newest backup that has the workload, or without one the last in each place, as the control plane on this node knows them. */
+async function backupsOf(workload: WorkloadId | undefined, { context, node, signal }: OperationContext): Promise<readonly BackupCopy[]> {
+  const { clock, rules } = context
   const overview = v.safeParse(Overview, await unlessLate(clock, BACKUPS_MS, node.operations.call('control.overview', {}, { signal })))
   const outcomes = (overview.success ? overview.output.backups : []).map((one) => ({ ...one, atMs: Date.parse(one.succeeded ?? '') }))
-  return outcomes.flatMap(({ atMs, kind, place, tenant }) => {
-    if (kind !== 'backup' || Number.isNaN(atMs)) return []
+  const describe = (place: string, atMs: number, tenant: string | undefined): BackupCopy => {
     const drill = outcomes.find((one) => one.kind === 'drill' && one.place === place && one.tenant === tenant && one.atMs >= atMs)
-    return [{ place, ageMs: Math.max(0, clock.nowMs() - atMs), ...withoutUndefined({ tenant, verifiedMs: drill?.atMs }) }]
-  })
+    return { place, ageMs: Math.max(0, clock.nowMs() - atMs), ...withoutUndefined({ tenant, verifiedMs: drill?.atMs }) }
+  }
+  if (workload === undefined)
+    return outcomes.flatMap(({ atMs, kind, place, tenant }) =>
+      kind === 'backup' && !Number.isNaN(atMs) ? describe(place, atMs, tenant) : [],
+    )
+  const last = rules.lastBackupOf(workload)
+  return last === undefined ? [] : [{ ...describe(last.place, Date.parse(last.time), undefined), workload, node: last.node }]
 }

@@ -41,6 +41,8 @@ export interface Fate {
    */
   readonly fate: 'runs' | 'resumes' | 'stale' | 'waits' | 'lost' | 'ends'
   readonly node?: NodeId | undefined
+  /** The newest backup that has it, if it is `lost` or `stale`. A member that was restarted without a majority knows of none. */
+  readonly backup?: { readonly place: string; readonly time: string; readonly node: NodeId } | undefined
 }
 
 /** How long a member has to connect, if it may just have been started. */
@@ -64,6 +66,7 @@ export const FateSchema: v.GenericSchema<unknown, Fate> = v.object({
   id: Text,
   fate: v.picklist(['runs', 'resumes', 'stale', 'waits', 'lost', 'ends']),
   node: v.optional(Text),
+  backup: v.optional(v.object({ place: v.string(), time: Text, node: Text })),
 })
 
 /** Positive if the first log ends later than the second. */
@@ -132,7 +135,7 @@ export function fatesOf(
   grants: readonly Grant[],
   survivors: readonly Holdings[],
   lost: readonly NodeId[],
-  { fleet: { disks, view }, node: { group } }: OperationContext,
+  { context: { rules }, fleet: { disks, view }, node: { group } }: OperationContext,
 ): readonly Fate[] {
   const members = membersOf(group)
   const isSilent = (node: NodeId): boolean => members.includes(node) && !lost.includes(node) && !survivors.some(({ id }) => id === node)
@@ -165,7 +168,9 @@ export function fatesOf(
   const unrecorded = [...new Set([...copies.keys(), ...away])].filter((id) => !recorded.has(id))
   const known = [...grants.flatMap(ofGrant), ...unrecorded.map((id) => ofDurable(id, undefined))]
   const off = disks.off().filter(({ id, node, sizeBytes }) => lost.includes(node) && sizeBytes > 0 && !known.some((one) => one.id === id))
-  return [...known, ...off.map(({ id }) => lostOne(id))].toSorted((one, other) => (one.id < other.id ? -1 : 1))
+  const withBackup = (one: Fate): Fate =>
+    one.fate === 'lost' || one.fate === 'stale' ? { ...one, ...withoutUndefined({ backup: rules.lastBackupOf(one.id) }) } : one
+  return [...known, ...off.map(({ id }) => lostOne(id))].map(withBackup).toSorted((one, other) => (one.id < other.id ? -1 : 1))
 }
 
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */

@@ -1,4 +1,4 @@
-import { randomBytes, randomUUID } from 'node:crypto'
+import { randomUUID } from 'node:crypto'
 import { every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
 import type { AddDiskOptions, DiskContent, DurableSettings, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
 import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
@@ -7,16 +7,17 @@ import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
-import { granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import { diskNode, type QemuProcess } from '../qemu-process.js'
+import { type QemuProcess } from '../qemu-process.js'
 import { catchUp } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
 import { BlockHashesSchema } from './disk-blocks.js'
 import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
+import { addMark, newMark, pruneMarks } from './marks.js'
 import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import { tapWrites } from './write-tap.js'
@@ -49,8 +50,6 @@ const WINDOW_BYTES = 16 << 20
 const TICK_MS = 250
 /** How often a new mark is set while the guest writes. A keeper that comes back gets what was written since its last one. */
 const MARK_TICKS = 20
-/** Marks have the form of the states that a move can build on. This tells them from the digests of transfers. */
-const MARK_PREFIX = 'xxh3-128:00000000'
 const MAX_REMEMBERED_KEEPERS = 8
 /** How long the last writes of a machine that ends may take to reach its keepers. */
 const LAST_WRITES_MS = 2_000
@@ -410,30 +409,16 @@ export class ReplicatedDisks implements PrimaryReplica {
       .catch(() => undefined)
   }
 
-  /** The transaction waits for the writes that are under way, so each one is either before the mark or in its bitmap. */
-  async #setMark(mark = `${MARK_PREFIX}${randomBytes(12).toString('hex')}`): Promise<void> {
+  async #setMark(mark = newMark()): Promise<void> {
     this.#hasWritten = false
-    const actions = this.#definition.disks.map(({ size }, index) => ({
-      type: 'block-dirty-bitmap-add',
-      data: { node: diskNode(index), name: mark, granularity: granularityFor(size) },
-    }))
-    await this.#parts.qemu.qmp.call('transaction', { actions })
+    await addMark(this.#parts.qemu.qmp, this.#definition, mark)
     this.#mark = mark
     this.#push({ kind: 'mark', mark })
   }
 
   async #pruneMarks(): Promise<void> {
-    const { qmp } = this.#parts.qemu
     if ([...this.#feeds.values()].some(({ feed }) => !feed.isStarted)) return
-    const older = knownStates(await readDisks(qmp, this.#definition))
-      .filter((state) => state.startsWith(MARK_PREFIX))
-      .slice(2)
-    const used = new Set(this.#marks.values())
-    await removeBitmaps(
-      qmp,
-      this.#definition,
-      older.filter((mark) => !used.has(mark)),
-    )
+    await pruneMarks(this.#parts.qemu.qmp, this.#definition, (mark) => [...this.#marks.values()].includes(mark))
   }
 
   #remember(name: string, mark: string): void {

@@ -1,0 +1,30 @@
+// A mark is a bitmap in the owner's QEMU. It has all that the guest has written since a keeper's copy got that mark.
+import { randomBytes } from 'node:crypto'
+import type { MachineDefinition } from '../definition.js'
+import { granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { diskNode } from '../qemu-process.js'
+import type { Qmp } from '../qmp.js'
+
+/** Marks have the form of the states that a move can build on. This tells them from the digests of transfers. */
+const MARK_PREFIX = 'xxh3-128:00000000'
+
+export const newMark = (): string => `${MARK_PREFIX}${randomBytes(12).toString('hex')}`
+
+/** The transaction waits for the writes that are under way, so each one is either before the mark or in its bitmap. */
+export async function addMark(qmp: Qmp, { disks }: MachineDefinition, mark: string): Promise<void> {
+  const actions = disks.map(({ size }, index) => ({
+    type: 'block-dirty-bitmap-add',
+    data: { node: diskNode(index), name: mark, granularity: granularityFor(size) },
+  }))
+  await qmp.call('transaction', { actions })
+}
+
+/** Removes all marks but the two newest, and those that a keeper has. */
+export async function pruneMarks(qmp: Qmp, definition: MachineDefinition, isUsed: (mark: string) => boolean): Promise<void> {
+  const marks = knownStates(await readDisks(qmp, definition)).filter((state) => state.startsWith(MARK_PREFIX))
+  await removeBitmaps(
+    qmp,
+    definition,
+    marks.slice(2).filter((mark) => !isUsed(mark)),
+  )
+}

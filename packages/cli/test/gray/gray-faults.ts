@@ -234,13 +234,17 @@ async function changeByte(cluster: GrayCluster, host: HostName, random: SeededRa
   })
   const { directory } = cluster.hosts[random.pick(HOSTS) ?? host]
   const verify = run('timeout', '120', process.execPath, MAIN, 'copies', WORKLOAD, '--verify', '--dir', directory)
-  const hasPassed = await verify.then(
-    () => true,
-    () => false,
+  const failure = await verify.then(
+    () => undefined,
+    ({ stdout }: { stdout: string }) => stdout,
   )
   // A check in the background may have been first.
   const isListed = COPIES.some((role) => cluster.hostsIn(role).includes(host))
-  if (hasPassed && isListed && attempt(lasts)) throw new Finding('not verified', `--verify passes with a changed byte in ${file}`)
+  if (failure === undefined && isListed && attempt(lasts))
+    throw new Finding('not verified', `--verify passes with a changed byte in ${file}`)
   cluster.damages.add({ host, lasts })
-  return { detail: file }
+  if (!failure?.includes('nothing says which are right')) return { detail: file }
+  // Both copies must be kept then. The manual has the operator take the bad file away.
+  if (!attempt(lasts)) throw new Finding('lost', `${file} was overwritten although nothing has decided against it`)
+  return { detail: `${file}, undecided`, lift: () => rmSync(join(cluster.hosts[host].directory, file)) }
 }

@@ -53,6 +53,9 @@ const OWN = ''
 /** Begins the names of the exports that a comparison reads. */
 const EXPORT_PREFIX = 'dwcp-compare-'
 
+/** How soon after a write the length of the files is noted. A cut shows by that only if it takes more than they have grown since. */
+const GROWTH_MS = 200
+
 const describe = ({ disk, offsetBytes }: Place): string => `the MiB at byte ${offsetBytes} of disk ${disk}`
 const keyOf = (disk: number, offsetBytes: number): number => Math.floor(offsetBytes / CHUNK_BYTES) * 256 + disk
 
@@ -73,6 +76,7 @@ export class DiskComparison {
   #current: { readonly key: number; readonly writes: DiskWrite[] } | undefined
   /** Why this node's disks no longer give what the guest has written. */
   #damage: string | undefined
+  #nextLook: NodeJS.Timeout | undefined
 
   constructor(parts: ComparisonParts) {
     this.#parts = parts
@@ -86,6 +90,7 @@ export class DiskComparison {
 
   noteWrite(write: DiskWrite): void {
     const { disk, lengthBytes, offsetBytes } = write
+    this.#nextLook ??= setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
     for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) {
       this.#agreed.delete(keyOf(disk, at))
       if (this.#current?.key === keyOf(disk, at)) this.#current.writes.push({ disk, lengthBytes, offsetBytes })
@@ -123,6 +128,13 @@ export class DiskComparison {
     return keeper === OWN
       ? `${place} has changed in all copies`
       : `they differ from those on ${keeper} in ${place}, and nothing says which are right`
+  }
+
+  #noteGrowth(): void {
+    // The next check meets the same error.
+    void this.#look()
+      .catch(() => undefined)
+      .then(() => (this.#nextLook = undefined))
   }
 
   async #look(): Promise<string | undefined> {

@@ -211,6 +211,36 @@ test('replace works from a member that does not lead, keeps a last copy unless i
   await expect.poll(async () => (await dwcp('d', 'fleet', '--check')).stderr, WAIT).toBe('')
 })
 
+test('a buried node brings its last copies back, and each waits for revive or end, unless its name has begun anew', LONG, async () => {
+  const { node, start, stop, dwcp, put, get } = await openGroup(['a', 'b', 'c'])
+  for (const id of ['revived', 'crashed', 'ended', 'anew']) {
+    await node('c').run(KV, { id, durable: { replicas: 0 } })
+    await put('c', id, id)
+  }
+  await stop('c')
+  await expect.poll(async () => (await dwcp('a', 'cluster', 'bury', 'c', '--force')).status, WAIT).toBe(0)
+  await node('a').run(KV, { id: 'anew', durable: { replicas: 0 } })
+  // A restore that fails takes an epoch, and replaces nothing.
+  const { ownership } = node('a')
+  await ownership.end(await ownership.create('revived', { durable: true }), 'could not begin: the disk is full')
+  await start('c')
+  await expect
+    .poll(async () => (await dwcp('a', 'fleet')).stdout.match(/\w+(?= was lost, and this copy is left)/g)?.sort(), WAIT)
+    .toEqual(['crashed', 'ended', 'revived'])
+  expect((await dwcp('b', 'copies', 'revived')).stdout).toMatch(/revived +c +spare .*"dwcp revive revived" goes on from it/)
+
+  expect(await dwcp('a', 'revive', 'revived')).toMatchObject({ status: 0, stderr: expect.stringContaining('copy that is left on c') })
+  expect(await dwcp('b', 'end', 'ended')).toMatchObject({ status: 0, stderr: expect.stringContaining('gives up the lost state') })
+  await expect.poll(async () => (await dwcp('a', 'copies', 'ended')).stderr, WAIT).toContain('no node that answers has a copy')
+  expect((await dwcp('c', 'revive', 'ended')).status).not.toBe(0)
+  expect((await dwcp('c', 'revive', 'anew')).stderr).not.toContain('copy that is left')
+  // This is all that a revive has done if its node ends right after the first step.
+  await node('c').ownership.create('crashed', { durable: true })
+  await stop('c')
+  await start('c')
+  expect(await Promise.all(['revived', 'crashed', 'anew'].map((id) => get('a', id)))).toEqual(['revived', 'crashed', ''])
+})
+
 test('a member that was removed, and not buried, counts nowhere', LONG, async () => {
   const { home, node, start, stop, dwcp, store, put, get } = await openGroup(['a', 'b', 'c'], ['d'])
   await store('waiting', 'a', 'c')

@@ -1,5 +1,5 @@
 // A declared durable workload that has lost its state waits for an order.
-import { rmSync } from 'node:fs'
+import { rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import type { Health } from '@dwcp/core'
 import { encodeEnding } from '@dwcp/interface'
@@ -18,16 +18,19 @@ const LOST = /^waiting: its state is lost/
 test('a program whose copies were all given up waits until it is restored, ended or deleted', { timeout: 180_000 }, async () => {
   const members = new Members('a', 'b', 'c')
   const all = await members.three()
-  const [a, , c] = all
-  const names = ['in-place', 'restored', 'ended', 'deleted']
+  const [a, b, c] = all
+  const names = ['in-place', 'restored', 'ended', 'deleted', 'revived']
   const specs = names.map((name) => ({ kind: 'workload', name, program: counter(1), replicas: 0 }) as const)
+  // They start on c, since a move would leave a copy from which a burial lets them go on.
+  for (const { node } of [a, b]) node.fleet.setDraining(true)
+  await eventually(() => {
+    for (const { node } of all) expect(node.fleet.nodes().filter(({ isDraining }) => isDraining)).toHaveLength(2)
+  })
   await a.control.apply([...specs], { wait: true })
-  // The loop would spread them again.
+  // The loop would spread them.
   await a.control.setPaused(true)
-  for (const name of names) {
-    await count(a, name)
-    if (a.node.ownership.known(name)?.owner !== 'c') await a.node.fleet.migrate(name, 'c', { exceedDowntime: true })
-  }
+  for (const { node } of [a, b]) node.fleet.setDraining(false)
+  for (const name of names) await count(a, name)
   const to = join(members.home, 'backups')
   const { id, time } = (await call(a, 'backup.run', { to })) as BackupReport
   const backup = (name: string): string => `the newest backup with ${name} is of ${time}, written by a to ${to}`
@@ -64,8 +67,13 @@ test('a program whose copies were all given up waits until it is restored, ended
   await call(a, 'backup.restore', { workload: 'restored', at: time, isConfirmed: true })
   await a.node.fleet.end('ended')
   await a.control.delete('deleted', { wait: true })
+  await a.control.apply(specs.slice(0, -1), { wait: true })
+  // The buried node has a copy of each, and only that of the workload which still waits counts.
+  await members.start('c')
+  await reaches(a, 'revived', /go on from the copy that is left on c \(dwcp revive revived\)/)
+  await a.node.fleet.revive('revived')
   await a.control.apply([...specs], { wait: true })
-  expect(await Promise.all(names.map((name) => count(a, name)))).toEqual([2, 2, 1, 1])
+  expect(await Promise.all(names.map((name) => count(a, name)))).toEqual([2, 2, 1, 1, 2])
 })
 
 test('a durable machine whose disks have vanished waits for a restore, and one whose disks were deleted does not', OPTIONS, async () => {
@@ -95,4 +103,27 @@ test('a durable machine whose disks have vanished waits for a restore, and one w
   await a.control.setPaused(false)
   await reaches(a, 'db', /^running/)
   expect(a.read('db', 'disk-0.qcow2')[0]).toBe(0)
+})
+
+test('the loop boots the equal copy of a machine whose own disk has gone bad while it was off', OPTIONS, async () => {
+  const members = new Members('a', 'b')
+  const hosts = [await startHost(members, 'a'), await startHost(members, 'b')] as const
+  const [a] = hosts
+  for (const host of hosts) host.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => a.control.apply([{ kind: 'workload', name: 'db', machine: 'db', durable: true, replicas: 1 }]))
+  await reaches(a, 'db', /^running/)
+  await eventually(async () => expect(a.node.ownership.known('db')?.keepers, await stateOf(a, 'db')).toHaveLength(2))
+  const [owner, keeper] = a.node.ownership.known('db')?.owner === 'a' ? hosts : ([hosts[1], a] as const)
+  await (await openMonitor(owner)).onDisk(0, 'write -P 5 0 256k')
+  await a.control.setPaused(true)
+  await a.node.fleet.end('db')
+  await eventually(() => expect(a.node.fleet.off()[0]?.copies?.keepers).toHaveLength(2))
+  expect(await call(a, 'copies.verify', {})).toMatchObject({ findings: [] })
+  const disk = owner.fileOf('db', 'disk-0.qcow2')
+  truncateSync(disk, statSync(disk).size - (128 << 10))
+  // The checks in the background find that.
+  await eventually(() => expect(a.node.fleet.off()[0]?.copies?.keepers).toEqual([keeper.node.id]))
+  await a.control.setPaused(false)
+  await eventually(() => expect(keeper.node.workloads()).toMatchObject([{ id: 'db', state: 'running' }]))
+  expect(keeper.read('db', 'disk-0.qcow2')[(256 << 10) - 1]).toBe(5)
 })

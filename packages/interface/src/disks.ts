@@ -1,3 +1,4 @@
+import type { CopyCheck, CopyVerdict } from './durability.js'
 import type { WorkloadId } from './ownership.js'
 
 /** The disks that one node has of a workload, whether that runs or is off. */
@@ -28,6 +29,12 @@ export interface WorkloadDisks {
    * the copy is equal to the newest disks for as long as the name has no later one.
    */
   readonly finalEpoch?: number
+  /** Why disks that are at rest no longer hold what they held. Only an operator's order starts them. */
+  readonly damage?: string
+  /** Takes the place of `finalEpoch` on a copy with `damage`, so that no version counts it. */
+  readonly damagedEpoch?: number
+  /** A digest of what the disks held when they were first read at rest. Equal copies have the same. */
+  readonly checksum?: string
   /** Set if the workload was durable when it last had these disks: how many copies it was to have beside its owner's. */
   readonly replicas?: number
   /** What its operator has to mend, as the rest of a sentence that begins with the workload's name. */
@@ -55,6 +62,11 @@ export interface DiskStore<Off> {
   open(id: WorkloadId): Promise<Off>
   /** Turns own disks into an old copy, since the workload has gone on from an equal copy elsewhere. It refuses while they are in use. */
   markAsCopy?(id: WorkloadId): Promise<void>
+  /**
+   * Checks disks that are at rest against their checksums, or takes the first ones, and keeps a fault as their `damage`. A check of the
+   * `files` that is ordered comes before a start, and reads the files that were touched. It rejects while the disks are in use.
+   */
+  verify?(id: WorkloadId, check: CopyCheck): Promise<CopyVerdict>
   /** Deletes the disks, and no file that the driver has not made. It refuses while they are in use. */
   delete(id: WorkloadId): Promise<void>
 }

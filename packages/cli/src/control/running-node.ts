@@ -86,7 +86,7 @@ export async function findOrderTaker(operation: string, workload: string, direct
     // Versions that do not list what is down forward only migrations.
     if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
     // Only a member's control plane knows whether a workload without an owner has lost its state, and waits for this order.
-    if (owner === undefined && operation === 'end' && (await isLost(member, workload))) return member
+    if (owner === undefined && (operation === 'end' || operation === 'revive') && (await isLost(member, workload, operation))) return member
     member.caller.close()
     if (owner === undefined) throw error
     const message = `${workload} is on ${owner}, and ${self} runs an older version that cannot pass "${operation}" on: upgrade it, or type the command on the machine of ${owner}`
@@ -94,8 +94,8 @@ export async function findOrderTaker(operation: string, workload: string, direct
   }
 }
 
-function isLost({ caller }: ReachedNode, workload: string): Promise<boolean> {
-  return caller.call('losses', { workload, step: 'end' }).then(
+function isLost({ caller }: ReachedNode, workload: string, step: string): Promise<boolean> {
+  return caller.call('losses', { workload, step }).then(
     (answer) => hasFields<{ notice: string }>(answer, 'notice'),
     () => false,
   )

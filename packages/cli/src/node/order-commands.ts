@@ -14,7 +14,9 @@ import { upgradeLines } from './upgrade-text.js'
 export function addOrderCommands(program: Command): void {
   addDirectoryFlag(program.command('revive'))
     .summary('let a durable workload go on after its program has failed')
-    .description('Lets a durable workload go on from its state before the failure. The requests that it was working on are refused.')
+    .description(
+      'Lets a durable workload go on from its state before the failure. The requests that it was working on are refused. A program that was lost with a buried node goes on from the copy that this node has brought back.',
+    )
     .argument('<workload>')
     .json()
     .action((workload: string, flags: DirectoryFlags) => callOwner('revive', { workload }, flags, `${workload} runs again`))

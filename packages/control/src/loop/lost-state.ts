@@ -51,6 +51,10 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
   const backup = lastBackupOf(store, name)
   const { machine, program } = contents.declared.get(name)?.spec ?? {}
   const copies = node.backups.machines.describeCopies?.(name)
+  const holders = (node.fleet.reportedProblems?.() ?? []).flatMap((one) =>
+    one.kind === 'leftover' && one.workload === name ? [one.node] : [],
+  )
+  const revive = holders.length === 0 ? '' : `go on from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
   const left = [...(copies === undefined ? [] : [copies]), backupInWords(name, backup)].join('; ')
   const inPlace = (machine ?? program) === undefined ? '' : ' --in-place'
   const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? ` --at ${backup.time}` : ''})`
@@ -58,7 +62,7 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
     copies === undefined
       ? `let it begin anew without its state (dwcp end ${name})`
       : 'start it with --force-disks on the node with the newest old copy, or with --blank-disks'
-  return `its state is lost (${cause}), and it waits for an order: ${restore}, or ${anew}; ${left}`
+  return `its state is lost (${cause}), and it waits for an order: ${revive}${restore}, or ${anew}; ${left}`
 }
 
 /** The steps that bring the notes up to date. A note stays during a restore, until the workload runs. */

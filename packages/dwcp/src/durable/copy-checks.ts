@@ -33,6 +33,9 @@ const LOOK_REST_MS = 1
 /** A check that makes no progress for this long is given up, so that one disk or process that hangs does not stop all others. */
 const STALL_MS = { files: 10_000, bytes: 60_000 } as const
 
+const leftInWords = (id: WorkloadId): string =>
+  `${id} was lost, and this copy is left: "dwcp revive ${id}" goes on from it, and "dwcp end ${id}" gives it up`
+
 /**
  * Checks the copies on this node in the background, whatever their kind. A frequent round looks for files that are gone or cut, and a paced
  * one reads each byte. A bad copy is written anew if its workload can do that. Otherwise it stops counting, and a good one takes its place.
@@ -44,6 +47,8 @@ export class CopyChecks {
   readonly #parts: DurableParts
   readonly #life: LifeCycle
   readonly #known = new Map<WorkloadId, Known>()
+  /** The same for the disks of workloads that are off. Their drivers keep the faults. */
+  readonly #atRest = new Map<WorkloadId, CopyVerdict>()
   /** Only one round reads bytes at a time. */
   readonly #reads = new SerialQueue()
   /** Ends the round that reads in the background. */
@@ -74,25 +79,31 @@ export class CopyChecks {
 
   /** Describes the copies on this node, sorted by name. It reads no disk. */
   list(only?: WorkloadId): readonly CopyStatus[] {
-    return this.#names(only).flatMap((id) => {
+    return this.#names(only).map((id): CopyStatus => {
       const stored = this.#life.stores.get(id)
-      return stored === undefined ? [] : [this.#describe(stored)]
+      if (stored !== undefined) return this.#describe(stored)
+      const { fault: reason, verifiedMs } = this.#atRest.get(id) ?? {}
+      const state = reason === undefined ? 'healthy' : 'bad'
+      return { workload: id, node: this.#parts.self, role: 'off', state, ...withoutUndefined({ reason, verifiedMs }) }
     })
   }
 
   problems(): readonly ReportedProblem[] {
-    return [...this.#known].flatMap(([id, { difference, lasting }]) => {
+    const { keepers, stores } = this.#life
+    const left = stores
+      .list()
+      .flatMap(({ id }) => (keepers?.isLeftOver(id) ? [{ kind: 'leftover', workload: id, message: leftInWords(id) }] : []))
+    const bad = [...this.#known].flatMap(([id, { difference, lasting }]) => {
       const problem = (message: string): readonly ReportedProblem[] => [{ kind: 'copy', workload: id, message }]
       if (lasting !== undefined) return problem(`the copy of ${id} is bad, and no good one can take its place: ${lasting.fault}`)
       return difference === undefined ? [] : problem(`the disks of ${id} may be bad: ${difference}; all copies are kept`)
     })
+    return [...bad, ...left]
   }
 
   #names(only?: WorkloadId): readonly WorkloadId[] {
-    return this.#life.stores
-      .list(only)
-      .flatMap(({ id }) => (only === undefined || id === only ? [id] : []))
-      .sort()
+    const names = new Set([...this.#life.stores.list(only).map(({ id }) => id), ...(this.#parts.disks()?.resting() ?? [])])
+    return [...names].filter((id) => only === undefined || id === only).sort()
   }
 
   #describe({ content, damage, id }: StoredWorkload): CopyStatus {
@@ -110,7 +121,10 @@ export class CopyChecks {
       node: self,
       role: this.#life.owned(id) ? 'owner' : isListed ? 'replica' : 'spare',
       state: fault !== undefined ? 'bad' : !isWhole ? 'incomplete' : difference === undefined ? 'healthy' : 'differs',
-      ...withoutUndefined({ reason: fault ?? difference, position: content?.ends.at(-1) }),
+      ...withoutUndefined({
+        reason: fault ?? difference ?? (keepers?.isLeftOver(id) ? leftInWords(id) : undefined),
+        position: content?.ends.at(-1),
+      }),
       ...(isWhole && withoutUndefined({ ageMs, verifiedMs })),
     }
   }
@@ -146,6 +160,7 @@ export class CopyChecks {
     const round = {}
     const findings: CopyFinding[] = []
     for (const id of this.#known.keys()) if (depth === 'bytes' && this.#life.stores.get(id) === undefined) this.#known.delete(id)
+    for (const id of this.#atRest.keys()) if (!this.#parts.disks()?.isResting(id)) this.#atRest.delete(id)
     for (const id of names) {
       signal.throwIfAborted()
       using ending = new LinkedAbort(signal)
@@ -179,6 +194,17 @@ export class CopyChecks {
     const { loaded, stores } = this.#life
     const { content, damage } = stores.get(id) ?? {}
     const finding = (outcome: CopyFinding['outcome'], reason: string, node = self): CopyFinding => ({ workload: id, node, outcome, reason })
+    const disks = this.#parts.disks()
+    if (stores.get(id) === undefined && disks?.isResting(id)) {
+      this.#known.delete(id)
+      const found = await unlessAborted(check.signal, disks.verify(id, check))
+      if (found === undefined) return [finding('not verified', 'its driver cannot check disks')]
+      const { fault, verifiedMs = this.#atRest.get(id)?.verifiedMs } = found
+      if (fault !== undefined && this.#atRest.get(id)?.fault === undefined)
+        logger.error({ workload: id, node: self, reason: fault }, 'a copy is bad, and is kept')
+      this.#atRest.set(id, fault === undefined ? { verifiedMs } : { fault })
+      return fault === undefined ? [] : [finding('bad', fault)]
+    }
     if (content === undefined) {
       this.#known.delete(id)
       // A store may find damage by itself, as when a sync fails, and an idle owner would not hear of it.
@@ -217,7 +243,8 @@ export class CopyChecks {
     if (loaded.get(id) !== workload || this.#life.busy(id) !== undefined) return false
     const store = stores.of(stores.kindOf(id) ?? '')
     const hasReplica = (this.#life.keepers?.status(id)?.keepers.length ?? 0) > 1
-    if (store.markDamaged === undefined || (this.#life.owned(id) && !hasReplica)) return false
+    const isLast = this.#life.owned(id) ? !hasReplica : this.#life.keepers?.isLeftOver(id)
+    if (store.markDamaged === undefined || isLast) return false
     // A workload that runs on the copy fails by this, and so its keepers are asked to take over.
     await store.markDamaged(id, fault)
     this.#life.keepers?.refuse(id, fault)

@@ -8,9 +8,10 @@ export interface CopyStatus {
    * - `owner`, `replica`: answers wait for it.
    * - `spare`: it is no longer written, or is still catching up.
    * - `off`: the newest disks of a workload that is off.
+   * - `equal`: a keeper's copy that got every write of a workload that is off.
    * - `old`: disks that a workload has left behind.
    */
-  readonly role: 'owner' | 'replica' | 'spare' | 'off' | 'old'
+  readonly role: 'owner' | 'replica' | 'spare' | 'off' | 'equal' | 'old'
   /** `healthy` says that no check has found anything, and `unknown` that none looks at it, or that its node does not answer. */
   readonly state: 'healthy' | 'bad' | 'differs' | 'incomplete' | 'unknown'
   readonly reason?: string | undefined

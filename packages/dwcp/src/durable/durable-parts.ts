@@ -1,5 +1,16 @@
 import type { Group, GroupOwnership, Kv } from '@dwcp/acp'
-import type { Clock, DurableOwnership, Logger, MessageTransport, NodeId, OwnershipLedger, Principal, WorkloadId } from '@dwcp/interface'
+import type {
+  Clock,
+  CopyCheck,
+  CopyVerdict,
+  DurableOwnership,
+  Logger,
+  MessageTransport,
+  NodeId,
+  OwnershipLedger,
+  Principal,
+  WorkloadId,
+} from '@dwcp/interface'
 import type { Journal } from '@dwcp/migration'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
@@ -7,6 +18,13 @@ import type { Kinds } from '../kinds/kinds.js'
 import type { Rulebook } from '../rulebook.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { GroupNames } from './stored-cluster.js'
+
+/** The disks on this node of durable workloads that are off. No store of copies has them. */
+export interface RestingDisks {
+  resting(): readonly WorkloadId[]
+  isResting(workload: WorkloadId): boolean
+  verify(workload: WorkloadId, check: CopyCheck): Promise<CopyVerdict | undefined>
+}
 
 /** What the durable workloads use of their node. */
 export interface DurableParts {
@@ -40,6 +58,8 @@ export interface DurableParts {
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void
   }
+  /** Undefined while the node starts. */
+  readonly disks: () => RestingDisks | undefined
   readonly verifyBytesPerSecond?: number | undefined
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock

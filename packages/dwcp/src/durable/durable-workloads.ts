@@ -242,6 +242,20 @@ export class DurableWorkloads implements AsyncDisposable {
     this.loaded.require(id)
   }
 
+  /** Goes on from the copy that is left of a lost workload. Once the epoch is made, the keepers resume it, also after a crash. */
+  async reviveLost(id: WorkloadId): Promise<void> {
+    const { ownership } = this.#parts
+    await this.#hooks.requireName({ id })
+    await this.inTurn(id, async () => {
+      const grant = await ownership.current(id)
+      if (grant?.ended === undefined || grant.keepers === undefined || !this.keepers?.isLeftOver(id))
+        throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has been restored, begun anew or given up meanwhile`)
+      await ownership.create(id, { durable: true })
+    })
+    await this.keepers?.retry(id)
+    this.loaded.require(id)
+  }
+
   /** Stops a workload in place, or lets it go on. `decide` is asked in the turn, since another order may be under way. */
   setStopped(id: WorkloadId, decide: (now: StoppedBy | undefined) => StoppedBy | undefined): Promise<void> {
     const { logger, table } = this.#parts

@@ -173,8 +173,11 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     async revive(workload) {
       closing.throwIfAborted()
-      requireDurable(workload, 'durable')
-      await durable.current?.revive(workload)
+      if (durable.current?.keepers?.isLeftOver(workload)) await durable.current.reviveLost(workload)
+      else {
+        requireDurable(workload, 'durable')
+        await durable.current?.revive(workload)
+      }
       return table.status(workload)
     },
     async upgrade(workload, module, options = {}) {

@@ -214,6 +214,7 @@ async function openParts(
   const published = shared.system.ownedMap('fleet')
   const local = own(new LocalDisks({ ...context, ...runtime }, published))
   await local.readAll()
+  runtime.durable.disks = local
   const fleet = own(openFleet(context, runtime, { membership, reputation, shared: published, state: shared.state, local, reach }))
   const requester = serveRequests(context, runtime, fleet)
   const router = new ShardRouter(requester, clock)

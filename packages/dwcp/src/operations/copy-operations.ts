@@ -2,8 +2,10 @@ import { every, messageOf, unlessLate, withoutUndefined } from '@dwcp/base'
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durable/copy-types.js'
+import type { KnownDisks } from '../kinds/machines/off-copies.js'
 import { Name } from '../links/message-parser.js'
 import { membersOf } from '../membership/group-members.js'
+import { describeDisks, unprovenOf } from './disk-copies.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
 
@@ -18,7 +20,7 @@ const Time = v.optional(Amount)
 const Copy = v.object({
   workload: Text,
   node: Text,
-  role: v.picklist(['owner', 'replica', 'spare', 'off', 'old']),
+  role: v.picklist(['owner', 'replica', 'spare', 'off', 'equal', 'old']),
   state: v.picklist(['healthy', 'bad', 'differs', 'incomplete', 'unknown']),
   reason: v.optional(v.string()),
   ageMs: Time,
@@ -66,18 +68,36 @@ export const COPY_OPERATIONS: Operations = {
     args: Which,
     result: v.object({ ...REPORT, findings: Findings }),
     async handle({ workload }, context) {
-      const { copies } = await survey(workload, context)
+      const before = await askDisks(workload, context)
+      const { copies } = await survey(workload, context, before)
       const nodes = [...new Set(copies.flatMap(({ node, state }) => (state === 'unknown' ? [] : [node])))]
       using _progress = await followProgress(nodes, context)
       const found = await Promise.all(nodes.map((node) => verifyOn(node, workload, copies, context)))
-      const silent = copies.flatMap(({ node, reason, role, state, workload: id }): readonly CopyFinding[] =>
-        state === 'unknown' && reason !== undefined && (role === 'owner' || role === 'replica')
-          ? [{ workload: id, node, outcome: 'not verified', reason }]
-          : [],
-      )
+      const disks = await askDisks(workload, context)
+      const report = await survey(workload, context, disks)
+      const former = before.flatMap(({ all }) => all)
+      const isAnyChecked = copies.some(({ state }) => state !== 'unknown')
+      // Old disks and those of a machine that is not durable have no check to miss, unless they are all that was asked for.
+      const isOwed = ({ role, workload: id }: CopyStatus): boolean =>
+        (workload !== undefined && !isAnyChecked) ||
+        (role !== 'old' &&
+          (context.runtime.ownership.known(id)?.keepers !== undefined || former.some((one) => one.id === id && one.replicas !== undefined)))
+      const finding = ({ node, reason = '', workload: id }: CopyStatus, outcome: CopyFinding['outcome']): CopyFinding => ({
+        workload: id,
+        node,
+        outcome,
+        reason,
+      })
+      const others = [
+        ...disks.flatMap((known) => (known.grant?.ended === undefined ? [] : unprovenOf(known, former))),
+        ...copies.flatMap((one) => (one.state === 'unknown' && isOwed(one) ? [finding(one, 'not verified')] : [])),
+        ...report.copies.flatMap((one) =>
+          (one.role === 'off' || one.role === 'equal') && (one.state === 'bad' || one.state === 'differs') ? [finding(one, one.state)] : [],
+        ),
+      ]
       // Both the owner and the keeper may have found the same fault.
-      const findings = new Map([...found.flat(), ...silent].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
-      return { ...(await survey(workload, context)), findings: [...findings.values()] }
+      const findings = new Map([...others, ...found.flat()].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
+      return { ...report, findings: [...findings.values()] }
     },
   }),
 }
@@ -124,6 +144,11 @@ async function pageOn(node: NodeId, workload: WorkloadId | undefined, after: str
   return v.parse(Page, await context.fleet.calls.call(node, { kind: 'copies', ...withoutUndefined({ workload, after }) }, context.signal))
 }
 
+/** What one node says of its copy of a workload. */
+export async function copyOn(node: NodeId, workload: WorkloadId, context: OperationContext): Promise<CopyStatus | undefined> {
+  return (await pageOn(node, workload, '', context)).copies[0]
+}
+
 async function verifyOn(
   node: NodeId,
   workload: WorkloadId | undefined,
@@ -155,7 +180,24 @@ async function followProgress(nodes: readonly NodeId[], context: OperationContex
   })
 }
 
-async function survey(workload: WorkloadId | undefined, context: OperationContext): Promise<CopiesReport> {
+/** What this node has heard of the disks of each name. */
+function heardDisks(workload: WorkloadId | undefined, { fleet: { disks } }: OperationContext): readonly KnownDisks[] {
+  const byName = new Map<WorkloadId, KnownDisks['all']>()
+  for (const one of disks.known())
+    if (workload === undefined || one.id === workload) byName.set(one.id, [...(byName.get(one.id) ?? []), one])
+  return [...byName].map(([id, all]) => disks.heardOf(id, all))
+}
+
+/** The same, but the nodes themselves are asked about durable workloads that are off, since a checksum may be newer than gossip. */
+function askDisks(workload: WorkloadId | undefined, context: OperationContext): Promise<readonly KnownDisks[]> {
+  const ask = async (known: KnownDisks): Promise<KnownDisks> =>
+    known.grant?.ended !== undefined && known.all.some(({ replicas }) => replicas !== undefined)
+      ? context.fleet.disks.survey(known.grant.workload)
+      : known
+  return Promise.all(heardDisks(workload, context).map(ask))
+}
+
+async function survey(workload: WorkloadId | undefined, context: OperationContext, disks?: readonly KnownDisks[]): Promise<CopiesReport> {
   const { fleet, node: self, runtime, signal } = context
   const { group } = context.context
   const isWanted = (id: WorkloadId): boolean => workload === undefined || id === workload
@@ -164,13 +206,17 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
     const key = JSON.stringify([copy.workload, copy.node])
     if (!copies.has(key)) copies.set(key, copy)
   }
+  /** A node says only what its checks have found of such disks. Their role follows from those of all nodes. */
+  const atRest = new Map<string, CopyStatus>()
   const unanswered = new Map<NodeId, string>()
   const ask = async (node: NodeId): Promise<void> => {
     if (node !== self.id && !fleet.view.isMember(node)) return void unanswered.set(node, 'it does not answer')
     if (node !== self.id && !fleet.view.supports(node, 'copy-checks')) return void unanswered.set(node, 'it runs an older version')
     for (let after: string | undefined = ''; after !== undefined; ) {
       const page: readonly CopyStatus[] = (await pageOn(node, workload, after, context)).copies
-      for (const copy of page) add({ ...copy, node })
+      for (const copy of page)
+        if (copy.role === 'off') atRest.set(JSON.stringify([copy.workload, node]), { ...copy, node })
+        else add({ ...copy, node })
       const last: string | undefined = page[PAGE_ITEMS - 1]?.workload
       after = last !== undefined && last > after ? last : undefined
     }
@@ -191,12 +237,18 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
           : ({ state: 'unknown', reason: silence } as const)
       add({ workload: id, node, role: node === owner ? 'owner' : 'replica', ...known })
     }
-  const newest = fleet.disks.newest()
-  for (const { generation, id, isIncomplete, isOff, node, problem, sizeBytes } of fleet.disks.known()) {
-    if (!isWanted(id) || (sizeBytes === 0 && !isIncomplete)) continue
-    const role = !newest.some((one) => one.id === id && one.node === node) ? 'old' : isOff ? 'off' : 'owner'
-    add({ workload: id, node, role, generation, ...(isIncomplete ? { state: 'bad', reason: problem } : { state: 'unknown' }) })
+  for (const known of disks ?? heardDisks(workload, context)) {
+    const silenceOf = (node: NodeId): string | undefined => (nodes.has(node) ? unanswered.get(node) : 'it is not in the fleet')
+    for (const one of known.all)
+      if (one.sizeBytes > 0 || one.isIncomplete || one.damage !== undefined)
+        add(describeDisks(one, known, atRest.get(JSON.stringify([one.id, one.node])), silenceOf(one.node)))
+    const { ended, keepers = [], owner, workload: id = '' } = known.grant ?? {}
+    for (const node of ended === undefined ? [] : keepers)
+      if (silenceOf(node) === undefined && !atRest.has(JSON.stringify([id, node])))
+        add({ workload: id, node, role: node === owner ? 'off' : 'equal', state: 'bad', reason: 'its node has no copy' })
   }
+  // Gossip may not have brought the record of these disks yet.
+  for (const copy of atRest.values()) add(copy)
   const order = (one: CopyStatus): number => Copy.entries.role.options.indexOf(one.role)
   return {
     copies: [...copies.values()].sort(

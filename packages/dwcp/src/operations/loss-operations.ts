@@ -4,6 +4,7 @@ import { copiesInWords } from '../kinds/machines/off-copies.js'
 import { backupInWords, callAsTenant } from '../rulebook.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Text } from './entry/schemas.js'
+import { lastCopyOf } from './last-copies.js'
 
 /** How many workloads of a spec with `count` are described. */
 const NAMED_MAX = 5
@@ -38,18 +39,22 @@ async function lossOf(
   step: v.InferOutput<typeof Step>,
   workload: WorkloadId,
   on: NodeId | undefined,
-  { context, fleet, node, runtime }: OperationContext,
+  call: OperationContext,
 ): Promise<string | undefined> {
+  const { context, fleet, node, runtime } = call
+  const left = await lastCopyOf(workload, call)
   const grant = runtime.ownership.known(workload)
   const isLive = grant !== undefined && grant.ended === undefined
   if (step === 'revert') return `this loses all that ${workload} has written since its last upgrade`
   if (step === 'revive') {
+    if (left !== undefined) return `this goes on from the copy that is left on ${left}, and loses any later answers`
     // A program that has only trapped stays loaded, and goes on with all its answers.
     const isLoaded = fleet.view.holders(workload).length > 0
     const why = node.fleet.reportedProblems?.().find((one) => one.kind === 'workload' && one.workload === workload)?.message
     return isLoaded || why === undefined ? undefined : `this goes on from the copy that is left, and loses any later answers (${why})`
   }
   if (step === 'end' || step === 'delete') {
+    if (left !== undefined) return `this gives up the lost state of ${workload}, and deletes the copy that is left on ${left}`
     if (context.rules.lostOf(workload).includes(workload)) return `this gives up the lost state of ${workload}`
     const keepers = isLive ? grant.keepers : fleet.view.holders(workload)[0]?.durable?.keepers
     if (keepers === undefined || fleet.disks.heardOf(workload).all.length > 0) return undefined

@@ -10,6 +10,7 @@ import { withSettings } from '../kinds/programs/settings/module-settings.js'
 import { unknownScheme } from '../scheduling/migration-targets.js'
 import { DEPLOY, type Operations, operation } from './entry/operation.js'
 import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
+import { lastCopyOf, lostOf } from './last-copies.js'
 
 /** With `epoch`, the order holds only for the workload as it was then. An owner of a former version does not check that. */
 const Subject = { workload: Text, epoch: v.optional(Count) }
@@ -55,11 +56,12 @@ export const OWNER_OPERATIONS: Operations = {
   }),
 
   revive: operation({
-    summary: 'Lets a durable workload go on after its program has failed.',
+    summary: 'Lets a durable workload go on after its program has failed, or a lost one from the copy that a buried node has brought back.',
     ...DEPLOY,
     args: v.object(Subject),
     result: Status,
     forwarding: {
+      inPlaceOfOwner: lastCopyOf,
       request: async ({ workload }) => ({ kind: 'revive', workload }),
       isPublished: (_status, { fleet, workload }) => fleet.view.holders(workload).every(({ durable }) => durable?.condition !== 'failed'),
     },
@@ -105,7 +107,7 @@ export const OWNER_OPERATIONS: Operations = {
     args: v.object({ ...Subject, reason: v.optional(Text) }),
     result: NoResult,
     forwarding: {
-      needsNoOwner: (workload, { context }) => context.rules.lostOf(workload).includes(workload),
+      needsNoOwner: (workload, context) => lostOf(workload, context).includes(workload),
       // An older owner stores the reason as it comes.
       request: async ({ workload, reason }) => ({
         kind: 'end',
@@ -114,8 +116,10 @@ export const OWNER_OPERATIONS: Operations = {
       }),
       isPublished: (_null, { fleet, owner, workload }) => fleet.view.holders(workload).every(({ node }) => node !== owner),
     },
-    async preview({ workload }, { context, fleet, node, runtime: { table } }) {
-      const lost = context.rules.lostOf(workload)
+    async preview({ workload }, context) {
+      const { fleet, node } = context
+      const { table } = context.runtime
+      const lost = lostOf(workload, context)
       if (lost.includes(workload)) return [`the lost state of ${lost.join(', ')} would be given up, so that it can begin anew`]
       if (!table.isDurable(workload)) fleet.mover.localWorkload(workload)
       const { shards = 1 } = node.workloads().find(({ id }) => id === workload) ?? {}
@@ -125,12 +129,13 @@ export const OWNER_OPERATIONS: Operations = {
         `${workload} would end on ${node.id}${others}, and its ${hasDisks ? 'memory would be lost; its disks would stay' : 'state would be deleted'}`,
       ]
     },
-    async handle({ workload, reason }, { context, fleet, node, runtime }) {
-      const lost = context.rules.lostOf(workload)
+    async handle({ workload, reason }, context) {
+      const { fleet, node, runtime } = context
+      const lost = lostOf(workload, context)
       const ending = encodeEnding('ordered', reason ?? 'ended by its operator')
       if (!lost.includes(workload)) await node.end(workload, reason)
       // The first shard comes last, so that the order can be repeated.
-      else for (const one of lost.toSorted().toReversed()) await giveUpState(runtime.ownership, { workload: one, ending }, context)
+      else for (const one of lost.toSorted().toReversed()) await giveUpState(runtime.ownership, { workload: one, ending }, context.context)
       fleet.publisher.publish()
       return null
     },

@@ -9,6 +9,7 @@ import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
+import { listCopies } from './file-faults.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const program = await loadWorkload('kv')
@@ -54,7 +55,7 @@ test('no answer is lost when the owner comes back with an old copy of its disk',
 })
 
 test('bury and remove name what they would lose, and do it only by force', async () => {
-  const { nodes, start, all } = await openGroup()
+  const { start, all } = await openGroup()
   const [a, b, c] = all
   await eventually(() => c.run(program, { id: 'ledger', durable: { replicas: 0 } }))
   await c.run({ kind: 'memory', id: 'machine', pages: 1 })
@@ -67,7 +68,11 @@ test('bury and remove name what they would lose, and do it only by force', async
   await expect(remove()).rejects.toMatchObject(refusal('ledger'))
   await eventually(() => b.operations.call('group.bury', { node: 'c', force: true }))
   await start('c')
-  await eventually(() => expect(nodes.warnings).toContain('c: the copy of the workload on this node was deleted'))
+  // It has no spec, and its last copy stays all the same, until an order gives it up.
+  const notice = expect.stringContaining('deletes the copy that is left on c')
+  await eventually(async () => expect(await a.operations.call('losses', { workload: 'ledger', step: 'end' })).toEqual({ notice }))
+  await a.fleet.end('ledger')
+  await eventually(async () => expect((await listCopies(a)).copies).toEqual([]))
 })
 
 test('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {

@@ -1,9 +1,11 @@
 // The copies of a durable machine that is off, and each path that could cost the last of them.
+import { execFileSync } from 'node:child_process'
 import { existsSync } from 'node:fs'
 import { cp, readFile, rename, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import type { Health } from '../../src/index.ts'
+import { copyProblems, FILE_FAULTS, findings, listCopies } from '../durable/file-faults.ts'
 import { answer, keeps, killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { host, qemuImg, type Site } from './tiny-machines.ts'
 
@@ -66,6 +68,71 @@ describe.skipIf(host.problem !== undefined)('a durable machine that is off', { t
     await expect.poll(() => copiesOn(c), SOON).toEqual({ keepers: ['c', 'b'], wanted: 2 })
     await qemuImg('snapshot', '-c', 'mine', b.disk)
     await expect.poll(() => problemsOn(c), SOON).toContain('it has 1 of 2, on c')
+  })
+
+  test('has each of its copies verified, and starts from none that is bad', async () => {
+    const { named, sites } = await openTrio({ disks: [{ size: '4MiB' }] }, { verifyBytesPerSecond: 0 })
+    const [a] = sites
+    await a.node.run({ machine: 'vm' }, { durable: true })
+    const keeper = named((await whole(a))[0])
+    const k = keeper.node.id
+    await a.onDisk('write -P 90 0 1M')
+    const stop = async (owner: Site): Promise<void> => {
+      await call(owner, 'stop', { timeoutMs: 0 })
+      await expect.poll(() => copiesOn(a)?.keepers, SOON).toHaveLength(2)
+    }
+    /** Damages a disk. @returns what puts it back */
+    const damage = async ({ disk }: Site, fault: keyof typeof FILE_FAULTS, keepsTime: boolean): Promise<() => void> => {
+      const saved = join(a.definitions, 'saved')
+      execFileSync('cp', ['-p', disk, saved])
+      await FILE_FAULTS[fault](disk, (await readFile(disk)).indexOf(Buffer.alloc(4096, 90)) + 70_000)
+      if (keepsTime) execFileSync('touch', ['-r', saved, disk])
+      return () => void execFileSync('cp', ['-p', saved, disk])
+    }
+    await stop(a)
+    expect(await findings(a.node, 'vm')).toEqual([])
+    const right = { state: 'healthy', ageMs: 0, verifiedMs: expect.any(Number) }
+    expect((await listCopies(a.node)).copies).toMatchObject([
+      { node: 'a', role: 'off', ...right },
+      { node: k, role: 'equal', ...right },
+    ])
+    for (const site of [a, keeper])
+      for (const [fault, keepsTime] of [
+        ['changed', true],
+        ['changed', false],
+        ['cut', false],
+        ['deleted', false],
+      ] as const) {
+        const putBack = await damage(site, fault, keepsTime)
+        expect(await findings(a.node, 'vm'), fault).toEqual([`vm on ${site.node.id}: bad`])
+        await expect.poll(() => copiesOn(a)?.keepers, SOON).toEqual([site === a ? k : 'a'])
+        expect(await problemsOn(a)).toContain(site.disk)
+        putBack()
+        expect(await findings(a.node, 'vm'), fault).toEqual([])
+      }
+    await qemuImg('snapshot', '-c', 'mine', a.disk)
+    await qemuImg('resize', a.disk, '8M')
+    expect(await findings(a.node, 'vm')).toEqual([])
+    await qemuImg('snapshot', '-d', 'mine', a.disk)
+    await qemuImg('resize', '--shrink', a.disk, '4M')
+
+    // No check has run since this change, and the start finds it.
+    await damage(a, 'changed', true)
+    await expect(start(a)).rejects.toThrow(`are on ${k}`)
+    await expect(a.node.migrate('vm', k)).rejects.toThrow('are bad')
+    expect(await start(a)).toMatchObject({ owner: k })
+    const next = named((await whole(keeper))[0])
+    await keeper.onDisk('write -P 1 2M 64k')
+    await stop(keeper)
+
+    // The run has outdated the checksums, so only the comparison finds this.
+    await damage(next, 'changed', true)
+    expect(await findings(a.node, 'vm')).toEqual([k, next.node.id].sort().map((id) => `vm on ${id}: differs`))
+    await expect.poll(() => copyProblems(a.node), SOON).toEqual([expect.stringContaining('nothing says which is right')])
+    await keeper.node.close()
+    await isGone(next, k)
+    expect((await listCopies(next.node)).copies.slice(0, 2)).toMatchObject([{ node: k, role: 'off', state: 'unknown' }, { role: 'equal' }])
+    expect(await findings(next.node, 'vm')).toContain(`vm on ${k}: not verified`)
   })
 
   test('loses its last copy on no path but the order that names it', async () => {

@@ -13,7 +13,7 @@ const DISK = /^(disk-(0|[1-9]\d*)|firmware|cloud-init)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
 const OWN_FILES: readonly RegExp[] = [
   /^((disk-\d+|firmware|cloud-init)\.qcow2|\.dwcp-[\w-]+)\.part$/,
-  /^(machine|bases|lineage)\.json$/,
+  /^(machine|bases|lineage|checksums)\.json$/,
   /^(console|qemu)\.log(\.\d+)?$/,
   /^kept\.(json|journal|journal\.part)$/,
   /^(pid|console\.read|\w+\.sock)$/,

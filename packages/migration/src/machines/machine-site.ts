@@ -37,6 +37,11 @@ export class MachineSite {
     return definitionOf(this.#definitions, name)
   }
 
+  /** Whether a machine is starting, arriving or running in its directory. */
+  isInUse(id: WorkloadId): boolean {
+    return this.#claimed.has(id) || livingPid(this.filesOf(id)) !== undefined
+  }
+
   /** Keeps others out of a machine's directory until its QEMU has been handed to the node, or has ended. */
   claim(id: WorkloadId): Disposable {
     const pid = livingPid(this.filesOf(id))

@@ -98,6 +98,11 @@ export class Keepers implements AsyncDisposable {
     return this.#standbys.get(workload)?.isOwnerOverdue ?? false
   }
 
+  /** Whether this node has a copy of a workload that has ended only because its last keeper was declared dead. It waits for an order. */
+  isLeftOver(workload: WorkloadId): boolean {
+    return this.#standbys.get(workload)?.isLeftOver ?? false
+  }
+
   /** Takes no further copies, and resolves when no other owner needs this node's disk. @throws `signal.reason` */
   async drain(signal?: AbortSignal): Promise<void> {
     using ending = new LinkedAbort(signal, this.#node.closing)
@@ -136,6 +141,8 @@ export class Keepers implements AsyncDisposable {
     for (const [workload, standby] of this.#standbys) {
       if (standby.isGone) this.#standbys.delete(workload)
       else if (!this.#led.has(workload)) {
+        // The epoch that gives such a copy up is not durable, so no watcher hears of it.
+        if (standby.isLeftOver) this.#update(workload)
         standby.announce()
         void standby.check()
       }

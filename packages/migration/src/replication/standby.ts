@@ -1,6 +1,6 @@
 import { codeOf, invariant, Notifier, sleep, unlessAborted } from '@dwcp/base'
 import type { StoredWorkload } from '@dwcp/interface'
-import { encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
+import { decodeEnding, encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
@@ -102,6 +102,10 @@ export class Standby {
   get isOwnerOverdue(): boolean {
     const stored = this.#listed
     return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isTakeOverDue(stored)
+  }
+
+  get isLeftOver(): boolean {
+    return this.#grant.ended !== undefined && this.#isLeftOver(this.#listed)
   }
 
   get #isFencing(): boolean {
@@ -308,12 +312,24 @@ export class Standby {
 
   /** Asked only on a node that the group does not list, or after the workload's end. */
   #isDeletionDue(stored: StoredWorkload | undefined): boolean {
-    const { ended, epoch } = this.#grant
+    const { active, ended, epoch } = this.#grant
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if ((stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
-    if (ended !== undefined) return true
+    if (ended !== undefined) return !this.#isLeftOver(stored)
+    // A start or a restore that has not come that far may still fail.
+    if (!active) return false
     // While keepers are missing, this node may become one again, and then needs only what is new.
     return (this.#keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
+  }
+
+  /** Whether the workload has ended without anybody giving up this copy, which may be its last. A machine's disks stay in any case. */
+  #isLeftOver(stored: StoredWorkload | undefined): boolean {
+    const { ended, epoch, keepers } = this.#grant
+    if (ended === undefined || keepers === undefined || stored === undefined || stored.outlivesNode) return false
+    const { cause } = decodeEnding(ended)
+    const term = stored.content?.ends.at(-1)?.term ?? 0
+    // An epoch in which nothing has run, such as that of a failed restore, does not replace the state before it.
+    return cause === 'node-dead' || ((cause === 'not-started' || cause === 'lost') && term > 0 && term < epoch)
   }
 
   async #takeOver(former: Grant): Promise<void> {

@@ -27,7 +27,7 @@ import { backupInWords, type Rulebook } from '../../rulebook.js'
 import { nameTaken } from '../../workloads/free-name.js'
 import type { Problem } from '../../workloads/health-types.js'
 import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
-import { copiesInWords, isEqualCopy, type KnownDisks, usableOf } from './off-copies.js'
+import { copiesInWords, differenceOf, faultOf, isEqualCopy, isOfLastRun, type KnownDisks, usableOf } from './off-copies.js'
 
 interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
   readonly domains: PeerDomains
@@ -98,7 +98,18 @@ export class FleetDisks {
     const told = this.newest().flatMap(({ id, node, problem }) =>
       problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }],
     )
-    const short = [...this.#durableOff()].flatMap(([workload, known]) => {
+    const durable = [...this.#durableOff()]
+    const bad = durable.flatMap(([workload, known]) =>
+      known.all.flatMap((one) => {
+        // The owner has told of its own damage.
+        const isJudged = known.newest.includes(one) ? one.damage === undefined : isOfLastRun(one, known)
+        const fault = isJudged ? faultOf(one, known) : undefined
+        const difference = one === usableOf(known)[0] ? differenceOf(known) : undefined
+        const what = fault === undefined ? difference : `its copy on ${one.node} is bad: ${fault}`
+        return what === undefined ? [] : [{ kind: 'copy', node: one.node, workload, message: `${workload} is off, and ${what}` }]
+      }),
+    )
+    const short = durable.flatMap(([workload, known]) => {
       const { keepers = [], wanted = 0 } = this.#countCopies(workload, known) ?? {}
       if (keepers.length >= wanted || told.some((one) => one.workload === workload)) return []
       const message =
@@ -107,7 +118,7 @@ export class FleetDisks {
           : `${workload} is off, and no node that answers has its newest disks. ${this.#remedies(workload, known)}`
       return [{ kind: 'workload', node: keepers[0] ?? known.all[0]?.node ?? this.#self, workload, message }]
     })
-    return [...told, ...short]
+    return [...told, ...bad, ...short]
   }
 
   /** What this node has heard of the disks of one name. */
@@ -209,6 +220,7 @@ export class FleetDisks {
     const { needs, workload } = launch
     const { group, ownership, view } = this.#parts
     const use = useDisksOf(launch)
+    if (use === undefined) await this.local.verifyTouched(workload)
     // Only the group knows for sure that the machine has not run since this copy was left.
     if (group !== undefined && (await this.local.read(workload))?.finalEpoch !== undefined) await ownership.current(workload)
     const survey = await this.survey(workload)
@@ -231,8 +243,10 @@ export class FleetDisks {
     const usable = usableOf(survey)
     const [best] = usable
     const isEqual = usable.some((one) => one.node === this.#self && !newest.includes(one))
+    // An operator who has changed the owner's disks on purpose says so by forcing them.
+    const isChanged = newest.some((one) => one.node === this.#self && faultOf(one, survey) !== undefined)
     // With the owner's disks at hand, forcing an old copy is a way to go back. Without them, it is a mistake about which copy is the best.
-    if (use === 'force' && best !== undefined && !newest.includes(best) && !isEqual)
+    if (use === 'force' && best !== undefined && !newest.includes(best) && !isEqual && !isChanged)
       throw refusal(
         workload,
         `the disks of ${workload} on ${this.#self} lack writes that the copy on ${best.node} has: start it without --force-disks, and it boots there`,
@@ -290,6 +304,11 @@ export class FleetDisks {
     if (usable[0] !== undefined && !survey.newest.includes(usable[0]))
       return (usable.find(({ node }) => node === preferred) ?? usable[0]).node
     const home = this.#choose(workload, survey, preferred)
+    const fault = home && faultOf(home, survey)
+    if (home !== undefined && fault !== undefined) {
+      const advice = `Put the file back, restore a backup, or start it there with --force-disks; ${copiesInWords(survey, home.node)}`
+      throw refusal(workload, `the disks of ${workload} on ${home.node} are bad: ${fault}. ${advice}`, home.node)
+    }
     if (home !== undefined) return home.node
     const last = ownership.known(workload)?.owner
     if (last !== undefined && hasDisks && !survey.answered.has(last)) {

@@ -6,6 +6,8 @@ import {
   type ArchiveOptions,
   type ArchiveSink,
   type Clock,
+  type CopyCheck,
+  type CopyVerdict,
   type DiskStore,
   DwcpError,
   decodeEnding,
@@ -142,6 +144,37 @@ export class LocalDisks implements Disposable {
     })
   }
 
+  /** The durable workloads that are off, and of whose last run this node has the disks or a keeper's copy. */
+  resting(): readonly WorkloadId[] {
+    return [...this.#entries.keys()].filter((workload) => this.isResting(workload))
+  }
+
+  isResting(workload: WorkloadId): boolean {
+    const { damagedEpoch, finalEpoch, isOff, replicas, standing } = this.#entries.get(workload)?.record ?? {}
+    if (!isOff || replicas === undefined) return false
+    const grant = this.#parts.ownership.known(workload)
+    if (grant === undefined) return standing === 'own'
+    return grant.ended !== undefined && (standing === 'own' || grant.epoch === (finalEpoch ?? damagedEpoch))
+  }
+
+  /** Checks disks that are at rest, and publishes what is found. Undefined if their driver cannot. */
+  async verify(workload: WorkloadId, check: CopyCheck): Promise<CopyVerdict | undefined> {
+    const verdict = await this.#parts.kinds.find(this.#entries.get(workload)?.record.kind ?? '')?.disks?.verify?.(workload, check)
+    const damage = (await this.read(workload))?.damage
+    return verdict && { ...verdict, fault: damage ?? verdict.fault }
+  }
+
+  /** Reads the files that somebody has touched since their last check, so that a start does not overtake the next one. */
+  async verifyTouched(workload: WorkloadId): Promise<void> {
+    if (!this.isResting(workload)) return
+    const { closing: signal, logger } = this.#parts
+    const pace = async (): Promise<void> => signal.throwIfAborted()
+    // A check that cannot be made, as on a full disk, does not keep the workload off.
+    await this.verify(workload, { depth: 'files', isOrdered: true, round: {}, pace, canAsk: () => false, signal }).catch((error: unknown) =>
+      logger.warn({ workload, error }, 'the disks could not be checked before their start'),
+    )
+  }
+
   /** Records whether the control loop is to leave a workload off. @returns false if this node has nothing of it */
   async setStopped(workload: WorkloadId, isStopped: boolean): Promise<boolean> {
     const { room, table } = this.#parts
@@ -179,6 +212,8 @@ export class LocalDisks implements Disposable {
     const found = await this.#find(workload)
     const store = found?.disks.standing === 'own' ? kinds.find(found.kind)?.archives : undefined
     if (store === undefined) throw refusal(`${own.id} does not have its disks`)
+    // It would become the newest backup.
+    if (found?.disks.damage !== undefined) throw refusal(`its disks are bad: ${found.disks.damage}`)
     await store.take(workload, sink, options)
   }
 
@@ -243,11 +278,12 @@ export class LocalDisks implements Disposable {
   }
 
   #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
-    const { room, table } = this.#parts
+    const { ownership, room, table } = this.#parts
     const { note: _text, problem: told, ...known } = disks
     const note = parseNote(kind, disks.note)
+    const isMissed = disks.isIncomplete || (disks.damagedEpoch !== undefined && disks.damagedEpoch === ownership.known(disks.id)?.epoch)
     // A workload without disks is bound to no node, so it is remembered only to stay off.
-    if (disks.sizeBytes === 0 && !note.isStopped && !disks.isIncomplete) return undefined
+    if (disks.sizeBytes === 0 && !note.isStopped && !isMissed) return undefined
     const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined
     const isOff = here === undefined || here.isOff === true
     const problem = (told ?? (isOff && !note.isStopped ? this.#faultOf(disks.id) : undefined))?.slice(0, PROBLEM_LENGTH_MAX)

@@ -2,17 +2,19 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { untilRoom } from '@dwcp/base'
 import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
-import type { DurableParts } from '../../durable/durable-parts.js'
+import type { DurableParts, RestingDisks } from '../../durable/durable-parts.js'
 import type { DurableWorkloads } from '../../durable/durable-workloads.js'
 import type { KindOptions } from '../kinds.js'
 import type { DurablePrograms } from '../programs/durable/durable-programs.js'
 
 /** What is known only once the node has joined its fleet. */
 type FleetParts = Pick<DurableParts, 'candidates'> & DurableParts['peers']
-type LazyParts = Omit<DurableParts, 'candidates' | 'peers'> & { readonly options: KindOptions }
+type LazyParts = Omit<DurableParts, 'candidates' | 'disks' | 'peers'> & { readonly options: KindOptions }
 
 /** Loads the code and opens the store of durable workloads when a node first needs them. */
 export class LazyDurable implements AsyncDisposable {
+  /** The node sets this when it has read its disks. */
+  disks: RestingDisks | undefined
   readonly #parts: LazyParts
   readonly #closing = new AbortController()
   #opening: Promise<DurablePrograms> | undefined
@@ -84,7 +86,7 @@ export class LazyDurable implements AsyncDisposable {
           this.#fleet.authorize(from)
         },
       }
-      this.#opened = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates, peers })
+      this.#opened = await openDurable({ ...this.#parts, wasm: this.#parts.options.wasm, candidates, peers, disks: () => this.disks })
     } catch (error) {
       this.#opening = undefined
       throw error

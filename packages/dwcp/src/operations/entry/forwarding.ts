@@ -31,7 +31,8 @@ export async function forwardOrHandle(
   const owner =
     context.runtime.table.has(workload) || forwarding.needsNoOwner?.(workload, context)
       ? node.id
-      : await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))
+      : ((await forwarding.inPlaceOfOwner?.(workload, context)) ??
+        (await unlessAborted(signal, findOwner(workload, context, forwarding.isForOff))))
   let result: unknown
   if (owner === node.id) result = await handleAsOwner(entry, args, context)
   else {

@@ -33,6 +33,8 @@ export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedO
     readonly isForOff?: boolean
     /** Whether the node that is asked carries it out itself, since the name has no owner. */
     needsNoOwner?(workload: WorkloadId, context: OperationContext): boolean
+    /** Another node that carries it out for such a name. */
+    inPlaceOfOwner?(workload: WorkloadId, context: OperationContext): Promise<NodeId | undefined>
     /** Makes the call to the owner, for which `PEER_CALLS` must name this operation. */
     request(args: Args, context: OperationContext, owner: NodeId): Promise<FleetRequest>
     /** Whether this node's view of the fleet shows the result. The caller waits a moment for that. */

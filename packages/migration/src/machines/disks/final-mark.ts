@@ -7,10 +7,16 @@ const FINAL_MARK = /^ended-in-epoch-(\d{1,15})$/
 /** It names no bitmap and is no digest, so neither a catch-up nor a move of any version builds on it. */
 export const finalMark = (epoch: number): string => `ended-in-epoch-${epoch}`
 
-/** The epoch of the run whose last state a copy holds. Undefined for any other copy, and if a disk is gone or was written to. */
-export async function finalEpochOf(files: MachineFiles, { stamps, state = '' }: DiskMark): Promise<number | undefined> {
+/** The epoch of the run whose last state a copy was given, and why it no longer holds that. Undefined for any other copy. */
+export async function finalStateOf(
+  files: MachineFiles,
+  { stamps, state = '' }: DiskMark,
+): Promise<{ readonly epoch: number; readonly damage: string | undefined } | undefined> {
   const [, epoch] = FINAL_MARK.exec(state) ?? []
   if (epoch === undefined || stamps === undefined) return undefined
-  const now = await Promise.all((await files.definedDisks()).map((path) => stampOf(path).catch(() => undefined)))
-  return stamps.every(({ written }, index) => written === now[index]?.written) ? Number(epoch) : undefined
+  const paths = await files.definedDisks()
+  const now = await Promise.all(paths.map((path) => stampOf(path).catch(() => undefined)))
+  const at = stamps.findIndex(({ written }, index) => written !== now[index]?.written)
+  const what = now[at] === undefined ? 'is gone' : 'has changed while the machine was off'
+  return { epoch: Number(epoch), damage: at < 0 ? undefined : `${paths[at] ?? `machine.json in ${files.directory}`} ${what}` }
 }

@@ -2,13 +2,14 @@ import { randomUUID } from 'node:crypto'
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
-import type { DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
-import { finalEpochOf } from '../disks/final-mark.js'
+import type { CopyCheck, CopyVerdict, DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
+import { finalStateOf } from '../disks/final-mark.js'
 import { type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { readCopyRecord } from '../primary/copy-record.js'
+import { contentOf, readChecksums, verifyAtRest } from './checksums.js'
 import { OffMachine } from './off-machine.js'
 
 const STANDING = { copy: 'copy', leaving: 'unsettled', arrived: 'unsettled' } as const
@@ -45,6 +46,9 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
     const files = this.#site.filesOf(id)
     const lineage = await this.#require(id)
     if ((await files.readMark()) !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks of ${id} on this node are not its own`)
+    // The target would take its first checksums of what is damaged.
+    const damage = (await readChecksums(files))?.damage
+    if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the disks of ${id} on this node are bad: ${damage}`)
     // Disks of 3.0.0 keep their identity when their record is written anew.
     await writeLineage(files, lineage)
     return new OffMachine(this.#site, id, this.#site.claim(id))
@@ -54,7 +58,15 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
     using _claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
     // Disks with a record still belong to the keepers, who settle them.
-    if ((await files.readMark()) === undefined && (await readCopyRecord(files)) === undefined) await files.markAsCopy(undefined)
+    if ((await files.readMark()) !== undefined || (await readCopyRecord(files)) !== undefined) return
+    const { damage, disks = [] } = (await readChecksums(files)) ?? {}
+    // What was written to them while they were off may be an operator's work. With the stamps from before that, nothing overwrites it.
+    if (damage !== undefined && disks.length > 0) await files.writeMark({ disks: 'copy', stamps: disks.map(({ stamp }) => stamp) })
+    else await files.markAsCopy(undefined)
+  }
+
+  verify(id: WorkloadId, check: CopyCheck): Promise<CopyVerdict> {
+    return verifyAtRest(this.#site, id, check)
   }
 
   async delete(id: WorkloadId): Promise<void> {
@@ -88,11 +100,16 @@ async function describe(files: MachineFiles, { failure, fault, machine, ...linea
   const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)
   const settings = (await files.readRecord().catch(() => undefined))?.definition.durable
-  const disks = { ...lineage, fields: { machine }, sizeBytes, ...(settings && { replicas: settings.replicas }) }
-  if (mark !== undefined)
-    return { ...disks, standing: STANDING[mark.disks], ...withoutUndefined({ finalEpoch: await finalEpochOf(files, mark) }) }
+  const sums = await readChecksums(files)
+  const final = mark && (await finalStateOf(files, mark))
+  const damage = sums?.damage ?? final?.damage
+  const checked = withoutUndefined({ replicas: settings?.replicas, checksum: sums && contentOf(sums), damage })
+  const disks = { ...lineage, fields: { machine }, sizeBytes, ...checked }
+  const epoch = final && (damage === undefined ? { finalEpoch: final.epoch } : { damagedEpoch: final.epoch })
+  if (mark !== undefined) return { ...disks, standing: STANDING[mark.disks], ...epoch }
   const missing = await files.missingDisks()
   if (missing.length > 0) return { ...disks, standing: 'own', isIncomplete: true, problem: `has lost ${missing.join(' and ')}` }
+  if (damage !== undefined) return { ...disks, standing: 'own', problem: `has bad disks: ${damage}` }
   if (failure !== undefined) return { ...disks, standing: 'own', problem: `has failed to start: ${failure}` }
   return {
     ...disks,

@@ -126,7 +126,8 @@ export class FileWatch {
   }
 }
 
-async function whyCorrupt(path: string): Promise<string | undefined> {
+/** Checks the tables of an image. */
+export async function whyCorrupt(path: string): Promise<string | undefined> {
   // Without its base, whose file is not part of the copy.
   const image = `json:${JSON.stringify({ driver: 'qcow2', backing: null, file: { driver: 'file', filename: path } })}`
   for (let attempt = 0; attempt < TABLE_ATTEMPTS; attempt++) {

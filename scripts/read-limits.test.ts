@@ -20,7 +20,12 @@ const LIMITED_BY = {
   'the terminal, whose line it is': ['cli/confirm.ts', 'cli/settings/env-commands.ts'],
   'its length, which is checked first': ['cli/dashboard/routes.ts', 'security/record-file.ts'],
   'the size of the machine that the group has agreed on': ['ass/strong/map-machine.ts'],
-  'a process of our own, whose answer it is': ['cli/control/child.ts', 'cli/guest/guest-shell.ts', 'migration/machines/qmp.ts'],
+  'a process of our own, whose answer it is': [
+    'cli/control/child.ts',
+    'cli/guest/guest-shell.ts',
+    'migration/machines/disks/disk-digests.ts',
+    'migration/machines/qmp.ts',
+  ],
 }
 
 test('a source that reads a whole file or stream gives a limit, or is listed with what limits it', () => {

@@ -14,7 +14,7 @@ function watch(ask: () => Promise<unknown>, isExcused = () => false) {
 
 test('a question that stays open for the limit is a hang, which ends with its answer', async () => {
   const answer = new Deferred()
-  const ask = vi.fn(() => answer.promise)
+  const ask = vi.fn<() => Promise<unknown>>(() => answer.promise)
   const { watched, changes } = watch(ask)
   const { signal } = watched
   await vi.advanceTimersByTimeAsync(HANG_MS)

@@ -192,6 +192,7 @@ test('replace works from a member that does not lead, keeps a last copy unless i
   await store('copied', 'c', 'a')
   await store('only', 'c')
   await start('d')
+  expect((await dwcp('a', 'cluster', 'replace', 'cc', 'd')).stderr).toContain('no node is called cc')
   expect((await dwcp('a', 'cluster', 'replace', 'c', 'd')).stderr).toContain('c still runs: run "dwcp cluster add d", then "dwcp drain"')
   await stop('c')
   expect(await get('a', 'copied')).toBe('copied')

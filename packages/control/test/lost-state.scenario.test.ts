@@ -48,7 +48,7 @@ test('a program whose copies were all given up waits until it is restored, ended
 
   for (const name of names) await reaches(a, name, LOST)
   expect(await stateOf(a, 'ended')).toContain(
-    `--workload ended --in-place --at ${time}), or let it begin anew without its state (dwcp end ended); ${backup('ended')}`,
+    `--workload ended --in-place --from '${to}' --at ${time}), or let it begin anew without its state (dwcp end ended); ${backup('ended')}`,
   )
   await eventually(async () => {
     members.skip(10_000)

@@ -142,7 +142,7 @@ describe('a node', () => {
 
   test('keeps no baselines on disk where it is told so, and runs where it cannot', async () => {
     await node('a', { baselineStoreBytes: 0 })
-    expect(await readdir(join(root, 'a'))).toEqual(['ownership'])
+    expect(await readdir(join(root, 'a'))).toEqual(['node-id', 'ownership'])
     await mkdir(join(root, 'b'))
     await writeFile(join(root, 'b', 'baselines'), 'not a directory')
     const b = await node('b')

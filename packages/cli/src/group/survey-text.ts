@@ -29,6 +29,8 @@ export interface Survey {
 }
 
 const NAMED_MAX = 8
+const BEHIND =
+  'a survivor that was down while the others ran has older copies, which lack what was answered since: "dwcp copies" has their age'
 
 const isLoss = ({ fate }: Fate): boolean => fate === 'lost' || fate === 'stale' || fate === 'ends'
 
@@ -47,6 +49,7 @@ export function surveyLines(survey: Survey): readonly string[] {
     ...formatTable(['survivor', 'log', 'runs', 'has copies of'], rows),
     ...others.map(fateText),
     ...losses,
+    ...(survey.isPartial && others.some(({ fate }) => fate === 'resumes') ? [BEHIND] : []),
     ...(survey.isPartial ? [partial] : losses.length === 0 ? ['no workload is lost'] : []),
   ]
 }

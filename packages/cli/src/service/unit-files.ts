@@ -56,7 +56,8 @@ export function optionsText(former: string, words: readonly string[]): string {
   const line = optionsLine(words)
   // A member that started without these would leave its group, or begin another one.
   const lost = [/--group\b/, /--cluster\b/].find((flag) => flag.test(former.match(OPTIONS_LINE)?.at(-1) ?? '') && !flag.test(line))
-  if (lost) throw usageError(`${OPTIONS_FILE} has ${lost.exec(former)}, and the new options lack it: give it again, or take it out there`)
+  if (lost)
+    throw usageError(`${OPTIONS_FILE} has ${lost.exec(former)?.[0]}, and the new options lack it: give it again, or take it out there`)
   return `${line}\n${former.replaceAll(OPTIONS_LINE, '')}`
 }
 

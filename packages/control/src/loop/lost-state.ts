@@ -57,7 +57,9 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
   const revive = holders.length === 0 ? '' : `go on from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
   const left = [...(copies === undefined ? [] : [copies]), backupInWords(name, backup)].join('; ')
   const inPlace = (machine ?? program) === undefined ? '' : ' --in-place'
-  const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? ` --at ${backup.time}` : ''})`
+  // A tenant is not told where the cluster keeps its backups.
+  const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)
+  const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? `${from(backup.place)} --at ${backup.time}` : ''})`
   const anew =
     copies === undefined
       ? `let it begin anew without its state (dwcp end ${name})`

@@ -232,7 +232,10 @@ export class CopyChecks {
     ]
     // A fault that lasts is a problem of the node, and is logged once as that.
     for (const { node, reason } of isMended ? bad : []) logger.error({ workload: id, node, reason }, 'a copy is bad, and is replaced')
-    return difference === undefined ? bad : [...bad, finding('differs', difference)]
+    if (difference !== undefined) return [...bad, finding('differs', difference)]
+    const isReplicated = workload !== undefined && (loaded.replicasOf(id) ?? 0) > 0
+    const isUnread = check.isOrdered && isReplicated && bad.length === 0 && verdict.verifiedMs === undefined
+    return isUnread ? [finding('not verified', 'no replica could be compared with it')] : bad
   }
 
   /** @returns false if the copy stays as it is, since nothing better is known */

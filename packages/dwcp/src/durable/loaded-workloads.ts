@@ -21,6 +21,8 @@ const WAITS_FOR: Readonly<Record<'copies' | 'group' | 'disk', string>> = {
 }
 /** For so many members at most, the status says why they have no copy. */
 const REASONS_MAX = 4
+/** A workload that has not been loaded after this time is a problem, although nothing has failed. */
+const LOAD_MS = 10_000
 
 /** A durable workload on its owner. */
 export type Primary = HostedWorkload & { readonly replica: PrimaryReplica }
@@ -43,6 +45,8 @@ interface LifeCycle {
 /** Whether a workload has failed only because another keeper may have a newer copy. It then goes on by itself. */
 export const waitsForKeeper = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD') && !isOldCopy(error)
 
+const hasReplica = (grant: Grant | undefined): boolean => (grant?.keepers?.length ?? 0) > 1
+
 const outlivesNode = (workload: HostedWorkload): boolean => workload.detach !== undefined
 
 /**
@@ -58,6 +62,11 @@ export class LoadedWorkloads {
   readonly #life: LifeCycle
   readonly #entries = new Map<WorkloadId, Entry>()
   #watch: Disposable | undefined
+  /** Whether this process has seen the group large enough to give a replica by default. */
+  #hadDefault = false
+  #replicatedAtStart: ReadonlySet<WorkloadId> | undefined
+  /** When each workload that is still being loaded was first seen so. */
+  #loadingSinceMs = new Map<WorkloadId, number>()
 
   constructor(parts: DurableParts, life: LifeCycle) {
     this.#parts = parts
@@ -66,6 +75,7 @@ export class LoadedWorkloads {
 
   /** Call this when the group has answered. From then on, a workload that belongs to another node is stopped. */
   follow(): void {
+    this.#replicatedAtStart = new Set(this.#parts.ownership.allKnown().flatMap((grant) => (hasReplica(grant) ? [grant.workload] : [])))
     this.#watch = this.#parts.group?.ownership.watchDurable((id) => this.releaseIfLost(id))
     for (const id of this.#parts.table.names()) this.releaseIfLost(id)
   }
@@ -155,8 +165,11 @@ export class LoadedWorkloads {
     const settings = declared?.replicas === undefined ? (this.get(id)?.replica ?? this.#life.stores.get(id))?.settings : undefined
     if (settings === undefined || settings.replicas > 0) return declared?.replicas ?? settings?.replicas
     if (group === undefined || (declared === undefined && !needsIn(settings).hasDefaultReplicas)) return 0
-    // A group that has become smaller keeps the replica that it has.
-    return (ownership.known(id)?.keepers?.length ?? 0) > 1 ? 1 : defaultReplicas(group.group)
+    const byDefault = defaultReplicas(group.group)
+    this.#hadDefault ||= byDefault > 0
+    // A group that has become smaller keeps the replica that it has. The copy that a move leaves behind is none.
+    const mayKeep = this.#hadDefault || (this.#replicatedAtStart?.has(id) ?? true)
+    return mayKeep && hasReplica(ownership.known(id)) ? 1 : byDefault
   }
 
   /** Describes a durable workload that this node owns. */
@@ -214,7 +227,7 @@ export class LoadedWorkloads {
         workload: id,
         message: `${id} ${statusInWords(table.status(id).status)}: ${messageOf(error)}`,
       }))
-    return [...down, ...unsaved, ...this.#life.stores.problems]
+    return [...down, ...this.#overdue(), ...unsaved, ...this.#life.stores.problems]
   }
 
   /** Stops the hosted workloads with a last checkpoint. If one cannot be written, the next start replays the log. */
@@ -227,6 +240,20 @@ export class LoadedWorkloads {
         .catch((error: unknown) => this.#parts.logger.warn({ workload: workload.id, error }, 'the last checkpoint could not be written'))
     })
     await Promise.all(closing)
+  }
+
+  #overdue(): readonly ReportedProblem[] {
+    const { clock, ownership, table } = this.#parts
+    const nowMs = clock.nowMs()
+    const isLoading = (id: WorkloadId): boolean =>
+      table.find(id) === undefined && table.isDurable(id) && !this.failures.has(id) && table.status(id).status === 'recovering'
+    const loading = ownership.allKnown().flatMap(({ workload }) => (isLoading(workload) ? [workload] : []))
+    this.#loadingSinceMs = new Map(loading.map((id) => [id, this.#loadingSinceMs.get(id) ?? nowMs]))
+    return [...this.#loadingSinceMs].flatMap(([id, sinceMs]) =>
+      nowMs - sinceMs < LOAD_MS
+        ? []
+        : [{ kind: 'workload', workload: id, message: `${id} does not answer: it has been recovering for over ${LOAD_MS / 1000} s` }],
+    )
   }
 
   /** Says for each member why it has no copy. */

@@ -136,7 +136,7 @@ export function openFleet(
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
   const isGone = (node: NodeId): boolean =>
-    !network.isConnected(node) && view.nodes().some(({ id, state }) => id === node && state === 'gone')
+    !network.isConnected(node) && view.nodes().some((one) => one.id === node && one.state === 'gone')
   const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
   const directory = join(options.dataDirectory, 'images')
   const launches = own(new Launches({ transport, kinds, directory, authorize, closing, clock }))

@@ -3,6 +3,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
+import type { OffWorkloadStatus } from '../fleet/disk-records.js'
 import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
 import { Count, Text } from './entry/schemas.js'
@@ -168,16 +169,25 @@ export function fatesOf(
   const unrecorded = [...new Set([...copies.keys(), ...away])].filter((id) => !recorded.has(id))
   const known = [...grants.flatMap(ofGrant), ...unrecorded.map((id) => ofDurable(id, undefined))]
   const off = disks.off().filter(({ id, node, sizeBytes }) => lost.includes(node) && sizeBytes > 0 && !known.some((one) => one.id === id))
+  const ofOff = ({ copies: equal, id }: OffWorkloadStatus): Fate => {
+    const node = equal?.keepers.find((keeper) => !lost.includes(keeper))
+    return node === undefined ? lostOne(id) : { id, fate: 'resumes', node }
+  }
   const withBackup = (one: Fate): Fate =>
     one.fate === 'lost' || one.fate === 'stale' ? { ...one, ...withoutUndefined({ backup: rules.lastBackupOf(one.id) }) } : one
-  return [...known, ...off.map(({ id }) => lostOne(id))].map(withBackup).toSorted((one, other) => (one.id < other.id ? -1 : 1))
+  return [...known, ...off.map(ofOff)].map(withBackup).toSorted((one, other) => (one.id < other.id ? -1 : 1))
 }
 
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */
 export async function keepNewestCopies(fates: readonly Fate[], { node: { ownership } }: OperationContext): Promise<void> {
   for (const { id, fate, node } of fates) {
     const grant = ownership.known(id)
-    if ((fate === 'resumes' || fate === 'stale') && node !== undefined && grant?.keepers?.includes(node) === false)
+    if (
+      (fate === 'resumes' || fate === 'stale') &&
+      node !== undefined &&
+      grant?.ended === undefined &&
+      grant?.keepers?.includes(node) === false
+    )
       await ownership.nameKeeper?.(grant, node)
   }
 }

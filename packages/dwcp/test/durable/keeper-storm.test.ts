@@ -54,7 +54,7 @@ test("with whenFewer 'wait', answers wait until there are enough copies again", 
   const lab = await new KeeperLab(4).open({ replicas: 2, whenFewer: 'wait' })
   lab.kill('c')
   await expect(lab.answers(4000)).rejects.toThrow('not within')
-  expect(lab.processes.get('a')?.keepers?.status('w')).toEqual({ keepers: ['a', 'b'], wanted: 3, waitsFor: 'copies' })
+  expect(lab.processes.get('a')?.keepers?.status('w')).toMatchObject({ keepers: ['a', 'b'], wanted: 3, waitsFor: 'copies' })
   lab.start('c')
   await lab.answers(5000)
 })

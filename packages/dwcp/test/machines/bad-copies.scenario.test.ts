@@ -1,5 +1,5 @@
 // The places where the copy of a machine can go bad. Those of programs are in ../durable/bad-copies.scenario.test.ts.
-import { readFile, rename } from 'node:fs/promises'
+import { readdir, readFile, rename } from 'node:fs/promises'
 import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { copyProblems, FILE_FAULTS, findings, listCopies } from '../durable/file-faults.ts'
@@ -44,6 +44,22 @@ async function expectPattern(site: Site): Promise<void> {
 }
 
 describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout: 240_000 }, () => {
+  test('does not come of a qemu-nbd that hangs, since the keeper ends it', async () => {
+    const { settled } = await openMachine()
+    const { keeper, owner } = await settled()
+    const commandOf = (pid: string) => readFile(`/proc/${pid}/cmdline`, 'utf8').catch(() => '')
+    const servers: number[] = []
+    for (const pid of await readdir('/proc'))
+      if ((await commandOf(pid)).startsWith('qemu-nbd') && (await commandOf(pid)).includes(keptDisk(keeper))) servers.push(Number(pid))
+    expect(servers).toHaveLength(1)
+    for (const pid of servers) process.kill(pid, 'SIGSTOP')
+    await owner.onDisk(`write -P ${PATTERN} 8M 64k`)
+    await owner.onDisk('flush')
+    await answer(owner)
+    await expect.poll(() => commandOf(String(servers[0])), { timeout: 60_000 }).toBe('')
+    await expectPattern((await settled()).owner)
+  })
+
   test.for(['keeper', 'owner'] as const)('is replaced on the %s, whether it was deleted, cut or changed', async (role) => {
     const { a, settled } = await openMachine()
     let { keeper, owner } = await settled()

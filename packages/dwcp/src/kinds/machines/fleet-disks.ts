@@ -1,3 +1,4 @@
+import type { Group } from '@dwcp/acp'
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
 import {
   type BootOrder,
@@ -23,6 +24,7 @@ import type { FleetView } from '../../fleet/fleet-view.js'
 import { type Launch, specOf } from '../../fleet/launches.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
 import type { PeerDomains } from '../../links/peer-domains.js'
+import { membersOf } from '../../membership/group-members.js'
 import { backupInWords, type Rulebook } from '../../rulebook.js'
 import { nameTaken } from '../../workloads/free-name.js'
 import type { Problem } from '../../workloads/health-types.js'
@@ -32,7 +34,7 @@ import { copiesInWords, differenceOf, faultOf, isEqualCopy, isOfLastRun, type Kn
 interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
   readonly domains: PeerDomains
   /** Present on a member of a group. */
-  readonly group: object | undefined
+  readonly group: { readonly group: Group } | undefined
   readonly local: LocalDisks
   readonly rules: Pick<Rulebook, 'declaredOf' | 'lastBackupOf'>
   readonly view: FleetView
@@ -95,10 +97,14 @@ export class FleetDisks {
 
   /** What is wrong with the disks of the fleet. A durable machine that is off has no owner who could say that it lacks copies. */
   problems(): readonly (Problem & { readonly node: NodeId })[] {
+    const { group, view } = this.#parts
+    const members = group === undefined ? [] : membersOf(group.group)
+    const isRemoved = ({ node }: NodeDisks): boolean => node !== this.#self && !members.includes(node) && !view.isAlive(node)
     const told = this.newest().flatMap(({ id, node, problem }) =>
       problem === undefined ? [] : [{ kind: 'workload', node, workload: id, message: `${id} on ${node} ${problem}` }],
     )
-    const durable = [...this.#durableOff()]
+    // What only removed members had was given up with them.
+    const durable = [...this.#durableOff()].filter(([, { all }]) => !all.every(isRemoved))
     const bad = durable.flatMap(([workload, known]) =>
       known.all.flatMap((one) => {
         // The owner has told of its own damage.

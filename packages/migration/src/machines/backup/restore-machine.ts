@@ -2,6 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { mkdir, rename, rm } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
@@ -23,6 +24,7 @@ import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { type ServedImage, serveImage } from './image-server.js'
 import { within } from './named-files.js'
 
+const BUSY_MS = 5_000
 const Format = v.pipe(v.string(), v.parseJson(), v.object({ format: v.string() }))
 
 /**
@@ -37,8 +39,11 @@ export async function restoreMachine(
   archives: ArchiveChain,
   options: ArchiveRestoreOptions,
 ): Promise<string[]> {
-  using _claim = site.claim(id)
   const { inPlace, replaces } = options
+  // A keeper is still putting its copy into the directory for a moment after the machine has stopped.
+  for (const lateMs = performance.now() + BUSY_MS; inPlace && site.isInUse(id) && performance.now() < lateMs; )
+    await sleep(50, undefined, { signal: options.signal })
+  using _claim = site.claim(id)
   const own = site.filesOf(id)
   if (inPlace) await settleSwap(own)
   const files = inPlace ? stageOf(own) : own

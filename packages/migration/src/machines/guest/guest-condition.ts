@@ -24,7 +24,7 @@ const PROBLEMS: Readonly<Record<string, string>> = {
 
 const UNRESPONSIVE = {
   name: 'unresponsive',
-  problem: `hangs, since its QEMU has not answered for ${HANG_MS / 1000} s: look at the host's disks, or turn it off with "dwcp stop --timeout 0"`,
+  problem: `hangs, since its QEMU has not answered for ${HANG_MS / 1000} s: look at the host's disks, or turn it off with "dwcp stop --timeout 0s"`,
 }
 /** After one sync has failed, QEMU fails each later flush of that disk. */
 const DISK_ERROR = {

@@ -361,6 +361,7 @@ export class MachineCopy implements StateDisk {
   }
 
   async #opened(): Promise<OpenCopy> {
+    if (this.#open?.isBroken) await this.#close()
     if (this.#open !== undefined) return this.#open
     const record = await readCopyRecord(this.#aside)
     if (record === undefined) throw machineError('ERR_MACHINE_DISKS', `this node has no copy of ${this.#id}`)

@@ -1,11 +1,11 @@
-import { spawn } from 'node:child_process'
+import { type ChildProcess, spawn } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { SerialQueue, syncDirectory } from '@dwcp/base'
+import { HangWatch, SerialQueue, syncDirectory } from '@dwcp/base'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
@@ -24,14 +24,15 @@ import { readEntries, writeEntry } from './copy-journal.js'
 interface ServedDisk {
   readonly client: NbdClient
   readonly ended: Promise<unknown>
+  readonly server: ChildProcess
 }
 
 /** The journal is emptied at this length, which bounds what a restart repeats. */
 export const JOURNAL_BYTES: number = 32 << 20
 /** How long the server of an earlier process may take to let go of a disk. */
 const LOCK_WAIT_MS = 5_000
-/** This node's own two connections to a disk, and one for each lane that a transport can open. */
-const MAX_CLIENTS = 66
+/** This node's own three connections to a disk, and one for each lane that a transport can open. */
+const MAX_CLIENTS = 67
 const POLL_MS = 4
 const SAID_CHARACTERS = 500
 
@@ -75,6 +76,11 @@ export class OpenCopy {
       await copy.close()
       throw error
     }
+  }
+
+  /** Whether a qemu-nbd has ended. The disks must then be opened again, which repeats the journal. */
+  get isBroken(): boolean {
+    return this.#disks.some(({ server }) => !isAlive(server))
   }
 
   /** Makes a batch safe. `apply` must follow. */
@@ -189,8 +195,7 @@ export class OpenCopy {
   }
 
   async #openReader(disk: number): Promise<NbdClient> {
-    await using directory = await open(this.#files.directory, 'r')
-    const client = await NbdClient.open(await connectIn(directory, socketOf(disk)), '')
+    const client = await dial(this.#files, socketOf(disk))
     this.#readers.set(disk, client)
     if (this.#isClosed) client[Symbol.dispose]()
     return client
@@ -206,6 +211,8 @@ export class OpenCopy {
   }
 }
 
+const isAlive = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode === null && signalCode === null
+
 const socketOf = (disk: number): string => `kept${disk}.sock`
 
 /** The path of a socket may have only 107 bytes, so both sides reach the directory through a descriptor. */
@@ -216,17 +223,23 @@ async function connectIn(directory: FileHandle, name: string): Promise<Socket> {
   return socket.pause()
 }
 
-/** Starts a qemu-nbd, which ends with its last client. */
+/** Connects to a server and leaves again. */
+async function greet(files: MachineFiles, name: string): Promise<void> {
+  using _client = await dial(files, name)
+}
+
+async function dial(files: MachineFiles, name: string): Promise<NbdClient> {
+  await using directory = await open(files.directory, 'r')
+  return await NbdClient.open(await connectIn(directory, name), '')
+}
+
+/** Starts a qemu-nbd, which ends with its last client. One that hangs is killed, since the journal has all that it has not synced. */
 async function serveDisk(files: MachineFiles, path: string, name: string): Promise<ServedDisk> {
   const directory = await open(files.directory, 'r')
-  const dial = async (): Promise<NbdClient> => NbdClient.open(await connectIn(directory, name), '')
   const lateMs = performance.now() + LOCK_WAIT_MS
   try {
     // This ends a server that an earlier process has started and never used.
-    await dial().then(
-      (client) => client[Symbol.dispose](),
-      () => undefined,
-    )
+    await Promise.race([greet(files, name).catch(() => undefined), sleep(LOCK_WAIT_MS, undefined, { ref: false })])
     // Repeats until it serves the disk, or LOCK_WAIT_MS are over.
     for (;;) {
       await rm(join(files.directory, name), { force: true })
@@ -242,9 +255,17 @@ async function serveDisk(files: MachineFiles, path: string, name: string): Promi
       const ended = once(child, 'close')
       let said = ''
       child.stderr?.on('data', (bytes: Buffer) => (said = `${said}${String(bytes)}`.slice(-SAID_CHARACTERS)))
-      while (child.exitCode === null && child.signalCode === null) {
-        const client = await dial().catch(() => sleep(POLL_MS, undefined))
-        if (client !== undefined) return { client, ended }
+      let client: NbdClient | undefined
+      const watch = new HangWatch({
+        // Before the first connection, a greeting would end the server. A refused one is an answer too.
+        ask: () => (client === undefined ? Promise.reject(new Error('it is starting')) : greet(files, name).catch(() => undefined)),
+        reason: () => new Error(`the qemu-nbd of ${path} hangs`),
+        onChange: () => child.kill('SIGKILL'),
+      })
+      child.once('exit', () => watch[Symbol.dispose]())
+      while (isAlive(child)) {
+        client = await dial(files, name).catch(() => sleep(POLL_MS, undefined))
+        if (client !== undefined) return { client, ended, server: child }
       }
       await ended
       if (performance.now() > lateMs || !existsSync(path))

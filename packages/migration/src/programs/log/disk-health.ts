@@ -64,6 +64,6 @@ export const reasonOf = (error: unknown): string => messageOf((isDwcpError(error
 
 export function damaged(workload: string, cause: unknown): DwcpError<WorkloadErrorCode> {
   const reason = reasonOf(cause)
-  const message = `the copy of "${workload}" on this disk cannot be used: ${reason}; use another copy or a backup`
+  const message = `the copy of "${workload}" on this disk cannot be used: ${reason}; put its files back and restart the node, or use another copy or a backup`
   return wasmError('ERR_WORKLOAD_DAMAGED', message, { workload, reason }, cause)
 }

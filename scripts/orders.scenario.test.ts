@@ -19,7 +19,7 @@ const HARMLESS =
   kv.range kv.put kv.changes kv.settings kv.lock kv.backup kv.export token.create token.list peer.card
   state.get state.maps state.list state.watch state.conflicts state.consistency
   stop start pause resume reboot power-button grow-disk console.read console.type objects env.list logs.read
-  backup.list backup.drill backup.records backup.restore`.split(/\s+/)
+  undrain losses copies.verify group.survey backup.list backup.drill backup.records backup.restore`.split(/\s+/)
 
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-orders-'))
 const directory = join(folder, 'a')
@@ -146,7 +146,7 @@ test('--dry-run says what a command would destroy, and changes nothing', LONG, a
   for (const [words, text] of Object.entries(said))
     expect(await dwcp(...words.split(' '), '--dry-run'), words).toMatchObject({
       status: 0,
-      stderr: '',
+      stderr: / cart$|--force$/.test(words) ? expect.stringContaining(`written by a to ${backups}`) : '',
       stdout: expect.stringContaining(text),
     })
   const refused = {

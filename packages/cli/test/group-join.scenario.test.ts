@@ -56,7 +56,8 @@ test('only a token for the group adds its node, and only once; every joiner lear
   expect(await enter('b', token, a)).toMatchObject({ status: 0 })
   await b.stop('SIGKILL')
   await start('b')
-  expect(await a.dwcp('cluster', 'add', 'c')).toMatchObject({ status: 0 })
+  // The lead may lapse while one of the two voters restarts.
+  await expect.poll(() => a.dwcp('cluster', 'add', 'c'), WAIT).toMatchObject({ status: 0 })
   expect(await a.dwcp('cluster', 'remove', 'b')).toMatchObject({ status: 0 })
   expect((await enter('b', token, a)).stdout).not.toContain('group')
   expect(await membersOf(a)).toEqual(['a', 'c'])

@@ -52,7 +52,7 @@ test('status, lists, checks and log follow a group that loses its members', { ti
 
   await c.close()
   const problems =
-    '! member c does not answer\n! ledger is unreachable: it was on c, which is gone\n! orders on a is degraded: it is short of copies: it has 2 of 3\n'
+    '! member c does not answer\n! ledger is unreachable: it was on c, which is gone\n! orders on a is degraded: it is short of copies: it has 2 of 3 (c: it is gone)\n'
   const fleet = await vi.waitFor(async () => {
     const said = await on('b', 'fleet', '--check')
     expect(said.stdout).toContain(`\n\n${problems}`)

@@ -147,6 +147,8 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'logs.read': ({ name }) => [{ workload: name }, { workload: `${name}~1` }, { workload: name, follow: true }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
+  losses: ({ name }) =>
+    ['end', 'delete', 'revive', 'revert', 'force-disks', 'blank-disks', 'delete-disks'].map((step) => ({ workload: name, step })),
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
   whoami: () => [{}],
   ...Object.fromEntries(

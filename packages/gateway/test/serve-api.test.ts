@@ -58,7 +58,7 @@ test('each operation of the table refuses a stranger and each role below its own
     roleless: defineOperation({ summary: '', right: 'view', args: v.object({}), result: v.null(), handle }),
   })
   // Arguments are checked after the role. These are wrong for each operation that changes something, so none is carried out.
-  const wrong = JSON.stringify({ program: 1, add: 1, key: 1, timeoutMs: 'x', revisionsKept: 'x', reason: 1, map: 1 })
+  const wrong = JSON.stringify({ program: 1, add: 1, key: 1, timeoutMs: 'x', revisionsKept: 'x', reason: 1, map: 1, without: 1 })
   const operations = a.operations.list()
   for (const { name, role, right } of operations) {
     expect([name, (await post(`${api.url}/v1/${name}`, `${tokens.admin}x`)).status]).toEqual([name, expect.toBeOneOf([401, 429])])

@@ -70,7 +70,7 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
 
     await open(directory, true)
     await see('[aria-label=Problems]', 'the backup schedule nightly has failed')
-    await see('.totals', /Last backup\s*none\s*1 failed\s*Store\s*[\d.]+ \w+ of 1 GiB/)
+    await see('.totals', /Last backup\s*none\s*no backup\s*1 failed\s*Store\s*[\d.]+ \w+ of 1 GiB/)
     await page.locator('[aria-label=Problems] a').click()
     await see('[aria-label=Backups] tr', /nightly\s*failed.*never.*ENOTDIR/)
     await page.goto(`${page.url().split('#')[0]}#/workloads/shop/cart`)

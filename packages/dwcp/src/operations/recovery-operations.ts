@@ -65,6 +65,11 @@ export const RECOVERY_OPERATIONS: Operations = {
     audited: ['lost'],
     args: v.object({ lost: Names }),
     result: SurveySchema,
+    async preview(_args, context) {
+      const { lost, workloads } = await recoverAtSource(undefined, context)
+      const losses = workloads.filter(({ fate }) => fate === 'lost' || fate === 'stale' || fate === 'ends')
+      return [...lost.map((id) => `${id} would be given up`), ...losses.map(({ id }) => `${id} would lose state`)]
+    },
     handle: ({ lost }, context) => recoverAtSource(lost, context),
   }),
 }

@@ -101,7 +101,7 @@ export interface ApiOperations {
   /** Says what each member has, and what becomes of each workload `without` some nodes. If that is left out, it describes what `group.recover` would do, and refuses as that does. */
   'group.survey': { args: { without?: ReadonlyArray<string> }; result: { survivors: ReadonlyArray<{ id: string; cluster: string; epoch: number; logEnd?: { term: number; index: number }; hasMajority: boolean; isRecovering: boolean; linked: ReadonlyArray<string>; runs: ReadonlyArray<string>; copies: ReadonlyArray<{ id: string; term: number; index: number }> }>; lost: ReadonlyArray<string>; workloads: ReadonlyArray<{ id: string; fate: "runs" | "resumes" | "stale" | "waits" | "lost" | "ends"; node?: string; backup?: { place: string; time: string; node: string } }>; source?: string; isPartial?: boolean; identity?: string } }
   /** Lets a Raft group that has lost its majority go on with all members that answer, or finishes an interrupted recovery. `lost` confirms that the nodes which `group.survey` has named are down for good. */
-  'group.recover': { args: { lost: ReadonlyArray<string> }; result: { survivors: ReadonlyArray<{ id: string; cluster: string; epoch: number; logEnd?: { term: number; index: number }; hasMajority: boolean; isRecovering: boolean; linked: ReadonlyArray<string>; runs: ReadonlyArray<string>; copies: ReadonlyArray<{ id: string; term: number; index: number }> }>; lost: ReadonlyArray<string>; workloads: ReadonlyArray<{ id: string; fate: "runs" | "resumes" | "stale" | "waits" | "lost" | "ends"; node?: string; backup?: { place: string; time: string; node: string } }>; source?: string; isPartial?: boolean; identity?: string } }
+  'group.recover': { args: { lost: ReadonlyArray<string>; dryRun?: boolean }; result: { survivors: ReadonlyArray<{ id: string; cluster: string; epoch: number; logEnd?: { term: number; index: number }; hasMajority: boolean; isRecovering: boolean; linked: ReadonlyArray<string>; runs: ReadonlyArray<string>; copies: ReadonlyArray<{ id: string; term: number; index: number }> }>; lost: ReadonlyArray<string>; workloads: ReadonlyArray<{ id: string; fate: "runs" | "resumes" | "stale" | "waits" | "lost" | "ends"; node?: string; backup?: { place: string; time: string; node: string } }>; source?: string; isPartial?: boolean; identity?: string } }
   /** Reads a `key`, or the keys with a `prefix`. If there are more, ask again for those `after` the last one. */
   'kv.range': { args: { key?: string; prefix?: string; after?: string; revision?: number }; result: { revision: number; isMore: boolean; entries: ReadonlyArray<Record<string, unknown>> } }
   /** Writes a key. */
@@ -193,6 +193,7 @@ export type PreviewedOperation =
   | 'delete-disks'
   | 'group.reconfigure'
   | 'group.bury'
+  | 'group.recover'
   | 'kv.delete'
   | 'kv.compact'
   | 'kv.import'

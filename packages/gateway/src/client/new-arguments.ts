@@ -17,6 +17,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'delete-disks': ['dryRun'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],
+  'group.recover': ['dryRun'],
   'kv.delete': ['dryRun'],
   'kv.compact': ['dryRun'],
   'kv.import': ['dryRun'],

@@ -29,7 +29,7 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   if (stored !== clusterOf(group) && stored !== (group?.recoverFromCluster ?? group?.successorOf)) {
     if (stored === NO_GROUP) throw refusal('that ran without a group: start the node as before')
     const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group goes on from that one`
-    throw refusal(`that ran in the group of the cluster "${stored}": start the node as before${along}`)
+    throw refusal(`that ran in the group of the cluster "${stored}": start the node as before, with its --group and --cluster${along}`)
   }
   const records = join(dataDirectory, stored === NO_GROUP ? 'ownership/ownership.journal' : 'consensus')
   if (!existsSync(records))

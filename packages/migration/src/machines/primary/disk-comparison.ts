@@ -76,7 +76,7 @@ export class DiskComparison {
   #current: { readonly key: number; readonly writes: DiskWrite[] } | undefined
   /** Why this node's disks no longer give what the guest has written. */
   #damage: string | undefined
-  #nextLook: NodeJS.Timeout | undefined
+  #isLookDue = false
 
   constructor(parts: ComparisonParts) {
     this.#parts = parts
@@ -90,7 +90,8 @@ export class DiskComparison {
 
   noteWrite(write: DiskWrite): void {
     const { disk, lengthBytes, offsetBytes } = write
-    this.#nextLook ??= setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
+    if (!this.#isLookDue) setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
+    this.#isLookDue = true
     for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) {
       this.#agreed.delete(keyOf(disk, at))
       if (this.#current?.key === keyOf(disk, at)) this.#current.writes.push({ disk, lengthBytes, offsetBytes })
@@ -134,7 +135,7 @@ export class DiskComparison {
     // The next check meets the same error.
     void this.#look()
       .catch(() => undefined)
-      .then(() => (this.#nextLook = undefined))
+      .then(() => (this.#isLookDue = false))
   }
 
   async #look(): Promise<string | undefined> {

@@ -19,7 +19,7 @@ export interface CopyStatus {
   readonly ageMs?: number | undefined
   /** When all its bytes were last found right, as a time of day. A node forgets that when it restarts. */
   readonly verifiedMs?: number | undefined
-  /** Of the copies of one workload, that with the highest term, and then index, is the newest. */
+  /** Where its log ends. The newest copy of a workload has the highest term, and then the highest index. */
   readonly position?: LogPosition | undefined
   /** Orders the disks of a workload that are no durable copies. */
   readonly generation?: number | undefined
@@ -35,7 +35,7 @@ export interface CopyFinding {
 
 /** The last backup in one place, or the newest that has one workload. */
 export interface BackupCopy {
-  /** That workload, and the node that has written the backup. */
+  /** Present if this is the newest backup of one workload. `node` has then written it. */
   readonly workload?: WorkloadId | undefined
   readonly node?: NodeId | undefined
   readonly place: string

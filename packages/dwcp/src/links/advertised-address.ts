@@ -88,16 +88,23 @@ export function doubtAbout(
   listening: { readonly named: string; readonly bound: string },
   others: readonly Host[],
 ): string | undefined {
-  const { named, bound } = listening
+  const { bound } = listening
+  const ofName = doubtAboutName(listening)
+  if (ofName !== undefined) return ofName
   const announces = `this node announces ${formatAddress(address)}`
-  if (isLoopback({ host: bound }) && !isLoopback({ host: named }) && !/localhost|loopback/i.test(named))
-    return `${named} is the loopback address ${bound} on this host, so no other machine can reach this node: listen on 0.0.0.0 or ::, and set "advertise" to ${named}`
   if (isLoopback(address) && !others.every(isLoopback))
     return `${announces}, a loopback address, which other machines cannot reach: set "listen" or "advertise" to an address of this host`
   if (isIPv6(address.host) && isIPv4(bound) && !isLoopback(address))
     return `${announces}, but listens on ${bound}, which takes no IPv6: listen on :: unless a proxy forwards to it`
   if (address.host.includes('%')) return `${announces}, whose interface has another name on other machines: set "advertise"`
   return isGuess && others.length > 0 ? `${announces}, which is a guess: set "advertise" if others cannot reach it there` : undefined
+}
+
+/** Debian gives a host's own name a loopback address. A relay hides that mistake, and does not mend it. */
+export function doubtAboutName({ named, bound }: { readonly named: string; readonly bound: string }): string | undefined {
+  if (isLoopback({ host: bound }) && !isLoopback({ host: named }) && !/localhost|loopback/i.test(named))
+    return `${named} is the loopback address ${bound} on this host, so no other machine can reach this node: listen on 0.0.0.0 or ::, and set "advertise" to ${named}`
+  return undefined
 }
 
 /** Says why a node that cannot be dialled has no home, and what to do about it. */

@@ -21,7 +21,16 @@ import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { Own } from '../owned.js'
 import type { AddressBook } from './address-book.js'
-import { doubtAbout, hasIPv6, isLoopback, needsIPv6, parseAdvertised, resolveHost, whyNoHome } from './advertised-address.js'
+import {
+  doubtAbout,
+  doubtAboutName,
+  hasIPv6,
+  isLoopback,
+  needsIPv6,
+  parseAdvertised,
+  resolveHost,
+  whyNoHome,
+} from './advertised-address.js'
 import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { Homes } from './homes.js'
@@ -157,9 +166,10 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     ...resolved.flat().filter((contact) => !isLoopback(contact)),
     ...[...greetings.fleets.keys()].flatMap((peer) => peers.lookup(peer)).filter((address) => !contacts.includes(address)),
   ]
+  const listening = { named: host, bound: bound.host }
   const doubt = (): ReturnType<Network['doubt']> => {
-    if (homes.own.length > 0 || (security.tls && seeds.length > 0 && homes.isUndecided)) return undefined
-    const reason = doubtAbout(advertised, { named: host, bound: bound.host }, others())
+    if (homes.own.length > 0 || (security.tls && seeds.length > 0 && homes.isUndecided)) return doubtAboutName(listening)
+    const reason = doubtAbout(advertised, listening, others())
     return homes.isHidden
       ? [whyNoHome(advertised.address, security.tls !== undefined), ...(reason ? [reason] : [])].join('; also, ')
       : reason

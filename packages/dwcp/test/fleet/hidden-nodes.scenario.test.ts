@@ -135,3 +135,14 @@ test.each<readonly [string, Partial<NodeOptions> | undefined]>([
   const warning = new RegExp(`^a: other nodes cannot dial this one at 127.0.0.1:\\d+, and ${reason}`)
   await eventually(() => expect(nodes.warnings).toContainEqual(expect.stringMatching(warning)))
 })
+
+test('a node whose name is a loopback address on its host says so, also once it has a home', async () => {
+  const as = await identities('a')
+  const nodes = new TestNodes()
+  const relay = await nodes.start('op', as('op'))
+  // To the resolver this is a name of 127.0.0.1.
+  const a = await nodes.start('a', { ...as('a'), ...(await hidden()), listen: { host: '127.1', port: 0 }, join: [relay.address] })
+  await eventually(async () => expect(await savedHomes(nodes, 'op')).toHaveProperty('a'))
+  const problem = expect.objectContaining({ message: expect.stringMatching(/^a: 127\.1 is the loopback address/) })
+  await eventually(async () => expect(await a.operations.call('status')).toMatchObject({ problems: [problem] }))
+})

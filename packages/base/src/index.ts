@@ -41,7 +41,7 @@ export { type ReplaceFileOptions, replaceFile, type UntilRoomOptions, untilRoom,
 export { asError, codeOf, ignoring, isAddressInUse, isSystemError, messageOf } from './error-text.js'
 export { HANG_MS, HangWatch } from './hang-watch.js'
 export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
-export { credentialsOf, credentialWarnings } from './host/credential-warnings.js'
+export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { invariant } from './invariant.js'
 export { isRecord } from './is-record.js'

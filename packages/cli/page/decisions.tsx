@@ -13,7 +13,10 @@ export function Decisions({ view, polled }: { readonly view: View; readonly poll
     <Panel title="Decisions" failure={polled.failure} empty={records ? records.length === 0 && 'Nothing was decided or changed yet.' : ''}>
       <div class="timeline">
         {records?.toReversed().map(({ serial, time, who, what, subject = '', why, error }) => (
-          <article key={serial} class={error !== undefined || what === 'halt' ? 'gone' : who === 'loop' ? '' : 'datacenter'}>
+          <article
+            key={`${serial} ${subject}`}
+            class={error !== undefined || what === 'halt' ? 'gone' : who === 'loop' ? '' : 'datacenter'}
+          >
             <p class="row">
               <b>{what}</b> {names.has(subject) ? <WorkloadLink name={subject} /> : <span>{subject}</span>}{' '}
               <span class="muted">by {who}</span>

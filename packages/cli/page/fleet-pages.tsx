@@ -30,7 +30,7 @@ export function OverviewPage({ view }: { readonly view: View }): VNode {
         <div class="stack">
           {hasGroup ? <Specs view={view} /> : <Workloads view={view} rows={rows} />}
           {undeclared.length > 0 && <Workloads view={view} rows={undeclared} title={overview.value ? 'Not declared' : 'Workloads'} />}
-          <NodeList view={view} />
+          {!view.isTenant && <NodeList view={view} />}
         </div>
         {hasGroup ? <Decisions view={view} polled={records} /> : <Migrations state={view} />}
       </div>

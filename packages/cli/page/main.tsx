@@ -26,7 +26,9 @@ function Page(): VNode {
   const { state, connection } = useDashboard()
   const route = useRoute()
   const [isDark, toggleTheme] = useTheme()
-  const nodeTrouble = state?.isNodeLost ? `Node ${state.fleet.self} does not answer. This is what it reported last. Reconnecting…` : ''
+  const nodeTrouble = state?.isNodeLost
+    ? `${state.isTenant ? 'The node' : `Node ${state.fleet.self}`} does not answer. This is what it reported last. Reconnecting…`
+    : ''
   const trouble = {
     open: nodeTrouble,
     lost: 'The command dwcp dashboard does not answer. Reconnecting… If you have started it again, open its new link.',
@@ -67,7 +69,7 @@ function Header({
       <img src="icon.svg" alt="" width="26" height="26" />
       <h1>DWCP</h1>
       <nav aria-label="Views">
-        {TABS.map(([title, name]) => (
+        {TABS.slice(0, view?.isTenant ? 2 : undefined).map(([title, name]) => (
           <a key={title} href={hrefOf(name)} aria-current={title === current && 'page'}>
             {title}{' '}
             {name === '' && problems > 0 && (
@@ -79,20 +81,27 @@ function Header({
         ))}
       </nav>
       <p class="muted end">
-        {view && (
+        {view && !view.isTenant && (
           <span class="wide">
             Fleet <b>{view.fleet.name}</b> as node <b>{view.fleet.self}</b> sees it
           </span>
         )}{' '}
         {view?.caller?.role && (
           <span class="badge" title={`Your role, as ${view.caller.user ?? 'a login'}`}>
-            {view.caller.role}
+            {rolesOf(view.caller).join(', ')}
           </span>
         )}
       </p>
       {children}
     </header>
   )
+}
+
+function rolesOf({ role, tenant, tenantRoles }: View['caller'] = {}): readonly string[] {
+  const inTenants = Object.entries(tenantRoles ?? (tenant === undefined ? {} : { [tenant]: role })).map(
+    ([name, one]) => `${one} of ${name}`,
+  )
+  return role === undefined || tenant !== undefined ? inTenants : [role, ...inTenants]
 }
 
 interface FleetProps {
@@ -125,9 +134,10 @@ function Fleet({ state, isLive, route, header }: FleetProps): VNode {
 function contentOf({ view: shown, name }: Route, view: View): VNode {
   if (shown === 'workloads') return name === '' ? <Workloads view={view} rows={view.rows} /> : <WorkloadPage view={view} name={name} />
   if (shown === 'specs') return <SpecPage view={view} name={name} />
-  if (shown === 'on') return <Workloads view={view} rows={view.rows.filter(({ node }) => node === name)} title={`Workloads on ${name}`} />
+  if (shown === 'on' || (shown === 'nodes' && view.isTenant))
+    return <Workloads view={view} rows={view.rows.filter(({ node }) => node === name)} title={`Workloads on ${name}`} />
   if (shown === 'nodes') return <NodesPage view={view} first={name} />
-  return shown === 'cluster' ? <ClusterPage view={view} /> : <OverviewPage view={view} />
+  return shown === 'cluster' && !view.isTenant ? <ClusterPage view={view} /> : <OverviewPage view={view} />
 }
 
 addEventListener('keydown', (event) => {

@@ -15,7 +15,7 @@ interface PlacementProps {
 }
 
 /** Shows the owner of a workload, its keepers, and what the other members could do for it. */
-export function Placement({ view: { fleet }, row: { node: owner, hosted }, reasons = {} }: PlacementProps): VNode {
+export function Placement({ view: { fleet, isTenant }, row: { node: owner, hosted }, reasons = {} }: PlacementProps): VNode {
   const { keepers = [], wanted = 0 } = hosted?.durable ?? {}
   const states = new Map(fleet.nodes.map(({ id, state }) => [id, state]))
   const whys = new Map(Object.entries(reasons))
@@ -34,7 +34,7 @@ export function Placement({ view: { fleet }, row: { node: owner, hosted }, reaso
                 <a class="name" href={hrefOf('nodes', id)}>
                   {id}
                 </a>{' '}
-                {state !== 'alive' && <span class={`badge ${state}`}>{state}</span>}
+                {state !== 'alive' && !isTenant && <span class={`badge ${state}`}>{state}</span>}
               </td>
               <td>
                 {id === owner ? <span class="badge datacenter">owner</span> : keepers.includes(id) && <span class="badge">keeper</span>}

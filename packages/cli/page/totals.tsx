@@ -34,7 +34,15 @@ export function Totals({ view }: { readonly view: View }): VNode {
           </span>
         </Fact>
       )}
-      <Share name="Nodes alive" part={alive} tone={alive < nodes.length ? 'suspect' : 'alive'} whole={nodes.length} format={formatCount} />
+      {nodes.length > 0 && (
+        <Share
+          name="Nodes alive"
+          part={alive}
+          tone={alive < nodes.length ? 'suspect' : 'alive'}
+          whole={nodes.length}
+          format={formatCount}
+        />
+      )}
       {group && (
         <Fact name="Group">
           <b>{group.voters.filter((id) => group.answering.includes(id)).length}</b> of {group.voters.length} voters answer{' '}
@@ -45,7 +53,7 @@ export function Totals({ view }: { readonly view: View }): VNode {
           </span>
         </Fact>
       )}
-      <BackupTotal overview={view.overview.value} />
+      {!view.isTenant && <BackupTotal overview={view.overview.value} />}
       <StoreTotal overview={view.overview.value} />
     </dl>
   )

@@ -16,8 +16,10 @@ export interface View extends DashboardState {
   readonly isLive: boolean
   readonly hasGroup: boolean
   readonly caller: Answer<'whoami'> | undefined
-  /** Whether the role allows orders and logs. It is undefined until the node has answered. */
-  readonly mayDeploy: boolean | undefined
+  /** Whether a role allows orders and logs for a workload or a spec. It is undefined until the node has answered. */
+  readonly mayDeploy: (name: string) => boolean | undefined
+  /** No role in a tenant allows a move. */
+  readonly mayMove: boolean
   readonly declared: Polled<Answer<'spec.list'>>
   readonly overview: Polled<Answer<'control.overview'>>
   readonly rows: readonly WorkloadRow[]
@@ -28,7 +30,7 @@ export interface View extends DashboardState {
 /** Adds to the fleet what the control plane says. */
 export function useView(state: DashboardState, isLive: boolean): View {
   const { fleet } = state
-  const hasGroup = fleet.group !== undefined
+  const hasGroup = fleet.group !== undefined || state.isTenant === true
   const { value: caller, failure } = usePolled(async (options, last?: Answer<'whoami'>) => last ?? api.call('whoami', {}, options), isLive)
   const declared = usePolled((options) => api.call('spec.list', {}, options), isLive && hasGroup)
   const overview = usePolled((options) => api.call('control.overview', {}, options), isLive && hasGroup)
@@ -36,7 +38,23 @@ export function useView(state: DashboardState, isLive: boolean): View {
   const single = (): Answer<'control.overview'>['workloads'] =>
     (declared.value?.specs ?? []).flatMap((one) => (one.workloads === 1 && !one.spec['count'] ? [{ ...one, spec: one.name }] : []))
   const rows = useMemo(() => workloadRows(fleet, overview.value?.workloads ?? single()), [fleet, overview, declared])
-  // An older node does not tell the role either. It still refuses what the role does not allow.
-  const mayDeploy = caller ? caller.role !== 'viewer' && caller.role !== 'caller' : failure === undefined ? undefined : true
-  return { ...state, isLive, hasGroup, caller, mayDeploy, declared, overview, rows, linkHistories: useLinkHistories(fleet.links, isLive) }
+  const mayDeploy = (name: string): boolean | undefined => {
+    // An older node does not tell the role either. It still refuses what the role does not allow.
+    if (caller === undefined) return failure === undefined ? undefined : true
+    const own = Object.entries(caller.tenantRoles ?? {}).flatMap(([tenant, role]) => (name.startsWith(`${tenant}/`) ? [role] : []))
+    return (state.isTenant && caller.tenantRoles ? own : [caller.role, ...own]).some((role) => role !== 'viewer' && role !== 'caller')
+  }
+  const mayMove = !state.isTenant && mayDeploy('') === true
+  return {
+    ...state,
+    isLive,
+    hasGroup,
+    caller,
+    mayDeploy,
+    mayMove,
+    declared,
+    overview,
+    rows,
+    linkHistories: useLinkHistories(fleet.links, isLive),
+  }
 }

@@ -37,7 +37,8 @@ export function WorkloadPage(props: PageProps): VNode {
 
 /** If its spec declares other workloads too, the orders for all of them are on the page of the spec. */
 function OneWorkload({ view, name }: PageProps): VNode {
-  const { fleet, hasGroup, isLive, mayDeploy } = view
+  const { fleet, hasGroup, isLive, mayMove } = view
+  const mayDeploy = view.mayDeploy(name)
   const row = view.rows.find((one) => one.name === name)
   const listed = specOf(view, row?.spec)
   const own = listed && isSingle(listed) ? listed : undefined
@@ -55,12 +56,12 @@ function OneWorkload({ view, name }: PageProps): VNode {
   return (
     <>
       <Title name={name} state={row?.state} parent={listed && !own ? listed.name : undefined}>
-        {mayDeploy && hosted && (
+        {mayMove && hosted && (
           <button type="button" aria-disabled={!canMove} onClick={() => canMove && setMoving(hosted)}>
             Move…
           </button>
         )}
-        <Buttons view={view} orders={orders} onOrder={setOrder} />
+        <Buttons view={view} name={name} orders={orders} onOrder={setOrder} />
       </Title>
       {row === undefined ? (
         <Unknown view={view} what={`No workload is named ${name}.`} />
@@ -113,7 +114,7 @@ export function SpecPage({ view, name }: PageProps): VNode {
   return (
     <>
       <Title name={name} state={listed && shownState(listed)}>
-        {listed && <Buttons view={view} orders={specOrders(listed, view.rows, history.value?.revisions)} onOrder={setOrder} />}
+        {listed && <Buttons view={view} name={name} orders={specOrders(listed, view.rows, history.value?.revisions)} onOrder={setOrder} />}
       </Title>
       {listed === undefined ? (
         <Unknown view={view} what={`No spec is named ${name}.`} />
@@ -126,7 +127,7 @@ export function SpecPage({ view, name }: PageProps): VNode {
               <SpecText listed={listed} />
             </div>
             <div class="stack">
-              <History polled={history} onOrder={view.mayDeploy && view.isLive ? setOrder : undefined} />
+              <History polled={history} onOrder={view.mayDeploy(name) && view.isLive ? setOrder : undefined} />
               <Decisions view={view} polled={explained} />
             </div>
           </div>
@@ -169,11 +170,12 @@ function Title(props: {
 
 function Buttons(props: {
   readonly view: View
+  readonly name: string
   readonly orders: readonly Order[]
   readonly onOrder: (order: Order) => void
 }): VNode | null {
   const { isLive, mayDeploy } = props.view
-  if (!mayDeploy) return null
+  if (!mayDeploy(props.name)) return null
   // Stop and Start are one button, which keeps the focus when it turns into the other.
   const button = (order: Order): VNode => (
     <button

@@ -20,7 +20,7 @@ interface WorkloadsProps {
 }
 
 /** Lists workloads, a page at a time. */
-export function Workloads({ view: { fleet, isLive, mayDeploy }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
+export function Workloads({ view: { fleet, isLive, mayMove }, rows, title = 'Workloads' }: WorkloadsProps): VNode {
   const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
   const { shown, search, pager } = usePaged('workloads', rows, ({ name, node = '', state }) => `${name} ${node} ${state}`)
   const moved = useRef<string | undefined>(undefined)
@@ -65,7 +65,7 @@ export function Workloads({ view: { fleet, isLive, mayDeploy }, rows, title = 'W
                   </td>
                 )}
                 <td class="number">
-                  {hosted && mayDeploy && (
+                  {hosted && mayMove && (
                     <button
                       type="button"
                       value={name}

@@ -1,5 +1,6 @@
 import { X509Certificate } from 'node:crypto'
 import { join, resolve } from 'node:path'
+import { credentialsOf } from '@dwcp/base'
 import type { CredentialSource, PeerTrust, TlsCredentials } from '@dwcp/interface'
 import type { Command } from './command.js'
 import { usageError } from './errors.js'
@@ -20,7 +21,7 @@ export interface SecurityFlags extends PostQuantumFlag, IdentityFlag {
 export type Security = PostQuantumFlag & Credentials
 
 type Credentials =
-  | { readonly tls: TlsCredentials }
+  | { readonly tls: TlsCredentials | CredentialSource }
   | { readonly tls: CredentialSource & { readonly nodeId: string }; readonly trust: PeerTrust }
   | { readonly plaintext: true | 'trusted-network' }
 
@@ -79,8 +80,18 @@ async function readCredentials(flags: SecurityFlags): Promise<Credentials> {
   if (tlsKey === undefined || tlsCert === undefined || tlsCa === undefined) {
     throw usageError('TLS needs all three: --tls-key, --tls-cert and --tls-ca')
   }
-  const [key, cert, ca] = await Promise.all([readText(tlsKey, '--tls-key'), readText(tlsCert, '--tls-cert'), readText(tlsCa, '--tls-ca')])
-  return { tls: { key, cert, ca } }
+  const read = async (): Promise<TlsCredentials> => {
+    const [key, cert, ca] = await Promise.all([readText(tlsKey, '--tls-key'), readText(tlsCert, '--tls-cert'), readText(tlsCa, '--tls-ca')])
+    return { key, cert, ca }
+  }
+  const { followCredentials } = await import('./security/credential-files.js')
+  return { tls: await followCredentials([tlsCert, tlsKey, tlsCa], read, { check: requireSameNode }) }
+}
+
+function requireSameNode(next: TlsCredentials, former: TlsCredentials): void {
+  if (commonName(next.cert) !== commonName(former.cert)) throw usageError(`its common name (CN) is not ${commonName(former.cert)}`)
+  // OpenSSL takes a file without any authority, and then refuses every peer.
+  if (!next.ca.includes('-----END CERTIFICATE-----')) throw usageError('--tls-ca has no certificate')
 }
 
 /** Opens the identity and its trust store. Both stay open until this process ends, so changes of their files take effect at once. */
@@ -95,7 +106,7 @@ async function readIdentity(directory: string): Promise<Security> {
 /** The name in this end's certificate; undefined without a certificate. @throws `ERR_CLI_USAGE` */
 export function certifiedName(security: Security): string | undefined {
   if (!('tls' in security)) return undefined
-  return 'nodeId' in security.tls ? security.tls.nodeId : commonName(security.tls.cert)
+  return 'nodeId' in security.tls ? security.tls.nodeId : commonName(credentialsOf(security.tls).cert)
 }
 
 function commonName(cert: string): string {

@@ -151,6 +151,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
     ['end', 'delete', 'revive', 'revert', 'force-disks', 'blank-disks', 'delete-disks'].map((step) => ({ workload: name, step })),
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],
   whoami: () => [{}],
+  'control.overview': () => [{}],
   ...Object.fromEntries(
     ['stop', 'start', 'pause', 'resume', 'reboot', 'power-button', 'console.read'].map((order) => [
       order,

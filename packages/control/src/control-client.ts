@@ -1,4 +1,4 @@
-import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString } from '@dwcp/base'
+import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString, codeOf } from '@dwcp/base'
 import type { RollbackReport, SpecHistory } from './operations/history.js'
 import type { Explanation, SpecStatus } from './operations/read-status.js'
 import type { AwaitedSpec } from './operations/wait-for-specs.js'
@@ -84,7 +84,13 @@ export class ControlClient {
       if (dryRun) continue
       await sendParts(module, async ({ bytes, ...part }) => {
         const args = { ...part, bytes: Buffer.from(bytes).toString('base64') }
-        return (await this.#call<{ readonly isStored: boolean }>('program.put', args, { signal })).isStored
+        const put = (named?: object): Promise<{ readonly isStored: boolean }> =>
+          this.#call('program.put', { ...args, ...named }, { signal })
+        // Only a deployer of several tenants must name the spec, and an older node would warn of that argument.
+        const { isStored } = await put().catch((error: unknown) =>
+          codeOf(error) === 'ERR_GATEWAY_FORBIDDEN' ? put({ name: spec.name }) : Promise.reject(error),
+        )
+        return isStored
       })
     }
     const specs = checked.map((spec) => (spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec))

@@ -240,7 +240,7 @@ test('an OIDC token needs the issuer’s signature, the audience, its time and a
   const withRoles = (...roles: readonly string[]): Promise<unknown> =>
     createApiClient(gateway.url, { token: () => sign({ realm: { roles } }) }).call('status', {})
   await fails(withRoles('dwcp:shop:viewer', 'dwcp:shop:admin', 'dwcp:bank:nobody'), 'ERR_GATEWAY_FORBIDDEN', 'the tenant shop')
-  await fails(withRoles('dwcp:shop:viewer', 'dwcp:bank:admin'), 'ERR_GATEWAY_FORBIDDEN', 'several tenants')
+  await fails(withRoles('dwcp:shop:viewer', 'dwcp:bank:admin'), 'ERR_GATEWAY_FORBIDDEN', 'is not declared')
   const admin = createApiClient(gateway.url, { token: () => sign({ realm: { roles: ['dwcp:admin', 'dwcp:viewer'] } }) })
   expect(await admin.call('token.create', { name: 'of-ann', role: 'viewer' })).toMatchObject({ createdBy: 'oidc:ann' })
   await using misled = await serveApi(a, { oidc: { ...oidc, issuer: `${issuer}/` } })

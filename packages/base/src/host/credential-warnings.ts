@@ -29,29 +29,43 @@ export function credentialWarnings({ tls, membership }: Credentials, nowMs: numb
   try {
     const { cert, ca } = credentialsOf(tls)
     const own = faultOf(new X509Certificate(cert), nowMs, CERTIFICATE_WARNING_MS)
-    const authorities = [
-      ...Buffer.from(ca)
-        .toString()
-        .matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g),
-    ]
-    const faults = authorities.map(([pem]) => faultOf(new X509Certificate(pem), nowMs, AUTHORITY_WARNING_MS))
+    const ofAuthority = authorityFault(Buffer.from(ca).toString(), nowMs)
     const rotate = membership === undefined ? 'replace it' : 'run "dwcp trust rotate" before it ends'
     const warnings: CredentialWarning[] = []
     if (own !== undefined) warnings.push({ kind: 'certificate', message: `the certificate of this node ${own} ${renew}` })
-    if (faults.length > 0 && !faults.includes(undefined))
-      warnings.push({ kind: 'authority', message: `the certificate of the authority ${faults[0]} ${rotate}` })
+    if (ofAuthority !== undefined)
+      warnings.push({ kind: 'authority', message: `the certificate of the authority ${ofAuthority} ${rotate}` })
     return warnings
   } catch (error) {
     return [{ kind: 'certificate', message: `the certificate of this node cannot be read: ${messageOf(error)}` }]
   }
 }
 
-function faultOf({ validFrom, validTo }: X509Certificate, nowMs: number, warningMs: number): string | undefined {
+/** Says why none of these authorities (PEM) will do for long. The remedy can follow the text. */
+export function authorityFault(pem: string, nowMs: number): string | undefined {
+  const faults = certificatesIn(pem).map((one) => faultOf(one, nowMs, AUTHORITY_WARNING_MS))
+  return faults.includes(undefined) ? undefined : faults[0]
+}
+
+/**
+ * Says why a server's chain (PEM) will not do for long. The remedy can follow the text.
+ *
+ * @param isRenewed - Whether something is known to renew it. If not, its last day is reported however short its life is.
+ */
+export function chainFault(pem: string, nowMs: number, isRenewed: boolean): string | undefined {
+  const faults = certificatesIn(pem).map((one) => faultOf(one, nowMs, CERTIFICATE_WARNING_MS, isRenewed ? 0 : DAY_MS))
+  return faults.find((fault) => fault !== undefined)
+}
+
+const certificatesIn = (pem: string): readonly X509Certificate[] =>
+  Array.from(pem.matchAll(/-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE-----/g), ([block]) => new X509Certificate(block))
+
+function faultOf({ validFrom, validTo }: X509Certificate, nowMs: number, warningMs: number, leastMs = 0): string | undefined {
   const from = new Date(validFrom)
   const to = new Date(validTo)
   const orClock = "by this host's clock, so no new connection is possible: correct the clock, or"
   if (nowMs < from.getTime()) return `is not valid before ${from.toISOString()} ${orClock}`
   if (nowMs > to.getTime()) return `expired on ${to.toISOString()} ${orClock}`
-  const isEnding = to.getTime() - nowMs < Math.min(warningMs, WARNING_SHARE * (to.getTime() - from.getTime()))
+  const isEnding = to.getTime() - nowMs < Math.max(leastMs, Math.min(warningMs, WARNING_SHARE * (to.getTime() - from.getTime())))
   return isEnding ? `ends on ${to.toISOString()}, after which no new connection is possible:` : undefined
 }

@@ -17,6 +17,8 @@ export interface PastMigration {
 /** All that the page is sent. While the node is lost, `fleet` is what it said last. */
 export interface DashboardState {
   readonly fleet: FleetView
+  /** Whether the user has roles only in tenants, and so sees no nodes. */
+  readonly isTenant?: boolean
   readonly isNodeLost: boolean
   /** The newest comes first. */
   readonly migrations: readonly PastMigration[]

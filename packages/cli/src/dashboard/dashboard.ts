@@ -2,12 +2,13 @@ import { once } from 'node:events'
 import { createServer } from 'node:http'
 import { hostname } from 'node:os'
 import { messageOf, writeAddress } from '@dwcp/base'
-import type { Address } from '@dwcp/interface'
+import { type Address, isDwcpError } from '@dwcp/interface'
 import { reachFleet } from '../control/reach-fleet.js'
 import { usageError } from '../errors.js'
 import type { Output } from '../output.js'
+import { reachNode } from '../state-directory.js'
 import { Access } from './access.js'
-import { FleetFeed } from './fleet-feed.js'
+import { askForTenant, FleetFeed } from './fleet-feed.js'
 import { createRoutes } from './routes.js'
 
 export interface DashboardOptions {
@@ -31,9 +32,7 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
       `--listen ${writeAddress(listen)}: the page has no TLS. Forward its port with ssh -L, or add --plaintext trusted-network`,
     )
   }
-  const { caller, directory, view } = await reachFleet(directories)
-  caller.close()
-  const feed = new FleetFeed(directory, view)
+  const feed = await openFeed(directories)
   const host = listen.host === '0.0.0.0' || listen.host === '::' ? hostname() : listen.host
   const access = new Access(host, () => printLink('A browser has logged in. This link logs in another one:'))
   const server = createServer({ requestTimeout: 10_000 }, await createRoutes(access, feed, isReadOnly))
@@ -48,8 +47,23 @@ export async function runDashboard(options: DashboardOptions): Promise<void> {
     output.line(sentence)
     output.tell(`  ${output.palette.cyan(url)}`, { event: 'login', url })
   }
-  printLink(`The dashboard of node ${feed.state.fleet.self} runs until Ctrl-C. This link logs in once:`)
+  printLink(
+    `The dashboard of ${feed.state.isTenant ? 'your workloads' : `node ${feed.state.fleet.self}`} runs until Ctrl-C. This link logs in once:`,
+  )
   await feed.follow(signal)
   server.close().closeAllConnections()
   await once(server, 'close')
+}
+
+async function openFeed(directories: readonly string[]): Promise<FleetFeed> {
+  try {
+    const { caller, directory, view } = await reachFleet(directories)
+    caller.close()
+    return new FleetFeed(directory, view, false)
+  } catch (error) {
+    const [url] = directories
+    if (url === undefined || !isDwcpError(error, 'ERR_CORE_DENIED')) throw error
+    using node = await reachNode(url)
+    return new FleetFeed(url, await askForTenant(node.caller), true)
+  }
 }

@@ -14,11 +14,18 @@ const ANSWER_TIMEOUT_MS = 10_000
 
 const asFleet = (answer: unknown): FleetView => withStatuses(answerWith<FleetView>(answer, 'self', 'nodes', 'workloads', 'links'))
 
-async function askForFleet(caller: ControlCaller, signal: AbortSignal): Promise<FleetView> {
+/** A tenant may not ask for the fleet, so its view has only its own workloads. */
+export async function askForTenant(caller: ControlCaller): Promise<FleetView> {
+  const answer = await caller.call('control.overview')
+  const { hosted, off } = answerWith<{ hosted: FleetView['workloads']; off: NonNullable<FleetView['off']> }>(answer, 'hosted', 'off')
+  return { name: '', self: '', nodes: [], links: [], workloads: hosted, off }
+}
+
+async function askForFleet(caller: ControlCaller, isTenant: boolean, signal: AbortSignal): Promise<FleetView> {
   using limit = new LinkedAbort(signal).abortAfter(systemClock, ANSWER_TIMEOUT_MS, () =>
     cliError('ERR_CLI_CONTROL', 'the node does not answer'),
   )
-  return asFleet(await unlessAborted(limit.signal, caller.call('fleet')))
+  return await unlessAborted(limit.signal, isTenant ? askForTenant(caller) : caller.call('fleet').then(asFleet))
 }
 
 /** Follows a node's fleet through one control connection, however many browsers watch. */
@@ -27,9 +34,9 @@ export class FleetFeed {
   readonly #listeners = new Listeners<[]>()
   #state: DashboardState
 
-  constructor(directory: string, fleet: FleetView) {
+  constructor(directory: string, fleet: FleetView, isTenant: boolean) {
     this.#directory = directory
-    this.#state = { fleet, isNodeLost: false, migrations: [] }
+    this.#state = { fleet, isTenant, isNodeLost: false, migrations: [] }
   }
 
   get state(): DashboardState {
@@ -63,12 +70,14 @@ export class FleetFeed {
     using node = await reachNode(this.#directory)
     using lost = new LinkedAbort(signal)
     const show = (fleet: FleetView): void => this.#set(withFleet(this.#state, fleet, Date.now()))
-    node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
+    const { isTenant = false } = this.#state
+    if (!isTenant)
+      node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
     // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.
     for (;;) {
       await sleep(systemClock, POLL_MS, lost.signal)
       const asked = this.#state
-      const fleet = await askForFleet(node.caller, lost.signal)
+      const fleet = await askForFleet(node.caller, isTenant, lost.signal)
       if (this.#state === asked) show(fleet)
     }
   }

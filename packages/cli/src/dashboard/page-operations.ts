@@ -45,7 +45,7 @@ export function pageOperations(feed: FleetFeed, isReadOnly: boolean): ReadonlyMa
   if (!isReadOnly) return new Map([...forViewers, ...forDeployers])
   const whoami: PageOperation = async (args, signal) => {
     const caller = await feed.call('whoami', args, signal).catch(() => undefined)
-    return { ...(isRecord(caller) && caller), role: 'viewer' }
+    return { ...(isRecord(caller) && caller), role: 'viewer', tenantRoles: undefined }
   }
   return new Map([...forViewers, ...forDeployers.map(([name]) => [name, refusal(name)] as const), ['whoami', whoami]])
 }

@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import type { ApiOptions, ProgramGatewayOptions } from '@dwcp/gateway'
+import type { ApiOptions, GatewayCertificate, ProgramGatewayOptions } from '@dwcp/gateway'
 import type { Address } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { usageError } from '../errors.js'
@@ -77,7 +77,7 @@ export function addGatewayFlags(command: Command): Command {
     .option('--oidc-issuer <url>', 'let --api accept the tokens of this OpenID Connect provider')
     .option('--oidc-audience <name>', 'the audience that those tokens must have')
     .option('--oidc-roles-claim <claim>', 'the claim of those tokens with roles such as dwcp:deployer (default: roles)')
-    .option('--https-cert <file>', 'the certificate (PEM) of --http and --api; --api needs one beyond loopback')
+    .option('--https-cert <file>', 'the certificate (PEM) of --http and --api, read again when it changes; --api needs one beyond loopback')
     .option('--https-key <file>', 'the private key (PEM) of that certificate')
     .repeated('--http-host <name>', 'a name under which a proxy passes requests on to --http or --api on loopback; can be repeated', names)
 }
@@ -92,8 +92,7 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
   if (http && workload === undefined) throw usageError('--http needs --serve with the name of a workload')
   if (httpsCert !== undefined && httpsKey === undefined) throw usageError('--https-cert needs --https-key')
   if (issuer !== undefined && audience === undefined) throw usageError('--oidc-issuer needs --oidc-audience')
-  const tls =
-    httpsCert && httpsKey ? { cert: await readText(httpsCert, '--https-cert'), key: await readText(httpsKey, '--https-key') } : undefined
+  const tls = httpsCert && httpsKey ? await followCertificate(httpsCert, httpsKey) : undefined
   const oidc =
     issuer === undefined ? undefined : { issuer, audience: audience ?? '', ...withoutUndefined({ rolesClaim: flags.oidcRolesClaim }) }
   const { socket: method, socketOrigin: origins, socketRate: messagesPerSecond, maxSockets } = flags
@@ -109,6 +108,16 @@ export async function readGateways(flags: GatewayFlags, ownWorkload: string | un
     metricsWorkloads: flags.metricsWorkloads,
     api: api && { listen: api, ...withoutUndefined({ ...both, oidc, requestsPerSecond: flags.apiRate }) },
   })
+}
+
+async function followCertificate(certPath: string, keyPath: string): Promise<GatewayCertificate> {
+  const { followCredentials } = await import('../security/credential-files.js')
+  const read = async (): Promise<GatewayCertificate> => ({
+    cert: await readText(certPath, '--https-cert'),
+    key: await readText(keyPath, '--https-key'),
+  })
+  const { credentials, rotations } = await followCredentials([certPath, keyPath], read)
+  return { ...credentials(), rotations }
 }
 
 const parsePort = (text: string, flag: string): Address => parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text, flag)

@@ -35,8 +35,9 @@ export async function loadServices(
   const cloud = group && (await import('../cloud/renting.js'))
   const renting = options.invitation && directory !== undefined ? cloud?.rentingOf(directory, options) : undefined
   const telemetry = api && (await import('@dwcp/telemetry'))
+  const { unusableCredentials } = await import('../security/credential-files.js')
   return async (node) => {
-    const started: Service[] = []
+    const started: Service[] = [node.reportProblems(unusableCredentials)]
     const close = async (): Promise<void> => {
       for (const service of started.splice(0).toReversed()) {
         await using _closed = service

@@ -6,6 +6,7 @@ import { usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { createServeLog, type LogLevel, type ServeLog } from '../node-log.js'
 import { type Output, outputFor } from '../output.js'
+import { unusableCredentials } from '../security/credential-files.js'
 import { RENEWAL_STEPS } from '../security/identity-command.js'
 import { invitationRecord, invitationText, openInvitation } from '../security/open-invitation.js'
 import type { Security } from '../security-flags.js'
@@ -79,7 +80,7 @@ export async function serveDirectory(flags: ServeFlags): Promise<void> {
 function warnOfDates(security: Security, membership: string | undefined, output: Output): Disposable {
   const said = new Set<string>()
   const look = (): void => {
-    for (const { kind, message } of credentialWarnings({ ...security, membership }, Date.now())) {
+    for (const { kind, message } of [...credentialWarnings({ ...security, membership }, Date.now()), ...unusableCredentials()]) {
       if (said.has(message) || (kind === 'certificate' && membership !== undefined)) continue
       said.add(message)
       output.tell(output.palette.yellow(message), { event: 'warning', kind, message })

@@ -1,4 +1,4 @@
-import { messageOf, sleepUntilAborted } from '@dwcp/base'
+import { authorityFault, messageOf, sleepUntilAborted } from '@dwcp/base'
 import type { ReportedProblem } from '@dwcp/core'
 import { Status, troubleInWords } from '../operations/read-status.js'
 import type { WorkloadState } from '../plan/plan-types.js'
@@ -192,6 +192,10 @@ export class Problems {
         { ...common, workload, message: `${workload} ${isSplit ? 'is missing' : 'stands still'}: ${reportFor(record, isSplit)?.why}` },
       ]
     })
-    return [...unlinked, ...unfinished]
+    const ending = peersNow(this.#parts).flatMap(({ spec: { authority, name } }) => {
+      const fault = authorityFault(authority, this.#parts.store.clock.nowMs())
+      return fault === undefined ? [] : [{ ...common, message: `the authority in the card of ${name} ${fault} apply a new card` }]
+    })
+    return [...unlinked, ...ending, ...unfinished]
   }
 }

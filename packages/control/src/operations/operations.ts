@@ -50,16 +50,18 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
   const deploying = { right: 'deploy', role: 'deployer', tenants: 'confined', isChange: false } as const
   return {
     'program.put': defineOperation({
-      summary: 'Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored.',
+      summary:
+        'Uploads a part of a program, of 256 KiB unless it is the last. Send the parts in order, until the program is stored. A deployer of several tenants gives the `name` of its spec.',
       ...deploying,
       args: v.object({
         digest: v.pipe(v.string(), v.regex(DIGEST)),
         part: upTo(0, PROGRAM_BYTES_MAX / PART_BYTES - 1),
         parts: upTo(1, PROGRAM_BYTES_MAX / PART_BYTES),
         bytes: v.pipe(v.string(), v.maxLength(4 * Math.ceil(PART_BYTES / 3)), v.description('base64')),
+        name: v.optional(Text),
       }),
       result: v.object({ isStored: v.boolean() }),
-      async handle({ bytes, ...part }, call) {
+      async handle({ bytes, name: _name, ...part }, call) {
         if (part.part >= part.parts)
           throw controlError('ERR_CONTROL_PROGRAM', `there is no part ${part.part} of ${part.parts}: count from 0`)
         return { isStored: await putPart(parts, { ...part, bytes: Buffer.from(bytes, 'base64') }, call) }

@@ -4,10 +4,22 @@ import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
 import type { Problems } from '../loop/problems.js'
 import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
+import { isOwnName } from '../tenants/rules.js'
 import { Status } from './read-status.js'
 
 const Maybe = v.optional(v.string())
 const Workload = v.object({ name: v.string(), spec: v.string(), status: Maybe, state: v.string(), why: v.string(), node: Maybe })
+const Off = v.object({ id: v.string(), node: v.string(), status: v.string(), kind: Maybe })
+/** It names its fields, since the others may tell of the nodes, as the reason for too few copies does. */
+const Hosted = v.object({
+  ...Off.entries,
+  epoch: v.number(),
+  demand: v.object({ cpuMilli: v.number(), memoryBytes: v.number() }),
+  outlivesNode: v.optional(v.boolean()),
+  durable: v.optional(
+    v.object({ condition: v.string(), keepers: v.array(v.string()), wanted: v.number(), stoppedBy: Maybe, program: Maybe }),
+  ),
+})
 const Backup = v.object({
   kind: v.picklist(['backup', 'drill']),
   schedule: Maybe,
@@ -22,23 +34,33 @@ const Backup = v.object({
 /** The operation `control.overview`, which gives a dashboard what `spec.list` leaves out. */
 export function overviewOperation(parts: Parts, election: Election, problems: Problems): AddedOperation {
   return defineOperation({
-    summary: 'Gives the state of each declared workload, how the last backups and drills have ended, and the size of the store.',
+    summary:
+      'Gives the state of each declared workload, how the last backups and drills have ended, and the size of the store. A tenant gets its own workloads, and in `hosted` and `off` what `fleet` says of them.',
     right: 'view',
     role: 'viewer',
+    tenants: 'confined',
     args: v.object({}),
     result: v.object({
       workloads: v.array(Workload),
       backups: v.array(Backup),
       store: v.optional(v.object({ bytes: v.number(), bytesMax: v.number() })),
+      hosted: v.optional(v.array(Hosted)),
+      off: v.optional(v.array(Off)),
     }),
-    async handle(_args, { signal }) {
+    async handle(_args, { signal, tenant }) {
       await parts.store.reach(0, signal)
       const now = new Status(parts, election.leader?.history)
-      const workloads = Array.from(parts.contents.declared.values(), ({ name, spec }) => {
+      const declared = [...parts.contents.declared.values()].filter(({ name }) => isOwnName(tenant, name))
+      const workloads = declared.map(({ name, spec }) => {
         const { status, state, why, node } = now.ofWorkload(name)
         return { name, spec: spec.name, status, state, why, node }
       })
-      return { workloads, backups: backupsOf(parts), store: problems.storeUse }
+      if (tenant === undefined) return { workloads, backups: backupsOf(parts), store: problems.storeUse }
+      const isOwn = ({ id }: { readonly id: string }): boolean => isOwnName(tenant, id)
+      const { fleet } = parts.node
+      const hosted = fleet.workloads().filter(isOwn)
+      const off = fleet.off().filter(isOwn)
+      return { workloads, backups: [], hosted: v.parse(v.array(Hosted), hosted), off: v.parse(v.array(Off), off) }
     },
   })
 }

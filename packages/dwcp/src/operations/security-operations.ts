@@ -27,11 +27,17 @@ export const PEER_SECURITY: Operation = operation({
 /** The operations that say who a caller is, and how the nodes are secured. */
 export const SECURITY_OPERATIONS: Operations = {
   whoami: operation({
-    summary: "Says as whom the caller is known. The node's own user has no role, and may do everything.",
+    summary:
+      "Says as whom the caller is known. The node's own user has no role, and may do everything. `tenantRoles` is given for a user who has several roles.",
     ...VIEW,
     tenants: 'confined',
     args: NoArguments,
-    result: v.object({ user: v.optional(Text), role: v.optional(v.picklist(ROLES)), tenant: v.optional(Text) }),
+    result: v.object({
+      user: v.optional(Text),
+      role: v.optional(v.picklist(ROLES)),
+      tenant: v.optional(Text),
+      tenantRoles: v.optional(v.record(Text, v.picklist(ROLES))),
+    }),
     handle: async (_args, { user, role, tenant }) => withoutUndefined({ user, role, tenant }),
   }),
 

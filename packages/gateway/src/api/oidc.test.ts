@@ -20,6 +20,6 @@ test('a token of a key that the provider has just added is accepted', async () =
     const { kid } = await provider.keys.generate('ES256')
     const claims = { sub, aud: 'dwcp', roles: ['dwcp:viewer'] }
     const token = await provider.buildToken({ kid, scopesOrTransform: (_, payload) => void Object.assign(payload, claims) })
-    expect(await check(token)).toMatchObject({ user: `oidc:${sub}` })
+    expect(await check(token)).toMatchObject([{ user: `oidc:${sub}` }])
   }
 })

@@ -4,7 +4,7 @@ import { type Clock, systemClock } from '@dwcp/interface'
 import { createRemoteJWKSet, errors, type JWTVerifyGetKey, jwtVerify } from 'jose'
 import { gatewayError } from '../errors.js'
 import { isLoopback } from '../http/own-site.js'
-import type { ApiCaller } from './api-caller.js'
+import { type ApiCaller, type HeldRoles, isAtLeast } from './api-caller.js'
 
 /** Which tokens of an OpenID Connect provider the API accepts. */
 export interface OidcOptions {
@@ -22,7 +22,7 @@ const TIMEOUT_MS = 5000
 const COOLDOWN_MS = 1000
 
 /** Gives the check of a provider's tokens. The provider is first asked when a token comes. @throws RangeError */
-export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOptions, clock: Clock): (token: string) => Promise<ApiCaller> {
+export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOptions, clock: Clock): (token: string) => Promise<HeldRoles> {
   const page = secureUrl(`${issuer.replace(/\/$/, '')}/.well-known/openid-configuration`)
   if (audience === '') throw new RangeError('the audience of OIDC tokens must not be empty')
   let keys: Promise<ReturnType<typeof createRemoteJWKSet>> | undefined
@@ -57,14 +57,16 @@ export function oidcCheck({ issuer, audience, rolesClaim = 'roles' }: OidcOption
     const claim = payload[rolesClaim] ?? rolesClaim.split('.').reduce<unknown>((at, key) => (isRecord(at) ? at[key] : undefined), payload)
     const names: readonly unknown[] = Array.isArray(claim) ? claim : typeof claim === 'string' ? claim.split(' ') : []
     const roleIn = (prefix: string): Role | undefined => ROLES.findLast((each) => names.includes(`${prefix}:${each}`))
-    const prefixes = names.flatMap((name) => /^(dwcp:[\w.-]+):\w+$/.exec(String(name))?.[1] ?? []).filter(roleIn)
-    const [prefix = 'dwcp', second] = roleIn('dwcp') ? [] : new Set(prefixes)
-    if (second !== undefined)
-      throw gatewayError('ERR_GATEWAY_FORBIDDEN', `the claim "${rolesClaim}" of the token has roles of several tenants`)
-    const role = roleIn(prefix)
-    if (role === undefined)
+    const tenants = new Set(names.flatMap((name) => /^dwcp:([\w.-]+):\w+$/.exec(String(name))?.[1] ?? []))
+    const inFleet = roleIn('dwcp')
+    const [first, ...further] = [undefined, ...tenants].flatMap((tenant): ApiCaller[] => {
+      const role = tenant === undefined ? inFleet : roleIn(`dwcp:${tenant}`)
+      const addsNothing = role === undefined || (tenant !== undefined && inFleet !== undefined && isAtLeast({ role: inFleet }, role))
+      return addsNothing ? [] : [{ user: `oidc:${payload.sub}`, role, tenant }]
+    })
+    if (first === undefined)
       throw gatewayError('ERR_GATEWAY_FORBIDDEN', `the claim "${rolesClaim}" of the token has no role, such as dwcp:viewer`)
-    return { user: `oidc:${payload.sub}`, role, tenant: prefix.split(':')[1] }
+    return [first, ...further]
   }
 }
 

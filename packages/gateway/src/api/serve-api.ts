@@ -1,19 +1,19 @@
 import { channel } from 'node:diagnostics_channel'
 import type { IncomingMessage, ServerResponse } from 'node:http'
-import { checkFields, checkObject, checkString, numberIn, objectOf, similarWord, withMethods } from '@dwcp/base'
-import { type DwcpNode, ROLES } from '@dwcp/core'
+import { checkFields, checkObject, checkString, isRecord, numberIn, objectOf, similarWord, withMethods } from '@dwcp/base'
+import type { DwcpNode } from '@dwcp/core'
 import { DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { send } from '../http/answers.js'
 import { RateLimit } from '../http/rate-limit.js'
 import { MAX_CALL_BYTES, traceOf } from '../http/requests.js'
 import { type Gateway, type GatewayOptions, openServer, type Routes, type ServerParts } from '../http/server.js'
-import { TenantGate } from '../http/tenant-gate.js'
-import type { ApiCaller } from './api-caller.js'
+import { findTenant, TenantGate } from '../http/tenant-gate.js'
+import { type ApiCaller, type HeldRoles, isAtLeast, joinAnswers, rolesFor } from './api-caller.js'
 import type { OidcOptions } from './oidc.js'
 import { answerOperation } from './operation-route.js'
 import { isOwnToken, TokenCheck } from './tokens.js'
-import { WorkloadRoutes } from './workload-routes.js'
+import { WorkloadRoutes, workloadIn } from './workload-routes.js'
 
 /** The options of the HTTP API. */
 export interface ApiOptions extends GatewayOptions {
@@ -57,10 +57,10 @@ export async function serveApi(node: DwcpNode, options: ApiOptions = {}): Promis
     },
   )
   const checkOidc = options.oidc && (await import('./oidc.js')).oidcCheck(options.oidc, options.clock ?? systemClock)
-  return openServer({ ...options, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
+  return openServer({ ...options, node, needsTls: true }, (parts) => apiRoutes(node, { ...options, ...parts }, checkOidc))
 }
 
-function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: (token: string) => Promise<ApiCaller>): Routes {
+function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: (token: string) => Promise<HeldRoles>): Routes {
   const { clock, closing, isPrivate, pages, requestsPerSecond = REQUESTS_PER_SECOND } = parts
   const tokens = new TokenCheck(node, clock)
   const workloads = new WorkloadRoutes(node, parts)
@@ -70,10 +70,15 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
   const documents = new RateLimit(DOCUMENTS_PER_SECOND, 'requests for /openapi.json', clock)
   const probes = new RateLimit(PROBES_PER_SECOND, 'requests for health or metrics', clock)
 
-  function authenticate({ headers, socket }: IncomingMessage): Promise<ApiCaller> {
+  async function authenticate({ headers, socket }: IncomingMessage): Promise<HeldRoles> {
     const token = /^Bearer +(\S+)$/i.exec(headers.authorization ?? '')?.[1]
     if (token === undefined) throw gatewayError('ERR_GATEWAY_TOKEN', 'send "Authorization: Bearer <token>"; dwcp token create makes one')
-    return checkOidc && !isOwnToken(token) ? checkOidc(token) : tokens.callerOf(token, () => misses.take(socket.remoteAddress ?? ''))
+    if (checkOidc === undefined || isOwnToken(token)) return [await tokens.callerOf(token, () => misses.take(socket.remoteAddress ?? ''))]
+    const held = await checkOidc(token)
+    // A role in a tenant that is not declared must not get in the way of the others.
+    const counts = await Promise.all(held.map(async ({ tenant }) => tenant === undefined || (await findTenant(node, tenant)) !== undefined))
+    const [first = held[0], ...further] = held.filter((_, at) => counts[at])
+    return [first, ...further]
   }
 
   async function answer(request: IncomingMessage, response: ServerResponse): Promise<void> {
@@ -91,33 +96,56 @@ function apiRoutes(node: DwcpNode, parts: ApiOptions & ServerParts, checkOidc?: 
     if (isRead && pages && (path === '/metrics' || path === '/healthz' || path === '/readyz')) {
       probes.take(request.socket.remoteAddress ?? '')
       const isChecked = path === '/metrics' && (!isPrivate || request.headers.authorization !== undefined)
-      if (isChecked && (await authenticate(request)).tenant !== undefined)
+      if (isChecked && (await authenticate(request))[0].tenant !== undefined)
         throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'the metrics tell of the whole fleet, and are not for tenants')
       const { status, body, type } = await pages[path]()
       return send(response, status, body, type)
     }
-    const caller = await authenticate(request)
-    who = caller.user
-    using _admitted = caller.tenant === undefined ? undefined : await tenants.admit(caller.tenant)
-    rate.take(caller.user)
+    const held = await authenticate(request)
+    who = held[0].user
+    const admit = async ({ tenant }: ApiCaller): Promise<Disposable | undefined> =>
+      tenant === undefined ? undefined : tenants.admit(tenant)
+    // With several roles, only the body tells whose rate the request counts against.
+    using _admitted = held.length === 1 ? await admit(held[0]) : undefined
+    const inRole = async <T>(caller: ApiCaller, work: () => Promise<T>): Promise<T> => {
+      using _late = held.length === 1 ? undefined : await admit(caller)
+      return await work()
+    }
+    rate.take(who)
     // A stream ends when its token does, but not when that cannot be checked for a moment.
     const check = (): Promise<unknown> =>
       authenticate(request).catch((error: unknown) => (isDwcpError(error, 'ERR_GATEWAY_BUSY') ? undefined : Promise.reject(error)))
-    if (path.startsWith('/v1/workloads/')) return await workloads.answer(request, response, { path, query, caller, check })
-    const names = node.operations.list().map(({ name }) => name)
+    if (path.startsWith('/v1/workloads/')) {
+      const [caller] = rolesFor(held, 'caller', { workload: workloadIn(path) })
+      return await inRole(caller, () => workloads.answer(request, response, { path, query, caller, check }))
+    }
+    const operations = node.operations.list()
     const isStrict = path.startsWith('/v1/strict/')
     const name = path.slice((isStrict ? '/v1/strict/' : '/v1/').length)
-    if (method !== 'POST' || !path.startsWith('/v1/') || !names.includes(name)) {
-      const meant = similarWord(name, names)
+    const operation = operations.find((one) => one.name === name)
+    if (method !== 'POST' || !path.startsWith('/v1/') || operation === undefined) {
+      const meant = similarWord(
+        name,
+        operations.map((one) => one.name),
+      )
       const hint = `${meant === undefined ? '' : `the nearest is POST /v1/${meant}, and `}/openapi.json lists all`
       throw new DwcpError('ERR_GATEWAY_NOT_FOUND', `this node has no route ${method} ${path.slice(0, 80)}: ${hint}`, {
         details: { isUnknownOperation: true },
       })
     }
-    const uploadBytes = caller.tenant === undefined ? MAX_UPLOAD_BYTES : MAX_TENANT_UPLOAD_BYTES
-    const maxBodyBytes = ROLES.indexOf(caller.role) >= ROLES.indexOf('deployer') ? uploadBytes : MAX_CALL_BYTES
+    const deployer = held.find((one) => isAtLeast(one, 'deployer'))
+    const maxBodyBytes =
+      deployer === undefined ? MAX_CALL_BYTES : deployer.tenant === undefined ? MAX_UPLOAD_BYTES : MAX_TENANT_UPLOAD_BYTES
+    const tenantRoles =
+      held.length === 1 ? undefined : Object.fromEntries(held.flatMap(({ role, tenant }) => (tenant ? [[tenant, role]] : [])))
     return await answerOperation(request, response, {
-      call: (args, given) => node.operations.call(name, args, { ...given, ...caller, isStrict, query, trace: traceOf(request) }),
+      async call(args, given) {
+        const callers = operation.tenants === 'confined' ? rolesFor(held, operation.role ?? 'admin', args) : [held[0]]
+        const ask = (caller: ApiCaller): Promise<unknown> =>
+          inRole(caller, () => node.operations.call(name, args, { ...given, ...caller, isStrict, query, trace: traceOf(request) }))
+        const result = joinAnswers(await Promise.all(callers.map(ask)))
+        return name === 'whoami' && isRecord(result) ? { ...result, tenantRoles } : result
+      },
       maxBodyBytes,
       signal: closing,
       check,

@@ -67,6 +67,9 @@ export class WorkloadRoutes {
   }
 }
 
+/** The workload that a path below `/v1/workloads/` names. */
+export const workloadIn = (path: string): string => decode(path.split('/')[3] ?? '')
+
 function decode(part: string): string {
   try {
     return decodeURIComponent(part)

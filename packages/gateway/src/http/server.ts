@@ -1,21 +1,34 @@
 import { lookup } from 'node:dns/promises'
 import { once, setMaxListeners } from 'node:events'
 import { createServer, type IncomingMessage, type Server, ServerResponse } from 'node:http'
-import { createServer as createTlsServer } from 'node:https'
+import { createServer as createTlsServer, Server as TlsServer } from 'node:https'
 import { Socket } from 'node:net'
-import { checkFields, checkInteger, checkString, completeLogger, listOf, messageOf, objectOf, withMethods, writeAddress } from '@dwcp/base'
+import {
+  checkFields,
+  checkFunction,
+  checkInteger,
+  checkString,
+  completeLogger,
+  listOf,
+  messageOf,
+  objectOf,
+  withMethods,
+  writeAddress,
+} from '@dwcp/base'
+import type { DwcpNode } from '@dwcp/core'
 import { keyExchangeOptions } from '@dwcp/core/transfer'
 import { type Clock, type Logger, systemClock } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { type Failure, failureOf, sendFailure } from './answers.js'
 import { isLoopback, requireOwnSite } from './own-site.js'
+import { type GatewayCertificate, tendCertificate } from './served-certificate.js'
 
 /** Where and how a gateway listens. */
 export interface GatewayOptions {
   /** @defaultValue 127.0.0.1, and any free port */
   readonly listen?: { readonly host?: string; readonly port?: number }
-  /** The certificate with its chain, and its key, both as PEM. @defaultValue plain HTTP */
-  readonly tls?: { readonly cert: string; readonly key: string }
+  /** @defaultValue plain HTTP */
+  readonly tls?: GatewayCertificate
   /** `'require'` allows only the post-quantum key exchange with `tls`, as it does for a node. */
   readonly postQuantum?: 'require'
   /** The names under which a proxy passes requests on to a loopback port, which refuses other names. @defaultValue none */
@@ -68,7 +81,7 @@ const TIMES = { headersTimeout: 10_000, keepAliveTimeout: 65_000, connectionsChe
 
 /** Opens the one kind of server that this package has. @throws `ERR_GATEWAY_LISTEN` */
 export async function openServer(
-  options: GatewayOptions & { readonly needsTls?: boolean },
+  options: GatewayOptions & { readonly needsTls?: boolean; readonly node?: Partial<Pick<DwcpNode, 'reportProblems'>> },
   routesOf: (parts: ServerParts) => Routes,
 ): Promise<Gateway> {
   checkOptions(options)
@@ -76,6 +89,7 @@ export async function openServer(
   const secure = { ...TIMES, ...options.tls, ...keyExchangeOptions(options.postQuantum), handshakeTimeout: TIMES.headersTimeout }
   const { listen: { host = '127.0.0.1', port = 0 } = {}, tls, clock = systemClock } = options
   const hosts = (options.hosts ?? []).map((name) => name.toLowerCase())
+  const logger = completeLogger(options.logger)
   const closing = new AbortController()
   setMaxListeners(0, closing.signal)
   let openRequests = 0
@@ -86,7 +100,7 @@ export async function openServer(
     const isLocal = isLoopback(address)
     if (options.needsTls && !isLocal && tls === undefined) throw new Error('beyond loopback the API needs a certificate and its key')
     const isPrivate = isLocal && hosts.length === 0
-    const routes = routesOf({ clock, logger: completeLogger(options.logger), closing: closing.signal, isPrivate })
+    const routes = routesOf({ clock, logger, closing: closing.signal, isPrivate })
     const { answer, describe = failureOf } = routes
     upgrades = routes.upgrades
     const serve = async (request: IncomingMessage, response: ServerResponse): Promise<void> => {
@@ -110,16 +124,21 @@ export async function openServer(
     throw gatewayError('ERR_GATEWAY_LISTEN', `${writeAddress({ host, port })} cannot be served: ${messageOf(cause)}`, cause)
   }
   // A connection that cannot be accepted, as for lack of descriptors, must not end the node.
-  server.on('error', (error) => completeLogger(options.logger).warn({ error }, 'a connection could not be accepted'))
+  server.on('error', (error) => logger.warn({ error }, 'a connection could not be accepted'))
+  const bound = server.address()
+  const url = `${tls ? 'https' : 'http'}://${writeAddress({ host, port: typeof bound === 'object' ? (bound?.port ?? port) : port })}`
+  const serve = ({ cert, key }: GatewayCertificate): void => {
+    if (server instanceof TlsServer) server.setSecureContext({ ...secure, cert, key })
+  }
+  const tended = tls && tendCertificate(tls, { url, clock, logger, closing: closing.signal, node: options.node, serve })
   let closed: Promise<void> | undefined
   const end = async (): Promise<void> => {
     closing.abort(gatewayError('ERR_GATEWAY_BUSY', 'the gateway is closing'))
+    tended?.[Symbol.dispose]()
     using _late = clock.after(CLOSE_MS, () => server.closeAllConnections())
     await Promise.all([once(server.close(), 'close'), upgrades?.close()])
   }
   const close = (): Promise<void> => (closed ??= end())
-  const bound = server.address()
-  const url = `${tls ? 'https' : 'http'}://${writeAddress({ host, port: typeof bound === 'object' ? (bound?.port ?? port) : port })}`
   return { url, close, [Symbol.asyncDispose]: close }
 }
 
@@ -159,7 +178,7 @@ function checkOptions(options: GatewayOptions): void {
     {},
     {
       listen: objectOf({}, { host: checkString, port: (name, port) => checkInteger(name, port, { min: 0, max: 65_535 }) }),
-      tls: objectOf({ cert: checkString, key: checkString }),
+      tls: objectOf({ cert: checkString, key: checkString }, { rotations: checkFunction }),
       hosts: listOf(checkString),
       clock: withMethods('nowMs', 'monotonicMs', 'after'),
     },

@@ -38,7 +38,7 @@ const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
  * @throws `ERR_GATEWAY_LISTEN`; TypeError or RangeError for an option.
  */
 export async function serveProgram(
-  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'id' | 'operations' | 'rules'>>,
+  client: Pick<ProgramClient, 'programs'> & Partial<Pick<DwcpNode, 'id' | 'operations' | 'reportProblems' | 'rules'>>,
   workload: string,
   options: ProgramGatewayOptions = {},
 ): Promise<Gateway> {
@@ -51,7 +51,7 @@ export async function serveProgram(
   const target = { workload }
   const feedsByPath = new Map(options.feeds?.map((feed) => [`/feeds/${encodeURIComponent(feed)}`, feed]))
   const scheme = options.tls ? 'https' : 'http'
-  return openServer(options, (parts) => {
+  return openServer({ ...options, node: client }, (parts) => {
     const feeds = new Feeds(programs, parts)
     const tenants = rules && new TenantGate({ rules }, parts.clock)
     const { objects: check } = options

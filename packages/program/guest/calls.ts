@@ -14,6 +14,8 @@ export interface Held {
   /** Calls with the same route are likely to wait alike. It is the method, or the verb and the path of an HTTP request. */
   route: string
   isAnswered: boolean
+  /** When the chain of calls began of which it is a part, if a class has made it. */
+  chainMs?: number
   /** The named object that it has called. */
   object?: object
   /** What has to be done once it is answered. */
@@ -79,6 +81,12 @@ export const drain = { stage: 0, unsentEffects: 0 }
 export const waiting: Set<Held> = new Set()
 
 let underWay = 0
+
+/** When the chain began that a call made now continues. An upgrade that waits for this program must not be kept waiting by its calls. */
+export function chainStart(): number {
+  if (drain.stage > 0) return 0
+  return Math.min(Date.now(), (turn.call?.isAnswered === false ? turn.call.chainMs : undefined) ?? Number.POSITIVE_INFINITY)
+}
 
 /** Counts the calls and effects for which an upgrade has to wait. */
 export function countUnderWay(change: number): void {

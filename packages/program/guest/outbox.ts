@@ -4,7 +4,7 @@ import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, noEffectsAnswer
 import type { Failure } from '../src/messages/failure.js'
 import { readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
-import { answer, blame, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
+import { answer, blame, chainStart, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
 import { logError } from './console.js'
 import { home, tellShard } from './home.js'
 import { beginStep, resumeStep, type Step } from './set-up.js'
@@ -150,7 +150,8 @@ export function program(workload: unknown, object: unknown = ''): object {
   if (typeof workload !== 'string' || typeof object !== 'string')
     throw new TypeError('the names of a workload and of an object are strings')
   return standIn([workload, object], (method, args) => {
-    return perform({ kind: 'call', workload, object }, utf8(writeValue([object, method, ...args]).replace(/^J/, CLASS_REQUEST.plainCall)))
+    const call = writeValue([object, method, ...args]).replace(/^J/, CLASS_REQUEST.plainCall)
+    return perform({ kind: 'call', workload, object }, utf8(`${call}\0${chainStart()}`))
   })
 }
 

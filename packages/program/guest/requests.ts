@@ -52,6 +52,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     const isHttp = kind === CLASS_REQUEST.http || kind === CLASS_REQUEST.visit
     held.method = isHttp ? 'fetch' : String(list[1])
     held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
+    if (!isHttp && body !== undefined && body.length > 0) held.chainMs = Number(textOf(body)) || 0
     if (ticket < 0) admit(held)
     if (kind === CLASS_REQUEST.http) serveHttp(held, list, body)
     else if (kind === CLASS_REQUEST.visit) serveVisitor(held, list, body)

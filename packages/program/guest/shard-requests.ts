@@ -7,13 +7,12 @@ import { changeEnv, describeEnv, envStatus, type StoredEnv, takeEnv } from './en
 import { feedFor } from './feed-waits.js'
 import { onPush, textsFrom } from './feeds.js'
 import { home, tellShard } from './home.js'
-import { classes } from './objects.js'
 import { numbering } from './outbox.js'
 import { rewind } from './rewind.js'
 import { links } from './sockets/links.js'
 import { dropLink } from './sockets/sessions.js'
 import { serveOrder } from './sockets/socket-requests.js'
-import { interruptible, methodsAtWork } from './upgrade/work.js'
+import { methodsAtWork, upgradeRules } from './upgrade/work.js'
 
 /** Whether readers wait in the shard for a feed of this object. */
 let hasReaders = false
@@ -41,7 +40,7 @@ const REQUESTS: Readonly<Record<string, (...values: never[]) => string | void>> 
     return JSON.stringify(describeEnv())
   },
   rewind,
-  rules: () => JSON.stringify({ interruptible: interruptible(), converts: 'upgraded' in Object(classes.get('default')?.prototype) }),
+  rules: () => JSON.stringify(upgradeRules()),
   atWork: (upgradedMs: number) => JSON.stringify(methodsAtWork(upgradedMs)),
   reads: checkReads,
   order: serveOrder,

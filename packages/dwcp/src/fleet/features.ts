@@ -59,6 +59,8 @@ const FEATURES = [
   'recovery',
   // It lists and verifies its copies, and compares those of a machine with its owner.
   'copy-checks',
+  // Its shards hold calls back for an upgrade, and let no object skip a method `upgraded`.
+  'ordered-upgrades',
 ] as const
 
 /** Something that a node understands from some version on. */

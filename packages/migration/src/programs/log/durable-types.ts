@@ -57,6 +57,8 @@ export interface UpgradeOptions {
   readonly keepFormer?: (checkpoint: AsyncIterable<Uint8Array>, index: number) => Promise<void>
   /** A method whose calls may be cut off, as if the new class listed it as `interruptible`. */
   readonly interruptible?: string | undefined
+  /** Whether a keeper has 3.1.0 or less. Objects that sleep are then upgraded by its rules, since it may have to replay the log. */
+  readonly hasOlderKeeper?: boolean | undefined
   /** Is given the report of a class when the upgrade has succeeded. */
   readonly onReport?: (report: UpgradeReport) => void
 }

@@ -357,7 +357,7 @@ export class DurableProgram implements DurableWorkload {
       this.#isUpgrading = true
       try {
         const lent = { ...this.#options, profile: former.profile, log: this.#disks, signal: this.#ending.signal, revivals: this.#revivals }
-        successor = await follow(former, { ...lent, checkpointer: this.#checkpointer, holdBack: () => this.#requests.holdBack() })
+        successor = await follow(former, { ...lent, checkpointer: this.#checkpointer, holdBack: (ms) => this.#requests.holdBack(ms) })
         if (successor.next !== former) await this.#checkpointer.takeFirst(successor.next)
         this.#revivals.lastTrap = undefined
         if (successor.next === former) return successor.report

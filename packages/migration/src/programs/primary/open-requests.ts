@@ -1,8 +1,10 @@
 import { Deferred } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import type { WasmRequestOptions } from '../driver/worker-thread.js'
+import { chainStartOf } from '../module/call-chain.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
+import { clientOfLane } from '../worker/lanes.js'
 import type { RequestName } from '../worker/slice-input.js'
 
 type Progress = Pick<WasmRequestOptions, 'onHeld'>
@@ -17,6 +19,16 @@ interface OpenRequestsOptions {
   full(): unknown
 }
 
+interface HeldBack {
+  readonly chainMs: number
+  /** What the requests of each client wait for. */
+  readonly clients: Map<string, Deferred>
+  bytes: number
+}
+
+/** Clients may go on sending until the requests that are held back have so many bytes, each with what it takes beside its payload. */
+const MAX_REPORTED_BYTES = 32 << 20
+const REQUEST_BYTES = 2048
 /** UTF-8 cannot hold half of a surrogate pair, so such a name would be another one in a replay. */
 const LONE_SURROGATE = /\p{Surrogate}/u
 
@@ -25,7 +37,7 @@ export class OpenRequests {
   readonly #options: OpenRequestsOptions
   readonly #inWorker = new Map<string, number>()
   readonly #unanswered = new Set<string>()
-  #heldBack: Deferred | undefined
+  #heldBack: HeldBack | undefined
   answers = 0
 
   constructor(options: OpenRequestsOptions) {
@@ -37,13 +49,13 @@ export class OpenRequests {
     return [...this.#inWorker]
   }
 
-  /** Lets new requests wait, except those of the node, which bring the results that calls under way are waiting for. */
-  holdBack(): void {
-    this.#heldBack ??= new Deferred()
+  /** Lets new requests wait, except those that calls under way may need: the node's, and the calls of chains that began by `chainMs`. */
+  holdBack(chainMs: number): void {
+    this.#heldBack = { clients: new Map(), bytes: 0, ...this.#heldBack, chainMs }
   }
 
   letThrough(): void {
-    this.#heldBack?.resolve()
+    for (const turn of this.#heldBack?.clients.values() ?? []) turn.resolve()
     this.#heldBack = undefined
   }
 
@@ -58,7 +70,7 @@ export class OpenRequests {
     if (full !== undefined && !this.#unanswered.has(key)) throw full
     this.#unanswered.add(key)
     try {
-      if (this.#heldBack !== undefined && request.payload[0] !== NODE_REQUEST_BYTE) await this.#heldBack.promise
+      if (this.#heldBack !== undefined && request.payload[0] !== NODE_REQUEST_BYTE) await this.#turnOf(request, this.#heldBack, options)
       const answer = await this.#carryOut(request, options)
       await this.#options.safe()
       this.answers++
@@ -66,6 +78,25 @@ export class OpenRequests {
     } finally {
       this.#unanswered.delete(key)
     }
+  }
+
+  #turnOf({ client, payload }: WorkloadRequest, heldBack: HeldBack, options: Progress | undefined): Promise<void> {
+    const { chainMs, clients } = heldBack
+    const name = clientOfLane(client)
+    const turn = clients.get(name) ?? new Deferred()
+    const startMs = chainStartOf(payload)
+    // An empty request asks for the number of shards, which a class has to know before its first call.
+    if (payload.length > 0 && (startMs === undefined || startMs > chainMs)) {
+      clients.set(name, turn)
+      heldBack.bytes += payload.length + REQUEST_BYTES
+      // A client has only so many requests open that are not held, and the call that the upgrade waits for may be behind them.
+      if (heldBack.bytes <= MAX_REPORTED_BYTES) options?.onHeld?.()
+    } else {
+      // The requests of a client begin in their order, so its earlier ones go too.
+      clients.delete(name)
+      turn.resolve()
+    }
+    return turn.promise
   }
 
   async #carryOut(request: WorkloadRequest, options: Progress | undefined): Promise<Uint8Array> {

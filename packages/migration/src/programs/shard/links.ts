@@ -7,7 +7,9 @@ import {
   MAX_UNCONFIRMED_LENGTH,
   type SocketOrder,
 } from '@dwcp/interface'
+import type { HeldCalls } from './held-calls.js'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
+import type { ObjectRecord } from './records.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, type Link, type ShardStore, TABLE } from './shard-store.js'
 
@@ -24,10 +26,12 @@ export class Links {
   readonly #host: ShardHost
   readonly #store: ShardStore
   readonly #objects: Objects
+  readonly #held: HeldCalls
   /** The links that have got notices in this piece of work. */
   readonly #noticed = new Set<string>()
 
-  constructor(host: ShardHost, store: ShardStore, objects: Objects) {
+  constructor(host: ShardHost, store: ShardStore, objects: Objects, held: HeldCalls) {
+    this.#held = held
     this.#host = host
     this.#store = store
     this.#objects = objects
@@ -115,7 +119,9 @@ export class Links {
     if (dropped === undefined) return false
     const [key] = this.#store.keys(keyOf(TABLE.slot, [dropped.number]), 1)
     if (key === undefined) return state.droppedLinks.shift() !== undefined
-    const record = this.#objects.byId(Number(String(tree.get(key))))
+    const object = Number(String(tree.get(key)))
+    this.#held.flushOrders(object)
+    const record = this.#objects.byId(object)
     tree.delete(key)
     this.#objects.blame(record)
     if (record !== undefined) this.#objects.run(record, { request: nodeRequest('unlink', dropped.id, dropped.silentTicks), isForced: true })
@@ -138,8 +144,16 @@ export class Links {
       this.setSlot(record.id, id, slot)
       state.watchBlocks = (state.watchBlocks % WATCH_BLOCKS) + 1
     }
+    const whole = [id, state.watchBlocks * WATCH_BLOCK, order] as const
+    if (!this.#held.holdOrder(record, whole, kind === 'call' || kind === 'message')) this.send(record.id, whole)
+  }
+
+  send(object: number, [id, lastWatch, order]: readonly [string, number, SocketOrder]): void {
+    const [kind, slot, first] = order
+    const record = this.#objects.byId(object)
+    if (record === undefined) return
     const send = (sent: SocketOrder, isForced: boolean): boolean =>
-      !isRefusal(this.#objects.run(record, { request: nodeRequest('order', id, state.watchBlocks * WATCH_BLOCK, sent), isForced }))
+      !isRefusal(this.#objects.run(record, { request: nodeRequest('order', id, lastWatch, sent), isForced }))
     if (send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow') || send(['fail', slot, kind === 'call' ? first : 0], true))
       return
     this.notify([id, ['end', slot, 'its object cannot run', false]])

@@ -20,6 +20,7 @@ export const TABLE = {
   slot: 13,
   notice: 14,
   object: 15,
+  held: 21,
 } as const
 
 /** The heaps of one lineage are stored as their differences from the words in which the first of them agree. */
@@ -51,6 +52,13 @@ export interface Link {
   silentTicks: number
 }
 
+/** The calls that are held back for one object, by their numbers. */
+export interface HeldQueue {
+  untilMs: number
+  readonly ofClasses: number[]
+  readonly others: number[]
+}
+
 /** What is small and changes often. It is written to the tree only before a checkpoint. */
 export interface ShardState {
   /** The settings and secrets in JSON, and how often they have changed. */
@@ -71,6 +79,9 @@ export interface ShardState {
   upgradedMs: number
   interruptible: readonly string[]
   converts: boolean
+  /** The first and the last of an unbroken row of upgrades by the rules that came after 3.1.0, and the builds that the last one names. */
+  ordered?: { readonly since: number; readonly version: number; readonly upgradesFrom: readonly string[] } | undefined
+  held?: Map<string, HeldQueue>
   /** How many objects have been offered each version, and no later one. */
   readonly offered: Map<number, number>
   /** The objects between these ids have not been looked at since the last upgrade. Another pass begins behind `againAfter`. */

@@ -8,6 +8,7 @@ import {
   type UpgradeReport,
 } from '@dwcp/interface'
 import { Effects } from './effects.js'
+import { HeldCalls } from './held-calls.js'
 import { Links } from './links.js'
 import { isRefusal, type Listener, nodeRequest, Objects, readMessage, refusalAnswer } from './objects.js'
 import type { PagedMemory } from './paged-memory.js'
@@ -25,6 +26,8 @@ export interface NextBuild {
   readonly maxMemoryBytes: number
   /** What the node would give the build before the state of a former one. */
   readonly firstPart: Uint8Array | undefined
+  /** Whether a node that may have to replay the log knows only the rules of 3.1.0 for upgrades. */
+  readonly hasOlderKeeper?: boolean | undefined
 }
 
 /** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
@@ -53,6 +56,7 @@ export class Shard {
   readonly #readers: Readers
   readonly #links: Links
   readonly #upgrades: Upgrades
+  readonly #held: HeldCalls
 
   /** @param memory - Is empty, or has what a shard has saved. */
   constructor(host: ShardHost, memory: PagedMemory, code: Code) {
@@ -65,9 +69,10 @@ export class Shard {
         objects.records.setPresence(record, PRESENCE.gone)
         store.state.feedStart = Math.max(store.state.feedStart, feedStart)
         this.#readers.wake(record.id)
+        this.#held.review(record)
       },
       pushed: ({ id }) => this.#readers.wake(id),
-      effect: ({ id }, values, body) => this.#effects.add(id, values, body),
+      effect: (record, values, body) => this.#effects.add(record.id, values, values[1] ? this.#held.outgoing(record, body) : body),
       session: ({ id }, values) => this.#links.setSession(id, values),
       notice: (_, values) => this.#links.notify(values),
     }
@@ -79,8 +84,9 @@ export class Shard {
     this.#objects = objects
     this.#effects = new Effects(host, store, objects)
     this.#readers = new Readers(host, store, objects)
-    this.#links = new Links(host, store, objects)
-    this.#upgrades = new Upgrades(host, { store, versions, objects, onCarried: (id) => this.#readers.wake(id) })
+    this.#held = new HeldCalls(host, { store, versions, objects, onOrder: (object, order) => this.#links.send(object, order) })
+    this.#links = new Links(host, store, objects, this.#held)
+    this.#upgrades = new Upgrades(host, { store, versions, objects, held: this.#held, onCarried: (id) => this.#readers.wake(id) })
   }
 
   get lacksEnv(): boolean {
@@ -112,7 +118,7 @@ export class Shard {
       if (state.readers.size + state.links.size > 0) state.tickMs ??= this.#host.now() + LINK_SWEEP_MS
       if (request !== undefined || hasWorked) continue
       const never = Number.POSITIVE_INFINITY
-      this.#host.wake(Math.min(this.#objects.records.firstTimer.atMs, state.tickMs ?? never, state.sweep?.atMs ?? never))
+      this.#host.wake(Math.min(this.#objects.records.firstTimer.atMs, state.tickMs ?? never, state.sweep?.atMs ?? never, this.#held.dueMs))
       return 0
     }
     return 1
@@ -140,6 +146,7 @@ export class Shard {
     Object.assign(state, counts, { poll: undefined, isPollRewound: true })
     this.#readers.dropAll()
     this.#links.dropAll()
+    this.#held.dropAll()
     this.save()
   }
 
@@ -155,7 +162,7 @@ export class Shard {
   ): { readonly report: UpgradeReport; readonly commit: () => void } {
     const { state } = this.#store
     const memory = this.#memory
-    const neededBytes = 2 * this.#versions.current.module.length
+    const neededBytes = 2 * this.#versions.current.module.length - (next.hasOlderKeeper ? 0 : this.#versions.spareBytes)
     if (next.maxMemoryBytes < memory.lengthBytes || this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes)
       throw new Error('the shard has no room for one more version of the class; delete objects, or give the workload more memory')
     const code = this.#versions.load(next.module, next.maxMemoryBytes)
@@ -168,11 +175,11 @@ export class Shard {
       memory.maxBytes = next.maxMemoryBytes
       // The env may have changed since the trial.
       this.#setEnv(this.#upgrades.changeEnv(code, envChange).env)
-      this.#upgrades.begin(code)
+      this.#upgrades.begin(code, !next.hasOlderKeeper)
       state.traps.clear()
       this.save()
     }
-    return { report: this.#upgrades.rehearse(code, env, limits), commit }
+    return { report: this.#upgrades.rehearse(code, env, limits, !next.hasOlderKeeper), commit }
   }
 
   /** @returns whether it was the notice of a trap. */
@@ -198,6 +205,7 @@ export class Shard {
     else if (this.lacksEnv) host.answer(-1, tooMany(NO_ENV))
     else {
       const ticket = host.hold()
+      if (this.#held.holdCall(name, request, ticket)) return false
       const result = this.#objects.call(name, { request, ticket, isOwed: kind === CLASS_REQUEST.feedRead })
       if (isRefusal(result)) host.answer(ticket, refusalAnswer(result))
       else if (ticket < 0) host.answer(ticket, result)
@@ -220,7 +228,8 @@ export class Shard {
   }
 
   /** Hears that the thread was ended in the work of an object, as a slow built-in function can make it. */
-  #takeNotice({ object, upgrade, ...note }: { object?: number; upgrade?: boolean }): void {
+  #takeNotice({ object, upgrade, held, ...note }: { object?: number; upgrade?: boolean; held?: number }): void {
+    if (held !== undefined) this.#held.giveUp(held, `the call was stopped because ${STUCK}`)
     const record = this.#objects.byId(object)
     if (record === undefined) return
     this.#objects.countTrap(record)
@@ -257,7 +266,7 @@ export class Shard {
     if (isSweepDue) this.#upgrades.sweep()
     const hasRead = this.#readers.work()
     const hasUnlinked = this.#links.work()
-    return atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
+    return this.#held.work() || atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
   }
 }
 

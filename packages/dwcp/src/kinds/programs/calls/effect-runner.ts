@@ -128,7 +128,9 @@ export class EffectRunner {
       // The shards of a program change clusters one by one. A call between them waits until both are in the same one again.
       const isExpected = (): boolean => effect.workload === programOfShard(workload) && rules.isSplit(effect.workload)
       const call = { caller, signal, timeoutMs: Infinity, isExpected }
-      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, effect.request, call))
+      // A class that 3.1.0 has built does not say when the chain of a call began, so an upgrade has to take it for an old one.
+      const request = effect.request.includes(0) ? effect.request : Buffer.concat([effect.request, Buffer.from('\x000')])
+      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, request, call))
     }
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.

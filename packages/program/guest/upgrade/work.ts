@@ -155,7 +155,15 @@ export function methodsAtWork(upgradedMs: number): string[] {
 }
 
 /** The methods whose work an upgrade to this class may end. */
-export function interruptible(): string[] {
-  const listed: unknown = Reflect.get(classes.get('default') ?? {}, 'interruptible')
-  return Array.isArray(listed) ? listed.filter((method) => typeof method === 'string') : []
+const interruptible = (): string[] => staticList('interruptible')
+
+/** What a shard has to know of this class to upgrade objects to it. Without `upgraded`, it cannot take the fields of another build. */
+export function upgradeRules(): object {
+  const converts = 'upgraded' in Object(classes.get('default')?.prototype)
+  return { interruptible: interruptible(), converts, upgradesFrom: converts ? staticList('upgradesFrom') : [] }
+}
+
+function staticList(name: string): string[] {
+  const listed: unknown = Reflect.get(classes.get('default') ?? {}, name)
+  return Array.isArray(listed) ? listed.filter((item) => typeof item === 'string') : []
 }

@@ -31,8 +31,8 @@ export async function upgradeInPlace(
   options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
 ): Promise<UpgradeReport> {
   const { checkpointer, disk, keepFormer, log, revivals } = options
-  const next = await nextBuildOf(instance, options)
-  const report = await instance.thread.call('prepareUpgrade', { next, limits: TRIALS.upgrade })
+  const next = { ...(await nextBuildOf(instance, options)), hasOlderKeeper: options.hasOlderKeeper }
+  const report = await trial(instance, next, { ...TRIALS.upgrade, ...options.runtime.limits })
   await checkpointer.take()
   await keepFormer?.(encodeParts(disk.read(true)), log.index)
   // A checkpoint writes its own pages and those of the one before it. These two leave few of either for the pause.
@@ -54,9 +54,25 @@ export async function upgradeInPlace(
 /** Tries a build on the objects of a copy. */
 export async function tryInPlace(copy: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<UpgradeReport> {
   const next = await nextBuildOf(copy, options)
-  copy.limit = 'upgradeTimeoutMs'
   copy.watch()
-  return copy.thread.call('prepareUpgrade', { next, limits: TRIALS.dryRun })
+  return trial(copy, next, { ...TRIALS.dryRun, ...options.runtime.limits })
+}
+
+/** An upgrade has as long as its dry run. A named object has no longer than when it is really carried, and cannot use up all the time. */
+async function trial(
+  instance: Instance,
+  next: NextBuild,
+  { objects, ms, stopTimeoutMs, upgradeTimeoutMs }: typeof TRIALS.upgrade & Runtime['limits'],
+): Promise<UpgradeReport> {
+  instance.limit = 'upgradeTimeoutMs'
+  try {
+    const limits = { objects, ms, objectMs: Math.min(stopTimeoutMs, upgradeTimeoutMs / 3) }
+    return await instance.thread.call('prepareUpgrade', { next, limits })
+  } finally {
+    // The watch counts the time of the trial until the worker has answered its question, which it has before this one.
+    await instance.thread.call('stats', undefined).catch(() => undefined)
+    instance.limit = 'stopTimeoutMs'
+  }
 }
 
 async function nextBuildOf({ workload: { id } }: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<NextBuild> {

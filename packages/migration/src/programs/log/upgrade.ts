@@ -18,8 +18,8 @@ export interface Change extends InPlaceParts {
   readonly profile: Profile
   readonly epoch: number
   readonly signal: AbortSignal
-  /** Keeps new calls from the running program until the upgrade is over. */
-  holdBack(): void
+  /** Keeps new calls from the running program until the upgrade is over. Those of classes pass if their chains began by this time. */
+  holdBack(chainMs: number): void
 }
 
 type NewProgram = Pick<Change, 'profile' | 'runtime'> & { readonly module: Uint8Array }
@@ -138,6 +138,8 @@ async function stopWhenIdle(former: Instance, options: Change): Promise<number> 
   const { stopTimeoutMs } = options.runtime.limits
   const startMs = performance.now()
   const notice = { isOpen: false, isUnderstood: false, atMs: Number.NEGATIVE_INFINITY }
+  // Until the class knows of the upgrade, its own calls look like any others.
+  let chainMs = Number.POSITIVE_INFINITY
   // Repeats until nothing is under way, or the time is up.
   for (;;) {
     const waitedMs = performance.now() - startMs
@@ -145,7 +147,8 @@ async function stopWhenIdle(former: Instance, options: Change): Promise<number> 
     const busy = await former.thread.call('stopUnlessBusy', isLate && notice.isUnderstood)
     if (busy === 0 || (isLate && notice.isUnderstood)) return busy
     if (isLate) throw stillBusy(former, busy, options)
-    options.holdBack()
+    if (notice.isUnderstood && !Number.isFinite(chainMs)) chainMs = (await former.thread.call('stats', undefined)).nowMs
+    options.holdBack(chainMs)
     const isDue = waitedMs - notice.atMs >= Math.min(NOTICE_EVERY_MS, stopTimeoutMs / 10)
     if (former.currentWork !== undefined && isDue && !notice.isOpen) {
       // Each answer makes a record, so the log's end is above the sequences of all former notices.

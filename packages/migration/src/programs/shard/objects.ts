@@ -129,6 +129,12 @@ export class Objects {
     if (record !== undefined) this.#host.note(this.#note)
   }
 
+  /** The same for a call that was held back, whose request is no longer open. */
+  blameHeld(number: number): void {
+    this.#note = `{"held":${number}}`
+    this.#host.note(this.#note)
+  }
+
   /** Lets the object of a name work, and makes it if it is new. */
   call(name: string, work: Work): Buffer | Refusal {
     const known = this.named(name)
@@ -147,7 +153,7 @@ export class Objects {
     const refusal = (work.isOwed || work.isForced ? undefined : this.#pauseOf(record.name)) ?? this.#catchUp(record)
     const wasBusy = record.isBusy
     const result = refusal ?? this.#turn(record, work)
-    if (wasBusy) this.#upgrade(record)
+    if (wasBusy) this.upgrade(record)
     this.settle(record)
     return result
   }
@@ -181,8 +187,8 @@ export class Objects {
       if (traps.size > MAX_TRAPPED_NAMES || (times.at(-1) ?? 0) + TRAP_WINDOW_MS < this.#host.now()) traps.delete(other)
   }
 
-  logError({ name }: ObjectRecord, text: string): void {
-    this.#host.log(`[error ${JSON.stringify(name.slice(0, 256))}] ${text}`)
+  logError({ name }: ObjectRecord, text: string, level: 'warn' | 'error' = 'error'): void {
+    this.#host.log(`[${level} ${JSON.stringify(name.slice(0, 256))}] ${text}`)
   }
 
   /** Lets out what a turn has sent. @returns its last reply. */
@@ -211,7 +217,8 @@ export class Objects {
     return [...this.#store.state.traps.values()].filter((timesMs) => (timesMs.at(-MAX_TRAPS) ?? 0) + TRAP_WINDOW_MS > Date.now()).length
   }
 
-  #upgrade(record: ObjectRecord): void {
+  /** Offers an object the versions that it has not seen. */
+  upgrade(record: ObjectRecord): void {
     if (record.offered === this.#store.state.version || record.presence !== PRESENCE.kept) return
     this.#hooks.upgrade(record)
     this.#host.note(this.#note)
@@ -220,7 +227,7 @@ export class Objects {
   #catchUp(record: ObjectRecord): Refusal | undefined {
     const { state } = this.#store
     // What a busy object is about to hear may end its work, so it is asked afterwards.
-    if (!record.isBusy) this.#upgrade(record)
+    if (!record.isBusy) this.upgrade(record)
     if (record.base === 0) {
       const message = 'the upgrade from a shared heap could not carry this object; see dwcp objects, and upgrade again or revert'
       return { message, retryMs: this.#host.now() + TRAP_WINDOW_MS }

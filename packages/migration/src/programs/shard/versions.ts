@@ -1,10 +1,11 @@
 import { unsupported } from '../errors.js'
-import { customSection } from '../module/class-module.js'
+import { customSection, moduleTraits } from '../module/class-module.js'
 import { compile } from '../module/engine-types.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { SECTION } from '../module/module-layout.js'
 import { patchModule } from '../module/module-patch.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
+import type { ObjectRecord } from './records.js'
 import { keyOf, type ShardStore, TABLE } from './shard-store.js'
 
 /** One build of the class, ready to run. */
@@ -30,6 +31,10 @@ const SAMPLES = 3
 const KEPT_CODES = 4
 const KEPT_GROUNDS = 8
 const I32_CONST = 0x41
+/** So many digits of the hash of its source name a build. */
+const BUILD_DIGITS = 8
+/** With the way out behind it, a reason still fits into the list of the objects that were not upgraded. */
+const MAX_REASON_LENGTH = 200
 
 /** @param known - Builds whose engine is used again if it is the same. @throws `ERR_MIGRATION_UNSUPPORTED` */
 export function loadCode(module: Uint8Array, maxMemoryBytes: number, known: Iterable<Code> = []): Code {
@@ -71,6 +76,26 @@ export class Versions {
     this.#maxMemoryBytes = maxMemoryBytes
   }
 
+  /** Whether the last upgrade follows the rules that came after 3.1.0. A log that an older node wrote or may replay follows the former. */
+  get isOrdered(): boolean {
+    return this.#store.state.ordered?.version === this.#store.state.version
+  }
+
+  /** The room that an upgrade can win by giving up the versions which only listed objects wait for. */
+  get spareBytes(): number {
+    return this.#spare.reduce((sum, version) => sum + (this.#store.getBlob(keyOf(TABLE.module, [version]))?.length ?? 0), 0)
+  }
+
+  get #spare(): readonly number[] {
+    const { bases, modules, sweep } = this.#store.state
+    const used = new Set([...bases.values()].map(({ version }) => version))
+    return sweep === undefined ? modules.filter((version) => !used.has(version)) : []
+  }
+
+  has(version: number): boolean {
+    return version === this.#store.state.version || this.#store.state.modules.includes(version)
+  }
+
   code(version: number): Code {
     if (version === this.#store.state.version) return this.current
     return cached(this.#codes, version, KEPT_CODES, () => this.load(this.#store.getBlob(keyOf(TABLE.module, [version])) ?? Buffer.alloc(0)))
@@ -80,9 +105,16 @@ export class Versions {
     return loadCode(module, maxMemoryBytes, [this.current, ...this.#codes.values()])
   }
 
-  /** Makes `next` the current build. No object is touched. */
-  upgrade(next: Code, converts: boolean): void {
-    const { state } = this.#store
+  /** Makes `next` the current build. No object is touched. @param upgradesFrom - Is undefined for an upgrade by the rules of 3.1.0. */
+  upgrade(next: Code, converts: boolean, upgradesFrom: readonly string[] | undefined): void {
+    const { state, reserveBytes, roomBytes } = this.#store
+    const version = state.version + 1
+    const since = (this.isOrdered ? state.ordered?.since : undefined) ?? version
+    state.ordered = upgradesFrom && { since, version, upgradesFrom }
+    // An object that stays behind must not fill the shard with the versions that it waits for.
+    const spare = upgradesFrom && roomBytes - 2 * this.current.module.length < reserveBytes ? this.#spare : []
+    for (const one of spare) this.#store.setBlob(keyOf(TABLE.module, [one]))
+    state.modules = state.modules.filter((one) => !spare.includes(one))
     if (converts || state.converts) state.stops.push(state.version)
     this.#store.setBlob(keyOf(TABLE.module, [state.version]), this.current.module)
     // They were compiled for the former limit of the memory.
@@ -93,10 +125,41 @@ export class Versions {
     this.#collect()
   }
 
-  /** The version that an object is offered after this one. */
-  after(version: number): number {
+  /** The version that an object is offered next. One that could not take a version is offered that again. */
+  nextFor(record: ObjectRecord): number {
     const { state } = this.#store
-    return state.stops.find((stop) => stop > version) ?? state.version
+    if (this.hasFailed(record) && this.isWelcome(record)) return state.version
+    const from = this.isOrdered ? this.versionOf(record.base) : record.offered
+    return state.stops.find((stop) => stop > from) ?? state.version
+  }
+
+  hasFailed({ base, offered }: ObjectRecord): boolean {
+    return offered > this.versionOf(base)
+  }
+
+  /** Whether the present class says that its `upgraded` takes the fields of this object's build. */
+  isWelcome(record: ObjectRecord): boolean {
+    const builds = (this.isOrdered && this.#store.state.ordered?.upgradesFrom) || []
+    return builds.length > 0 && builds.includes(this.buildOf(record))
+  }
+
+  /** Says so if an object has failed at versions of which the rules of 3.1.0 have kept no trace. One of them may have had `upgraded`. */
+  gapBefore(record: ObjectRecord): string | undefined {
+    const { ordered, version } = this.#store.state
+    const since = (this.isOrdered ? ordered?.since : undefined) ?? version + 1
+    const hasGap = this.hasFailed(record) && this.versionOf(record.base) + 2 < since
+    return hasGap ? 'it has missed versions that an older node has not kept' : undefined
+  }
+
+  /** The name by which a class lists the build that an object runs. */
+  buildOf({ base }: ObjectRecord): string {
+    return base === 0 ? 'shared' : (moduleTraits(this.code(this.versionOf(base)).module).source ?? '').slice(0, BUILD_DIGITS)
+  }
+
+  /** Adds to the reason why an object cannot pass a version how a later class takes it all the same. */
+  withWayOut(record: ObjectRecord, reason: string): string {
+    const wayOut = `a class whose upgraded(former) takes this object's fields says so with \`static upgradesFrom = ['${this.buildOf(record)}']\``
+    return `${reason.split('\n')[0]?.slice(0, MAX_REASON_LENGTH)}; ${wayOut}`
   }
 
   /** Is 0 for an object that has no heap yet. */
@@ -158,7 +221,8 @@ export class Versions {
   #collect(): void {
     const { state } = this.#store
     const used = new Set([...state.bases.values()].map(({ version }) => version))
-    const oldest = Math.min(...state.offered.keys())
+    // The next upgrade tries a listed object again from the version that it runs.
+    const oldest = this.isOrdered && state.notUpgraded > 0 ? 0 : Math.min(...state.offered.keys())
     state.stops = state.stops.filter((version) => version > oldest)
     const isNeeded = (version: number): boolean => used.has(version) || state.stops.includes(version)
     for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))

@@ -109,7 +109,7 @@ export class FormerStates implements Disposable {
 
   /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
   async upgrade(workload: DurableWorkload, module: Uint8Array, interruptible?: string): Promise<UpgradeReport | undefined> {
-    const { clock, logger } = this.#parts
+    const { clock, logger, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload
     const earlier = this.#statesOf(id)
     const path = this.#newPath()
@@ -122,10 +122,13 @@ export class FormerStates implements Disposable {
       )
     }
     let report: UpgradeReport | undefined
-    await workload.upgrade(module, { keepFormer, interruptible, onReport: (given) => (report = given) }).catch(async (error: unknown) => {
-      await this.#remove(path)
-      throw error
-    })
+    const hasOlderKeeper = ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, 'ordered-upgrades'))
+    await workload
+      .upgrade(module, { keepFormer, interruptible, hasOlderKeeper, onReport: (given) => (report = given) })
+      .catch(async (error: unknown) => {
+        await this.#remove(path)
+        throw error
+      })
     for (const [other] of earlier) await this.#remove(other)
     return report
   }

@@ -4,6 +4,7 @@ import { DryRunSchema } from '../../../operations/entry/dry-run.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Status, Text } from '../../../operations/entry/schemas.js'
 import { shardedModule } from '../../../workloads/shard-count.js'
+import { requireNotStopped } from '../../../workloads/stopped.js'
 import { laterShards } from '../calls/shards.js'
 import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
 import type { DurablePrograms } from '../durable/durable-programs.js'
@@ -42,6 +43,7 @@ export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, conte
   const { node, runtime, signal } = context
   const count = countOf(workload, context)
   const programs = await durableOf(workload, context)
+  requireNotStopped(programs.require(workload))
   const reports = [await programs.require(workload).tryUpgrade(count > 1 ? shardedModule(workload, module, count) : module)]
   for (const shard of laterShards(workload, count)) {
     const args = { workload: shard, module: Buffer.from(module).toString('base64'), dryRun: true }

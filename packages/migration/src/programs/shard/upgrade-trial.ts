@@ -1,0 +1,135 @@
+// Tries a new build on copies of some objects. A trial is in no log, so it may read the real clock.
+import { type Context, createContext, runInContext } from 'node:vm'
+import { codeOf, messageOf } from '@dwcp/base'
+import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
+import { SILENCE } from './awake-objects.js'
+import { type Carried, type Carrier, type CarrierParts, nameOf, type Run, reportOf, runIn, type Target } from './carrier.js'
+import { type ObjectRecord, PRESENCE } from './records.js'
+
+/** When a trial ends. */
+export interface TrialLimits {
+  readonly objects: number
+  readonly ms: number
+  /** How long one named object may take. No other is begun after so long. */
+  readonly objectMs?: number
+}
+
+interface Trial extends CarrierParts {
+  readonly carrier: Carrier
+  readonly target: Target
+  readonly isOrdered: boolean
+}
+
+/** A trial takes at least so many named objects. */
+const MIN_TRIED = 3
+/** The upgrade fails if the first objects, up to so many, all fail. A dry run looks at the same ones, so that it has the same outcome. */
+const DECIDING_OBJECTS = 16
+const MAX_NAMES = 100
+const MAX_WARNED_OBJECTS = 10
+const OLDER_KEEPER =
+  'a keeper has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
+
+/**
+ * Carries copies of the main object and of the first others, and changes nothing. All objects must be saved.
+ *
+ * @throws Error if the main object cannot be carried, or none of several others.
+ */
+export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
+  const { objects, store } = trial
+  const { objectMs = Number.POSITIVE_INFINITY } = limits
+  const attempt = attemptsOf(trial)
+  const reports = new Array<UpgradeReport>()
+  const failures = new Array<string>()
+  const main = objects.named('')
+  const ofMain = main?.presence === PRESENCE.kept ? attempt(main, runIn(SILENCE)) : undefined
+  if (typeof ofMain === 'string') throw new Error(ofMain)
+  const startMs = performance.now()
+  const context = createContext()
+  // It ends when any object may take the new code. One that is listed already, or that is only slow, says nothing against that code.
+  let isInDoubt = true
+  for (let id = objects.records.idAfter(0), left = limits.objects; id !== undefined && left > 0; id = objects.records.idAfter(id)) {
+    const spentMs = performance.now() - startMs
+    if (isInDoubt && failures.length >= DECIDING_OBJECTS) break
+    if (spentMs >= objectMs) isInDoubt = false
+    if (spentMs >= objectMs || (!isInDoubt && spentMs >= limits.ms && reports.length + failures.length >= MIN_TRIED)) break
+    const record = id === main?.id ? undefined : objects.byId(id)
+    if (record?.presence !== PRESENCE.kept) continue
+    left--
+    const outcome = record.isBusy ? undefined : attempt(record, runWithin(objectMs, context))
+    if (typeof outcome === 'string') failures.push(`${nameOf(record)} cannot be carried: ${outcome.split('\n')[0]}`)
+    else if (outcome !== undefined) reports.push(outcome)
+    isInDoubt &&= typeof outcome === 'string' && !trial.versions.hasFailed(record) && performance.now() - startMs < objectMs
+  }
+  if (isInDoubt && failures.length >= MIN_TRIED)
+    throw new Error(`none of the ${failures.length} named objects that were tried has taken the new code; ${failures[0]}`)
+  if (ofMain !== undefined) reports.unshift(ofMain)
+  const counts = { objects: store.state.objects, tried: reports.length + failures.length, notCarried: failures.length }
+  return { ...counts, ...joinReports(reports, [...failures.slice(0, MAX_WARNED_OBJECTS), ...(trial.isOrdered ? [] : [OLDER_KEEPER])]) }
+}
+
+/** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */
+function attemptsOf({
+  carrier,
+  isOrdered,
+  objects,
+  store,
+  target,
+  versions,
+}: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
+  const { converts, upgradesFrom = [] } = carrier.rulesOf(target.code)
+  const { stops, version } = store.state
+  const allStops = converts || store.state.converts ? [...stops, version] : stops
+  const inOrder = (record: ObjectRecord, run: Run): Carried | string => {
+    const from = isOrdered ? versions.versionOf(record.base) : record.offered
+    let carried: Carried | string | undefined = isOrdered ? versions.gapBefore(record) : undefined
+    for (const stop of allStops) if (stop > from && typeof carried !== 'string') carried = carrier.carryTo(record, stop, run, carried)
+    if (typeof carried !== 'string') return carrier.carry(record, target, run, carried)
+    if (!isOrdered || upgradesFrom.includes(versions.buildOf(record))) return carrier.carry(record, target, run)
+    return versions.withWayOut(record, carried)
+  }
+  return (record, run) => {
+    const isDirect = versions.hasFailed(record) && upgradesFrom.includes(versions.buildOf(record))
+    const carried = isDirect ? carrier.carry(record, target, run) : inOrder(record, run)
+    if (typeof carried === 'string') return carried
+    objects.awake.release(carried.heap, carried.ground)
+    // Its work under way ends before it is carried.
+    return { ...reportOf(carried), ...(record.isBusy && { endedTimers: [], endedCalls: [], unawaitedEffects: [] }) }
+  }
+}
+
+/** The engine counts no steps inside a built-in function. Without this limit, one object could have the whole thread ended. */
+function runWithin(limitMs: number, context: Context): Run {
+  const untilMs = performance.now() + limitMs
+  return (heap, turn) => {
+    const timeout = Math.ceil(Math.max(1, untilMs - performance.now()))
+    try {
+      context['run'] = () => heap.run(turn, SILENCE)
+      return runInContext('run()', context, Number.isFinite(timeout) ? { timeout } : {})
+    } catch (error) {
+      const isLate = codeOf(error) === 'ERR_SCRIPT_EXECUTION_TIMEOUT'
+      return { sent: [], sentBytes: 0, trap: isLate ? `it takes longer than ${Math.round(limitMs)} ms` : messageOf(error) }
+    }
+  }
+}
+
+function joinReports(reports: readonly UpgradeReport[], warnings: readonly string[]): Omit<UpgradeReport, 'objects'> {
+  const names = (key: 'kept' | 'added' | 'changed' | 'dropped' | 'transient' | 'warnings'): string[] =>
+    [...new Set(reports.flatMap((report) => report[key]))].slice(0, MAX_NAMES - warnings.length)
+  const work = (key: 'keptSchedules' | 'endedTimers' | 'endedCalls' | 'unawaitedEffects'): UpgradeWork[] => {
+    const counts = new Map<string, number>()
+    for (const { method, count } of reports.flatMap((report) => report[key])) counts.set(method, (counts.get(method) ?? 0) + count)
+    return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
+  }
+  return {
+    kept: names('kept'),
+    added: names('added'),
+    changed: names('changed'),
+    dropped: names('dropped'),
+    transient: names('transient'),
+    keptSchedules: work('keptSchedules'),
+    endedTimers: work('endedTimers'),
+    endedCalls: work('endedCalls'),
+    unawaitedEffects: work('unawaitedEffects'),
+    warnings: [...names('warnings'), ...warnings],
+  }
+}

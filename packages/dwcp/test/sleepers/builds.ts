@@ -7,10 +7,15 @@ import { buildProgram } from '@dwcp/program'
 export const CROWD: readonly string[] = Array.from({ length: 40 }, (_, index) => `crowd-${index}`)
 
 /** Builds room.ts with some of its text replaced. */
-export async function buildRoom(...changes: readonly (readonly [from: string, to: string])[]): Promise<Uint8Array> {
+export function buildRoom(...changes: readonly (readonly [from: string, to: string])[]): Promise<Uint8Array> {
+  return buildSource(
+    changes.reduce((text, [from, to]) => text.replace(from, to), readFileSync(new URL('room.ts', import.meta.url), 'utf8')),
+  )
+}
+
+export async function buildSource(source: string): Promise<Uint8Array> {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-room-'))
   try {
-    const source = changes.reduce((text, [from, to]) => text.replace(from, to), readFileSync(new URL('room.ts', import.meta.url), 'utf8'))
     writeFileSync(join(folder, 'room.ts'), source)
     return await buildProgram(join(folder, 'room.ts'), {
       maxSteps: source.includes('static isUnbounded') ? Number.MAX_SAFE_INTEGER : 300_000,

@@ -1,4 +1,5 @@
 import { Deferred } from '@dwcp/base'
+import { moduleTraits } from '@dwcp/migration'
 import { expect, test } from 'vitest'
 import { type TestProgram, type TestProgramOptions, testProgram } from '../../src/testing.ts'
 import { buildRoom, buildVersion, CROWD, SHARED_HEAP } from './builds.ts'
@@ -99,7 +100,9 @@ test('readers and sockets wait while their objects sleep, and go on through an u
 })
 
 test('an upgrade reaches each object when it is quiet, version by version, and one that cannot be carried keeps its code', async () => {
-  const third = await buildVersion(3, ['/* more */', 'delete former.peer'])
+  const mended = ['/* more */', 'delete former.peer'] as const
+  const welcoming = `static upgradesFrom = ['${moduleTraits(first).source?.slice(0, 8)}']\n  static sleeps`
+  const [third, fourth] = await Promise.all([buildVersion(3, mended), buildVersion(4, mended, ['static sleeps', welcoming])])
   const rooms = await open()
   const ann = rooms.object('ann')
   const bob = rooms.object('bob')
@@ -123,12 +126,14 @@ test('an upgrade reaches each object when it is quiet, version by version, and o
   expect([await waiting, await ann.list(), await bob.list(), await cem.list()]).toEqual([
     'open',
     ['v2', 'v3', 'reminded'],
-    ['v3'],
+    [],
     ['v2', 'v3'],
   ])
+  expect(await rooms.upgrade(fourth)).toMatchObject({ notCarried: 0 })
+  expect([await bob.list(), await ann.list()]).toEqual([['v4'], ['v2', 'v3', 'reminded', 'v4']])
   await expect(rooms.upgrade(shared)).rejects.toThrow('cannot share one again')
   await expect(rooms.upgrade(await buildVersion(4, ['/* more */', 'throw new Error("no")']))).rejects.toThrow('the upgrade has failed: no')
-  expect(await ann.version()).toBe(3)
+  expect(await ann.version()).toBe(4)
 })
 
 test('an object that has missed upgrades skips those that no method upgraded depends on', async () => {
@@ -163,12 +168,19 @@ test('after 10 s an upgrade ends waiting calls, loops of effects and what the ne
   await rooms.advance(1000)
   await rooms.upgrade(second)
   await rooms.advance(9000)
-  expect(await versions()).toEqual([1, 1, 1, 1])
+  // Only the first has no work that can end by itself, so the others hold their calls back.
+  const held = [loop, poll, pay].map((room) => room.version())
+  expect(await door.version()).toBe(1)
   await rooms.advance(2000)
+  expect(await Promise.all(held)).toEqual([1, 1, 1])
   expect([await calls[0], await versions()]).toEqual(['ERR_PROGRAM_INTERRUPTED', [2, 1, 1, 1]])
 
   charges[0]?.resolve('paid')
   await expect.poll(() => loop.list()).toEqual(['paid', 'v2'])
+  expect(rooms.logs.filter(({ level }) => level === 'warn')).toMatchObject([
+    { object: 'door', text: expect.stringContaining('waiting calls ended: 1 of waitForDoor') },
+    { object: 'loop', text: expect.stringContaining('effects whose results nobody takes: 1 of keepPaying') },
+  ])
   charges[2]?.resolve('unheard')
   await rooms.upgrade(await buildVersion(3, ['static sleeps', "static interruptible = ['poll']\n  static sleeps"]))
   await rooms.advance(11_000)
@@ -198,4 +210,19 @@ test('a class with a shared heap is upgraded to one that sleeps, with its object
   await linked.object('ann').list()
   await expect(linked.upgrade(first)).rejects.toThrow('the object "ann" refers to the object ""')
   expect(await linked.object('ann').add('still here')).toBe(1)
+})
+
+test('the calls of a socket wait in their order while its object ends its work, also through a crash, and find the new code', async () => {
+  const paid = new Deferred<string>()
+  const rooms = await open({ effects: { charge: () => paid.promise } })
+  const eva = await join(rooms, 'ann', 'eva')
+  const paying = rooms.object('ann').pay(1)
+  await rooms.upgrade(second)
+  const said = [eva.call.say('one'), eva.call.say('two')]
+  const listed = rooms.object('ann').list()
+  await rooms.advance(1000)
+  await rooms.crash()
+  expect(await rooms.events('said', { object: 'ann' })).toEqual([])
+  paid.resolve('paid')
+  expect([await paying, await Promise.all(said), await listed]).toEqual(['paid', [1, 2], ['v2']])
 })

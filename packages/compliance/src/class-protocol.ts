@@ -180,7 +180,11 @@ export function classCompliance(name: string, openLab: () => ClassLab, { keepsId
         for (const object of ['a', 'b']) room.call(object, 'addTo', 'bank', 'ann', 3)
         room.ask('!["result",1]\0J1')
         room.call('c', 'addTo', 'bank', 'ann', 3)
-        const onLane = (id: number, lane: number): unknown[] => [id, expect.any(Number), { lane, kind: 'call', workload: 'bank', object: 'ann' }]
+        const onLane = (id: number, lane: number): unknown[] => [
+          id,
+          expect.any(Number),
+          { lane, kind: 'call', workload: 'bank', object: 'ann' },
+        ]
         expect(room.effects(0)).toEqual([onLane(2, 2), onLane(3, 1)])
         expect(room.ask('!["effects",2]')).toMatch(/\0P\["ann","add",3\]\0\d+$/)
       })

@@ -9,7 +9,6 @@ import {
 } from '@dwcp/interface'
 import type { HeldCalls } from './held-calls.js'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
-import type { ObjectRecord } from './records.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, type Link, type ShardStore, TABLE } from './shard-store.js'
 

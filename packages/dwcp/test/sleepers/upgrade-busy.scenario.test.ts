@@ -65,7 +65,7 @@ test('an object that hangs, loops or throws in upgraded fails neither the dry ru
   const tried = await node.operations.call('upgrade', { workload: 'w', module: Buffer.from(second).toString('base64'), dryRun: true })
   expect(JSON.stringify(tried)).toContain('it takes longer than 2500 ms')
   await node.upgrade('w', second)
-  const objects = [...'abcd'].map((name) => ({ name, notUpgraded: expect.stringContaining('static upgradesFrom') }))
+  const objects = ['a', 'b', 'c', 'd'].map((name) => ({ name, notUpgraded: expect.stringContaining('static upgradesFrom') }))
   await expect.poll(() => node.operations.call('objects', { workload: 'w', notUpgraded: true }), WAIT).toMatchObject({ objects })
   expect(await object('e').version()).toBe(2)
 })

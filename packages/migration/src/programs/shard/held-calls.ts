@@ -11,7 +11,7 @@ interface HeldCallsParts {
   readonly versions: Versions
   readonly objects: Objects
   /** Carries out the order of a socket that has waited. */
-  onOrder(object: number, order: never): void
+  onOrder(this: void, object: number, order: never): void
 }
 
 /** So long an upgrade waits for the work under way of an object, as for that of a shared heap. No call is held back for longer. */

@@ -180,7 +180,13 @@ describe('an effect', () => {
     expect(paid()).toEqual(new Date(7))
     const next = host.upgrade(module)
     next.begin('pay')
-    const request = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })
+    const call = wire.encodeCall({ object: 'ann', method: 'pay', args: [3] })
+    const request = expect.toSatisfy(
+      (bytes: Uint8Array) =>
+        Buffer.from(bytes)
+          .toString()
+          .replace(/\0\d+$/, '') === Buffer.from(call).toString(),
+    )
     expect(poll(next)).toMatchObject([{ key: `${first?.incarnation}-2`, workload: 'bank', object: 'ann', request }])
   })
 

@@ -90,12 +90,12 @@ export type SocketRequest =
   | readonly [kind: 'send', link: string, batch: number, orders: readonly SocketOrder[]]
   | readonly [kind: 'poll', link: string, from: number]
 
-/** What a socket has done. `fail` stands in for a call that has stopped the program. @public */
+/** What a socket has done. `fail` stands in for a call that was refused or has stopped the program. @public */
 export type SocketOrder =
   | readonly [kind: 'attach', slot: number, session: string]
   | readonly [kind: 'detach', slot: number, hasLeft: boolean]
   | readonly [kind: 'call', slot: number, number: number, method: string, args: string, received: readonly number[]]
-  | readonly [kind: 'fail', slot: number, number: number]
+  | readonly [kind: 'fail', slot: number, number: number, reason?: string, received?: readonly number[]]
   | readonly [kind: 'keep', slot: number, awaited: readonly number[]]
   | readonly [kind: 'follow', slot: number, reader: number, feed: string, from: number | 'oldest' | 'next']
   | readonly [kind: 'message', slot: number, data: string, isBase64: boolean]

@@ -19,7 +19,7 @@ const MAX_PAGE_LENGTH = 64 << 10
 /** Our client has at most 256 calls open, and confirms their results with its next call. */
 const MAX_RESULTS = 1024
 const MAX_RESULTS_LENGTH = 16 << 20
-const STOPPED = 'this call has stopped the program, as in an endless loop, and was undone'
+const STOPPED = 'this call has stopped the program, as in an endless loop or for lack of memory (maxHeapBytes), and was undone'
 
 export function serveSockets(held: Held, name: string, request: SocketRequest): void {
   if (request[0] === 'join') return join(held, name, request)
@@ -89,8 +89,10 @@ function carryOut(link: Link, order: SocketOrder): void {
   else if (order[0] === 'keep') {
     for (const number of session.results?.keys() ?? []) if (!order[2].includes(number)) dropResult(session, number)
   } else if (order[0] === 'fail') {
-    if (session.isPlain || order[2] !== session.last + 1) endSession(session, STOPPED)
-    else keepResult(session, ++session.last, errorText({ code: 'ERR_PROGRAM_STOPPED', name: 'ProgramError', message: STOPPED }))
+    const [, , number, message = STOPPED, received = []] = order
+    for (const one of received) dropResult(session, one)
+    if (session.isPlain || number !== session.last + 1) endSession(session, message)
+    else keepResult(session, ++session.last, errorText({ code: 'ERR_PROGRAM_STOPPED', name: 'ProgramError', message }))
   } else {
     detach(session)
     if (order[2]) endSession(session, '')

@@ -65,6 +65,8 @@ export interface WasmDriverOptions {
   readonly firstPartOf?: (workload: string, module: Uint8Array) => Promise<Uint8Array | undefined>
   /** Gives a request that a program which was reverted or restored takes before any other. A node sets this itself. */
   readonly firstRequestOf?: WasmDriverOptions['firstPartOf']
+  /** Says whether a node of 3.1.0 may have to replay the logs, so that shards keep to its rules. A node sets this itself. */
+  readonly hasOlderPeers?: () => boolean
   /** The place of `dist/wasm-worker.js`, for applications that bundle this package. @defaultValue beside this package */
   readonly workerFile?: string | URL
   readonly logger?: Logger
@@ -79,6 +81,7 @@ export interface WasmRuntime {
   readonly onLog?: WasmDriverOptions['onLog']
   readonly firstPartOf?: WasmDriverOptions['firstPartOf']
   readonly firstRequestOf?: WasmDriverOptions['firstPartOf']
+  readonly hasOlderPeers?: WasmDriverOptions['hasOlderPeers']
   readonly workerFile?: WasmDriverOptions['workerFile']
   readonly dirtyTracking?: WasmDriverOptions['dirtyTracking']
   /** Where classes that sleep keep what has changed and is not in use. @defaultValue the system's folder for temporary files */

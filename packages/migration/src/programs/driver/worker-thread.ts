@@ -125,7 +125,8 @@ export class WorkerThread {
     const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
     const paging = { directory, image }
     this.#isOnlyFilled = setup.memoryBytes >= FILLED.leastBytes
-    return this.call('load', { ...setup, module: new Uint8Array(module), limits, recording: record !== undefined, dirtyTracking, paging })
+    const ofNode = { recording: record !== undefined, dirtyTracking, paging, hasOlderPeers: this.#runtime.hasOlderPeers?.() }
+    return this.call('load', { ...setup, ...ofNode, module: new Uint8Array(module), limits })
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */

@@ -121,7 +121,7 @@ export class Instance {
     let silentTicks = 0
     const onReply = (): void => void (silentTicks = 0)
     this.#watch ??= setInterval(() => {
-      if (silentTicks++ === 0) this.thread.call('stats', undefined).then(onReply, onReply)
+      if (silentTicks++ === 0) this.thread.call('ping', this.#runtime.hasOlderPeers?.() === true).then(onReply, onReply)
       if (silentTicks <= Math.round(limits[this.limit] / tickMs)) return
       const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limits[this.limit]} ms (${this.limit})`)
       void this.thread.terminate({ kind: 'failed', error })

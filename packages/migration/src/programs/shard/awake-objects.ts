@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { Heap, type Outcome, type Surroundings, type Turn } from './heap.js'
 import { SCRATCH } from './heap-diff.js'
 import type { ObjectRecord, Records } from './records.js'
+import { admitToReserve, beginsWith } from './reserve.js'
 import type { ShardStore } from './shard-store.js'
 import type { Ground, Versions } from './versions.js'
 
@@ -13,6 +14,8 @@ interface Awake {
   readonly turns: Turn[]
   /** What those turns count for. */
   weight: number
+  /** The turn that has given it an env for which the store has no room. It gives that back before it is saved. */
+  envLoan?: Turn
 }
 
 const MAX_AWAKE = 32
@@ -29,6 +32,8 @@ const LARGE_BYTES = 16 << 20
 const STORED_PER_BYTE = 2.5
 /** Only so large a difference is learnt from. */
 const MAX_SAMPLE_BYTES = 1 << 20
+const TAKE_ENV = '!["takeEnv",'
+const TAKE_EMPTY_ENV = Buffer.from(`${TAKE_ENV}{"settings":{},"declared":{},"secrets":{}}]`)
 
 /** For a turn that leaves no trace, or that has its randomness already. */
 export const SILENCE: Surroundings = { random: Math.random, secretBytes: randomBytes, log: () => {}, note: () => {} }
@@ -75,15 +80,14 @@ export class AwakeObjects {
    */
   run(record: ObjectRecord, turn: Turn, around: Surroundings, mayUseReserve: (outcome: Outcome) => boolean): Outcome | undefined {
     const awake = this.#wake(record)
+    const formerBytes = this.#store.isFull ? awake.heap.allocatedBytes : undefined
     const outcome = awake.heap.run(turn, around)
-    if (outcome.trap === undefined && (this.#fits(awake, outcome) || mayUseReserve(outcome))) {
+    if (outcome.trap === undefined && (this.#fits(awake, turn, outcome, formerBytes) || mayUseReserve(outcome))) {
       awake.turns.push(turn)
       awake.weight += TURN_WEIGHT_BYTES + STEP_WEIGHT_BYTES * awake.heap.steps + (turn.inbox[0]?.length ?? 0)
       return outcome
     }
-    awake.heap = this.load(record)
-    for (const earlier of awake.turns)
-      if (awake.heap.run(earlier, SILENCE).trap !== undefined) throw new Error('a turn differs when it is run again')
+    this.#undo(awake)
     this.#measure(awake)
     return outcome.trap === undefined ? undefined : outcome
   }
@@ -103,6 +107,7 @@ export class AwakeObjects {
   /** Lets an object sleep, if it is awake. */
   save({ id }: ObjectRecord): void {
     const awake = this.#take(id)
+    if (awake?.envLoan !== undefined) this.#returnEnv(awake, awake.envLoan)
     if (awake !== undefined) this.#save(awake)
   }
 
@@ -181,16 +186,39 @@ export class AwakeObjects {
     return size > MAX_AWAKE || (size > 1 && this.#heapBytes > MAX_AWAKE_BYTES) || this.#worstBytes > this.#store.roomBytes
   }
 
-  #fits(awake: Awake, { sentBytes }: Outcome): boolean {
+  /** Gives the object a heap with only the turns that were kept. */
+  #undo(awake: Awake): void {
+    awake.heap = this.load(awake.record)
+    for (const earlier of awake.turns)
+      if (awake.heap.run(earlier, SILENCE).trap !== undefined) throw new Error('a turn differs when it is run again')
+  }
+
+  /** The object takes the env again before its next turn, so its code never sees that it was gone. */
+  #returnEnv(awake: Awake, loan: Turn): void {
+    const isUnused = awake.turns.at(-1) === loan
+    if (isUnused) awake.turns.pop()
+    if (isUnused || awake.heap.run({ ...loan, inbox: [TAKE_EMPTY_ENV] }, SILENCE).trap !== undefined) this.#undo(awake)
+    awake.record.envChanges = 0
+  }
+
+  /** @param formerBytes - What the heap had allocated before the turn, if the store was full. */
+  #fits(awake: Awake, turn: Turn, outcome: Outcome, formerBytes: number | undefined): boolean {
+    const { sentBytes } = outcome
     this.#measure(awake)
     if (this.#worstBytes + 2 * sentBytes <= this.#store.roomBytes) return true
     const { record, heap } = awake
     this.saveAll(record)
     const { layers, image } = this.#versions.isLearnt(record.base) ? this.groundOf({ ...record, ground: 'base' }) : this.groundOf(record)
     const grownBytes = heap.save(layers, image).length - record.diff.length
-    // A call that only reads changes a few bytes too, and should work in a full store.
-    const spareBytes = grownBytes < 512 ? this.#store.reserveBytes / 2 : 0
-    return 2 * (grownBytes + sentBytes) <= this.#store.roomBytes + spareBytes
+    const { laterRules, reserveBytes, roomBytes } = this.#store
+    const neededBytes = 2 * (grownBytes + sentBytes)
+    if (neededBytes <= roomBytes) return true
+    // 3.1.0 gives half of the reserve to all small changes.
+    if (formerBytes === undefined || !laterRules.apply()) return grownBytes < 512 && neededBytes <= roomBytes + reserveBytes / 2
+    if (!beginsWith(turn.inbox[0], TAKE_ENV))
+      return admitToReserve(this.#store, turn, outcome, { storedBytes: grownBytes, keptBytes: heap.allocatedBytes - formerBytes })
+    awake.envLoan = turn
+    return true
   }
 
   #save({ record, heap }: Awake): void {

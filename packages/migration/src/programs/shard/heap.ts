@@ -42,6 +42,9 @@ const ANSWER_OVERHEAD_BYTES = 64
 const MAX_REASON_BYTES = 32 << 10
 /** A small object has used only the start of each free block. Erasing the rest would be slow, and make it take memory. */
 const ERASED_BYTES = 32 << 10
+/** Where a heap has the address of its allocator's first block, and the flag of a block in use. guest/assembly/glue.ts is the other side. */
+const FIRST_BLOCK_AT = 1108
+const IS_IN_USE = 2
 
 /** One instance of a class's engine. It takes the heap of one object after another. */
 export class Heap {
@@ -74,6 +77,21 @@ export class Heap {
   /** The size of the object's heap. */
   get heapBytes(): number {
     return Math.min((this.#exports['size']?.() ?? 0) * WASM_PAGE_BYTES, this.memoryBytes)
+  }
+
+  /** How much of the heap is in use. It walks all blocks of the allocator, each of which has its size and its flags at byte 4. */
+  get allocatedBytes(): number {
+    const { heapBytes } = this
+    const bytes = this.#view()
+    let sum = 0
+    for (let at = bytes.readUInt32LE(FIRST_BLOCK_AT) - 8; at >= 0 && at + 8 <= heapBytes; ) {
+      const head = bytes.readUInt32LE(at + 4)
+      const lengthBytes = head - (head % 8)
+      if (lengthBytes < 16) break
+      if (head & IS_IN_USE) sum += lengthBytes
+      at += lengthBytes
+    }
+    return sum
   }
 
   get isBusy(): boolean {

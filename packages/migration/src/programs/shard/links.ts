@@ -8,7 +8,7 @@ import {
   type SocketOrder,
 } from '@dwcp/interface'
 import type { HeldCalls } from './held-calls.js'
-import { isRefusal, nodeRequest, type Objects } from './objects.js'
+import { isRefusal, nodeRequest, type Objects, type Refusal } from './objects.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, type Link, type ShardStore, TABLE } from './shard-store.js'
 
@@ -133,7 +133,7 @@ export class Links {
   }
 
   #carryOut(id: string, link: Link, order: SocketOrder): void {
-    const { state, tree } = this.#store
+    const { laterRules, state, tree } = this.#store
     const [kind, slot, first] = order
     const key = keyOf(TABLE.slot, [link.number, slot])
     const record = this.#objects.byId(kind === 'attach' ? this.#objectOf(first) : Number(String(tree.get(key) ?? 0)))
@@ -151,11 +151,13 @@ export class Links {
     const [kind, slot, first] = order
     const record = this.#objects.byId(object)
     if (record === undefined) return
-    const send = (sent: SocketOrder, isForced: boolean): boolean =>
-      !isRefusal(this.#objects.run(record, { request: nodeRequest('order', id, lastWatch, sent), isForced }))
-    if (send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow') || send(['fail', slot, kind === 'call' ? first : 0], true))
-      return
-    this.notify([id, ['end', slot, 'its object cannot run', false]])
+    const send = (sent: SocketOrder, isForced: boolean): Buffer | Refusal =>
+      this.#objects.run(record, { request: nodeRequest('order', id, lastWatch, sent), isForced })
+    const result = send(order, kind !== 'call' && kind !== 'message' && kind !== 'follow')
+    if (!isRefusal(result)) return
+    const failure = ['fail', slot, kind === 'call' ? first : 0] as const
+    const explained: SocketOrder = this.#store.laterRules.apply() ? [...failure, result.message, kind === 'call' ? order[5] : []] : failure
+    if (isRefusal(send(explained, true))) this.notify([id, ['end', slot, 'its object cannot run', false]])
   }
 
   #poll(link: Link, from: number): void {

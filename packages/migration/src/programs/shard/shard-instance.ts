@@ -4,6 +4,7 @@ import { moduleTraits } from '../module/class-module.js'
 import { type EngineInstance, engine, type Imports } from '../module/engine-types.js'
 import { type CheckedModule, checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { PATCHED_MEMORY } from '../module/module-patch.js'
+import { LaterRules } from './later-rules.js'
 import { PagedMemory, type PagingOptions } from './paged-memory.js'
 import { Shard } from './shard.js'
 import { hostOver } from './shard-host.js'
@@ -13,6 +14,7 @@ import { loadCode } from './versions.js'
 /** A class that sleeps, with the exports of a program. Its exported memory only passes messages, and its state is in `pages`. */
 export interface ShardInstance extends EngineInstance {
   readonly pages: PagedMemory
+  readonly laterRules: LaterRules
   /** Reads the state, so `pages` must be complete at the first call. */
   readonly shard: () => Shard
   /** Gives undefined until the state has been read. */
@@ -28,8 +30,9 @@ export function instantiateShard({ bytes, maximumPages }: CheckedModule, imports
   const code = loadCode(bytes, pages.maxBytes)
   const memory = new engine.Memory({ initial: 1 })
   const host = hostOver(imports, memory)
+  const laterRules = new LaterRules()
   let opened: Shard | undefined
-  const shard = (): Shard => (opened ??= new Shard(host, pages, code))
+  const shard = (): Shard => (opened ??= new Shard(host, pages, code, laterRules))
   const enter = (): void => {
     try {
       shard().enter()
@@ -46,7 +49,7 @@ export function instantiateShard({ bytes, maximumPages }: CheckedModule, imports
     rewind: () => shard().rewind(),
     enter,
   }
-  return { exports, pages, shard, condition: () => opened?.condition }
+  return { exports, pages, laterRules, shard, condition: () => opened?.condition }
 }
 
 /**

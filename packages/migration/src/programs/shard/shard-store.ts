@@ -1,5 +1,6 @@
 // All that a shard of sleeping objects has. docs/wire/sleepers.md lists its tables. A replay must arrive at the same bytes, so whatever
 // decides them is a part of the format.
+import type { LaterRules } from './later-rules.js'
 import type { PagedMemory } from './paged-memory.js'
 import { MAX_ENTRY_BYTES, Tree } from './tree.js'
 
@@ -92,6 +93,8 @@ export interface ShardState {
   firstPosition: number
   /** When the objects that were stopped lately were stopped, by their names. */
   readonly traps: Map<string, number[]>
+  /** How many bytes of the reserve the turns of each purpose have kept. */
+  readonly charges: Map<string, number>
   lastEffect: number
   openEffects: number
   lastLane: number
@@ -147,15 +150,17 @@ export function hasPrefix(key: Uint8Array, prefix: Uint8Array): boolean {
 export class ShardStore {
   readonly tree: Tree
   readonly state: ShardState
+  readonly laterRules: LaterRules
   readonly #memory: PagedMemory
 
-  constructor(memory: PagedMemory) {
+  constructor(memory: PagedMemory, laterRules: LaterRules) {
+    this.laterRules = laterRules
     this.#memory = memory
     this.tree = new Tree(memory)
     const stored = this.getBlob(keyOf(TABLE.state, []))
     const counts = { envChanges: 0, lastNumber: 0, objects: 0, rewinds: 0, feedStart: 0, firstPosition: 0, watchBlocks: 0 }
     const effects = { incarnation: '', lastEffect: 0, openEffects: 0, lastLane: 0, poll: undefined, isPollRewound: false }
-    const maps = { offered: new Map(), bases: new Map(), traps: new Map(), readers: new Map(), links: new Map() }
+    const maps = { offered: new Map(), bases: new Map(), traps: new Map(), charges: new Map(), readers: new Map(), links: new Map() }
     const upgrades = {
       version: 1,
       modules: [],

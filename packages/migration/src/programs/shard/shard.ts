@@ -9,11 +9,13 @@ import {
 } from '@dwcp/interface'
 import { Effects } from './effects.js'
 import { HeldCalls } from './held-calls.js'
+import type { LaterRules } from './later-rules.js'
 import { Links } from './links.js'
 import { isRefusal, type Listener, nodeRequest, Objects, readMessage, refusalAnswer } from './objects.js'
 import type { PagedMemory } from './paged-memory.js'
 import { Readers } from './readers.js'
 import { PRESENCE } from './records.js'
+import { mustResultWait } from './reserve.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
@@ -38,6 +40,7 @@ const LETTERS = Object.values(CLASS_REQUEST).join('')
 const NAME_FIRST_LETTERS =
   CLASS_REQUEST.plainCall + CLASS_REQUEST.jsonCall + CLASS_REQUEST.http + CLASS_REQUEST.visit + CLASS_REQUEST.feedRead
 const STUCK = 'it did not return in time (stopTimeoutMs), as in an endless loop'
+const RESULT_WAITS = 'the shard is full, so the result of an effect waits; delete objects, or give the workload more memory and upgrade it'
 const QUOTE = 0x22
 const BACKSLASH = 0x5c
 const SOCKETS_TAIL = Buffer.from(`","${SOCKETS_METHOD}"`)
@@ -59,8 +62,8 @@ export class Shard {
   readonly #held: HeldCalls
 
   /** @param memory - Is empty, or has what a shard has saved. */
-  constructor(host: ShardHost, memory: PagedMemory, code: Code) {
-    const store = new ShardStore(memory)
+  constructor(host: ShardHost, memory: PagedMemory, code: Code, laterRules: LaterRules) {
+    const store = new ShardStore(memory, laterRules)
     const versions = new Versions(store, code, () => memory.maxBytes)
     const listeners: Record<string, Listener> = {
       kept: (record) => objects.records.setPresence(record, PRESENCE.kept),
@@ -221,6 +224,7 @@ export class Shard {
       this.#host.answer(-1, answer)
       return value !== undefined && this.#versions.current.importsEnv && !this.lacksEnv ? this.#makeMainObject() : undefined
     }
+    if (what === 'result' && mustResultWait(this.#store, body.length)) return this.#host.answer(-1, tooMany(RESULT_WAITS))
     if (what === 'result') this.#effects.settle(Number(value), body)
     else if (what === 'trapped') this.#takeNotice(JSON.parse(body.toString()))
     else return this.#host.answer(-1, badRequest(`the program is older than the request ${JSON.stringify(what)}`))

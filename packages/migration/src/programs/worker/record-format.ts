@@ -7,14 +7,14 @@ export type RecordedInput = Pick<SliceInput, 'budget' | 'requests'> & { readonly
 
 /** A record in the log of a durable workload. docs/wire/durable.md describes each byte. */
 export type RecordContent =
-  | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array }
+  | { readonly kind: 'slices'; readonly inputs: readonly RecordedInput[]; readonly check: Uint8Array; readonly hasLaterRules?: true }
   | { readonly kind: 'announced'; readonly input: RecordedInput }
   | { readonly kind: 'failure'; readonly message: string; readonly shown: readonly RequestName[] }
   | { readonly kind: 'empty'; readonly sleptMs?: number }
   | { readonly kind: 'revival' | 'start' }
 
-/** Only earlier versions write `announced` and `empty`. */
-export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7 } as const
+/** Only earlier versions write `announced` and `empty`. In `laterSlices`, a shard has followed rules that 3.1.0 lacks. */
+export const RECORD_KINDS = { failure: 2, revival: 3, start: 4, slices: 5, announced: 6, empty: 7, laterSlices: 11 } as const
 /** Added to the kind of a record that confirms the announced slice before it. The check of that slice follows the kind. */
 const CONFIRMS = 0x80
 /** A replay that differs passes one check in 2^32. Damage to a record is found by the checksums of the log. */
@@ -70,10 +70,11 @@ export function decodeRecord(data: Uint8Array): RecordContent {
   switch (kind) {
     case RECORD_KINDS.announced:
       return { kind: 'announced', input: readInput(reader) }
-    case RECORD_KINDS.slices: {
+    case RECORD_KINDS.slices:
+    case RECORD_KINDS.laterSlices: {
       const inputs: RecordedInput[] = []
       while (reader.leftBytes > CHECK_BYTES) inputs.push(readInput(reader))
-      return { kind: 'slices', inputs, check: reader.take(CHECK_BYTES) }
+      return { kind: 'slices', inputs, check: reader.take(CHECK_BYTES), ...(kind === RECORD_KINDS.laterSlices && { hasLaterRules: true }) }
     }
     case RECORD_KINDS.failure: {
       const message = reader.text16()

@@ -102,6 +102,7 @@ export class Recorder {
   /** Whether the program has done something that no record describes. */
   #isSpoiled = false
   #waryUntilMs = 0
+  #hasOlderPeers = false
   #checkpointPages: Uint32Array = new Uint32Array(0)
   /** How far the clock has gone on since the last slice, according to the checkpoint and the log. */
   sleptMs: number
@@ -149,6 +150,7 @@ export class Recorder {
   /** Runs a slice at the last tick before `nowMs`, and records it. */
   slice(nowMs: number, budget: number, onInput: (input: SliceInput) => void): void {
     const ticks = Math.floor((nowMs - this.#program.nowMs) * TICKS_PER_MS)
+    this.#allowLaterRules(!this.#hasOlderPeers)
     const input = this.#program.slice(this.#clockAfter(ticks), budget)
     onInput(input)
     this.#record ??= new ByteWriter().u8(RECORD_KINDS.slices)
@@ -165,7 +167,20 @@ export class Recorder {
     this.#timer = undefined
     const record = this.#record
     this.#record = undefined
-    if (record !== undefined) this.#send(record.raw(this.#takeCheck()).finish())
+    if (record === undefined) return
+    const data = record.raw(this.#takeCheck()).finish()
+    const laterRules = this.#program.sleepers?.laterRules
+    if (laterRules?.haveApplied) {
+      data[0] = RECORD_KINDS.laterSlices
+      laterRules.haveApplied = false
+    }
+    this.#send(data)
+  }
+
+  /** Says whether a node that lacks the later rules of shards may have to replay what follows. One record has one set of rules. */
+  setOlderPeers(hasOlderPeers: boolean): void {
+    if (hasOlderPeers !== this.#hasOlderPeers) this.flush()
+    this.#hasOlderPeers = hasOlderPeers
   }
 
   /** Records a trap. The answers of its slice are dropped, since that slice is never replayed. */
@@ -204,6 +219,7 @@ export class Recorder {
   replay(data: Uint8Array): void {
     const record = decodeRecord(data)
     const check = confirmationIn(data)
+    this.#allowLaterRules(record.kind === 'slices' && record.hasLaterRules === true)
     if (check !== undefined) this.#replaySlices(this.#announced === undefined ? [] : [this.#announced], check)
     this.#announced = record.kind === 'announced' ? record.input : undefined
     if (record.kind === 'revival') this.#failure = null
@@ -261,7 +277,12 @@ export class Recorder {
       throw this.#diverged(messageOf(error))
     }
     this.#noteSlice()
+    if (this.#program.sleepers !== undefined) this.#program.sleepers.laterRules.haveApplied = false
     if (Buffer.compare(this.#takeCheck(), check) !== 0) throw this.#diverged('the answers or the size of the memory differ')
+  }
+
+  #allowLaterRules(areAllowed: boolean): void {
+    if (this.#program.sleepers !== undefined) this.#program.sleepers.laterRules.areAllowed = areAllowed
   }
 
   #accepts(request: WorkloadRequest): boolean {

@@ -212,7 +212,10 @@ export class WorkerWorkload {
           if (lines.length > 0) this.#events.post({ kind: 'log', lines })
         },
       })
+      this.#recorder.setOlderPeers(this.#setup?.hasOlderPeers === true)
     },
+    /** Shows that the worker responds, and renews `hasOlderPeers` of its setup. */
+    ping: (hasOlderPeers: boolean): void => this.#recorder?.setOlderPeers(hasOlderPeers),
     replay: (records: readonly Uint8Array[]): void =>
       this.#replay((recorder) => {
         for (const record of records) recorder.replay(record)

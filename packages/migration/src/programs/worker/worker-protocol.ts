@@ -20,6 +20,8 @@ export interface WorkerSetup {
   /** The memory of a `CurrentWork`. */
   readonly currentWork?: SharedArrayBuffer | undefined
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
+  /** Whether a node that lacks the later rules of shards may have to replay the log. */
+  readonly hasOlderPeers?: boolean | undefined
   /** The files of a class that sleeps. */
   readonly paging?: PagingOptions | undefined
 }

@@ -61,6 +61,8 @@ const FEATURES = [
   'copy-checks',
   // Its shards hold calls back for an upgrade, and let no object skip a method `upgraded`.
   'ordered-upgrades',
+  // It replays the records in which a shard has followed later rules than those of 3.1.0, as for the use of its reserve.
+  'shard-reserve',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -25,6 +25,7 @@ import { Secrets } from '../kinds/programs/settings/secrets.js'
 import type { Runnable } from '../kinds/run-spec.js'
 import { LogBook } from '../logs/log-book.js'
 import { LOG_LEVELS, type LogParts, MAX_LINES, readLogs } from '../logs/read-logs.js'
+import { membersOf } from '../membership/group-members.js'
 import type { Own } from '../owned.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import type { FleetParts } from './node-fleet.js'
@@ -50,6 +51,7 @@ export function prepareProgramParts(
   const { id: self, dataDirectory } = options
   const book = own(new LogBook({ self, directory: join(dataDirectory, 'logs'), clock, logger }))
   let env: ClassEnv | undefined
+  let hasOlderPeers = (): boolean => false
   return {
     hooks: {
       onLog(workload, line) {
@@ -58,6 +60,7 @@ export function prepareProgramParts(
       },
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
       firstRequestOf: async (workload, module) => env?.firstRequestOf(workload, module),
+      hasOlderPeers: () => hasOlderPeers(),
       sleepNoteOf: (workload) => env?.sleepNoteOf(workload),
       secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },
@@ -67,6 +70,11 @@ export function prepareProgramParts(
       const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, closing, clock })
       own(warnings.add(() => [...opened.problems.values()]))
       env = opened
+      // A member may keep a copy, and any live node may get a workload with its log.
+      hasOlderPeers = () =>
+        [...view.alive(), ...(group ? membersOf(group.group) : [])].some(
+          (node) => node !== self && view.metadata(node) !== undefined && !view.supports(node, 'shard-reserve'),
+        )
       own(table.programs.attend((program) => opened.attend(program)))
       changes.follow((change) => change.kind === 'workload' && opened.review(change.workload))
       const follow = logFollower(

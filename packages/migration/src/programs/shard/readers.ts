@@ -1,5 +1,6 @@
 import { CLASS_ANSWER, type FeedWait, isFeedWaits } from '@dwcp/interface'
 import { isRefusal, nodeRequest, type Objects } from './objects.js'
+import { hasRoomForReaders } from './reserve.js'
 import { badRequest, type ShardHost, tooMany } from './shard-host.js'
 import { keyOf, numberIn, type Reader, type ShardStore, TABLE } from './shard-store.js'
 
@@ -35,7 +36,7 @@ export class Readers {
     if (hasEarlier && known === undefined) return host.answer(-1, CLASS_ANSWER.sendReadsAgain)
     const reader = known ?? { number: ++state.lastNumber, ticket: undefined, reads: 0, ticks: 0, silentTicks: 0 }
     this.#answer(reader, CLASS_ANSWER.noReadIsOver)
-    const hasRoom = (known !== undefined || state.readers.size < MAX_READERS) && 16 * requestBytes < this.#store.roomBytes
+    const hasRoom = (known !== undefined || state.readers.size < MAX_READERS) && hasRoomForReaders(this.#store, 16 * requestBytes)
     const ticket = hasRoom ? host.hold() : -1
     if (ticket < 0) {
       this.#drop(id, reader)

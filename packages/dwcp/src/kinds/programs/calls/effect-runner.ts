@@ -20,6 +20,7 @@ import { allowedHosts } from './allowed-hosts.js'
 import { whyEffectsFail } from './effect-uses.js'
 import { fetchFor } from './outgoing-fetch.js'
 import type { EffectOptions } from './program-types.js'
+import { isPutOff, PUT_OFF_MS } from './put-off-results.js'
 import type { ShardRouter } from './shard-router.js'
 
 export interface EffectParts {
@@ -106,7 +107,8 @@ export class EffectRunner {
     // What fails because this node closes has not failed for the program. The next runner carries it out again.
     while (!signal.aborted && !this.#parts.closing.aborted) {
       try {
-        return void (await this.#program.request(result))
+        if (!isPutOff(await this.#program.request(result))) return
+        await sleepUntilAborted(this.#parts.clock, PUT_OFF_MS, signal)
       } catch (error) {
         // The same result would trap again.
         if (isDwcpError(error, 'ERR_WORKLOAD_TRAPPED') || isDwcpError(error, 'ERR_WORKLOAD_LIMIT'))

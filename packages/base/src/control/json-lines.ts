@@ -37,5 +37,5 @@ function parse(line: string): unknown {
 }
 
 function tooLong(maxLineBytes: number): Error {
-  return controlError('ERR_CLI_CONTROL', `a line of more than ${maxLineBytes} bytes; end each JSON object with a newline`)
+  return controlError('ERR_CLI_CONTROL', `a message of more than ${maxLineBytes} bytes, which is the limit for one line of JSON`)
 }

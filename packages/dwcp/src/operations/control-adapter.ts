@@ -1,8 +1,8 @@
 import { type ControlHandler, openControlSocket } from '@dwcp/base'
 import type { NodeOperations } from '../node/operation-types.js'
 
-/** A request can contain the longest text of the state, 1 MiB, of which JSON writes a control character with six bytes. */
-const MAX_LINE_BYTES = 6_500_000
+/** A request can contain a module of 64 MiB in base64, as one to the API can. */
+const MAX_LINE_BYTES = 96 << 20
 
 /** Offers a node's operations on the socket in its directory. Only the node's user can open that, so callers have every right. */
 export function openControl(directory: string, operations: NodeOperations): Promise<AsyncDisposable> {

@@ -35,7 +35,10 @@ export async function loadProgram(source: string): Promise<{ readonly module: Ui
   }
   if (isClassFile(source)) {
     const { buildProgram } = await import('@dwcp/program')
-    return { module: await buildProgram(source, { onWarning: (text) => printNotice(`warning: ${text}`) }), name: defaultName(source) }
+    const module = await buildProgram(source, { onWarning: (text) => printNotice(`warning: ${text}`) })
+    if (module.length > MAX_MODULE_BYTES)
+      throw usageError(`${source} builds to a module of ${module.length} bytes; ${MAX_MODULE_BYTES} are allowed`)
+    return { module, name: defaultName(source) }
   }
   try {
     return { module: new Uint8Array(await readFileLimited(source, { maxBytes: MAX_MODULE_BYTES })), name: defaultName(source) }

@@ -79,7 +79,8 @@ export class ControlClient {
     for (const spec of checked) {
       const module = spec.kind === 'workload' ? spec.program : undefined
       if (typeof module !== 'object' || digests.has(module)) continue
-      if (module.length > PROGRAM_BYTES_MAX) throw refusal([`the program of ${spec.name} is larger than ${PROGRAM_BYTES_MAX >> 20} MiB`])
+      if (module.length > PROGRAM_BYTES_MAX)
+        throw refusal([`the program of ${spec.name} is larger than ${PROGRAM_BYTES_MAX >> 20} MiB: it has ${module.length} bytes`])
       digests.set(module, digestOf(requireModule(module, `the program of ${spec.name}`)))
       if (dryRun) continue
       await sendParts(module, async ({ bytes, ...part }) => {

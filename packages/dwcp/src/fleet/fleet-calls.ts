@@ -90,7 +90,10 @@ export class FleetCalls implements Disposable {
         parts.authorize(from)
         // The module of an upgrade is in base64.
         if (lengthBytes > (maxModuleBytes * 4) / 3 + HEADER_BYTES)
-          throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `${transport.self} runs modules of at most ${maxModuleBytes} bytes`)
+          throw new DwcpError(
+            'ERR_MIGRATION_UNSUPPORTED',
+            `${transport.self} runs modules of at most ${maxModuleBytes} bytes (maxModuleBytes), and this one has about ${Math.round(0.75 * lengthBytes)}`,
+          )
         const pieces: Uint8Array[] = []
         // A piece is valid only until the next one is asked for.
         for await (const piece of stream) pieces.push(new Uint8Array(piece))

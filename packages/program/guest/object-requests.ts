@@ -3,11 +3,11 @@ import { MAX_ANSWER_LENGTH } from '@dwcp/interface'
 import { answer, type Held, Refusal, whenDone } from './calls.js'
 import { log } from './console.js'
 import { Received, Request, Response } from './http.js'
-import { type Fields, feedOf, isOnTrial, keepObject, methodOf, objectNamed, objects, tryObject } from './objects.js'
+import { type Fields, feedOf, isOnTrial, keepObject, methodOf, objects, objectToCall, tryObject } from './objects.js'
 
 /** Calls `fetch`. */
 export function serveHttp(held: Held, list: unknown[], body: Uint8Array | undefined): void {
-  callFetch(held, objectNamed(list[0]), requestOf(list, body))
+  callFetch(held, objectToCall(held, list[0], 'fetch', true), requestOf(list, body))
 }
 
 /** Asks the class's check, and then calls `fetch` or lets a reader go on to a feed. A new object stays only if all of that succeeds. */

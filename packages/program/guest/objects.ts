@@ -45,6 +45,17 @@ export function tryObject(held: Held, name: unknown): Fields {
   return onTrial(held, checkName(name))
 }
 
+/** Is like {@link objectNamed}, but a call of a method that the object lacks leaves no new object behind. */
+export function objectToCall(held: Held, name: unknown, method: unknown, isHttp = false): Fields {
+  if (objects.has(checkName(name))) return objectNamed(name)
+  const mayExist = typeof method === 'string' && (isHttp || isOffered(method))
+  if (mayExist && method in Object(classes.get('default')?.prototype)) return objectNamed(name)
+  // Only the object shows whether its constructor adds the method.
+  const object = tryObject(held, name)
+  if (mayExist && typeof object[method] === 'function') keepObject(object)
+  return object
+}
+
 export function keepObject(object: object): void {
   if (trials.size > 0 && trials.delete(object) && home.isOwn) tellShard(['kept'])
 }

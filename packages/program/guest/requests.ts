@@ -9,7 +9,7 @@ import { waitForFeeds } from './feed-waits.js'
 import { dismissReader, readFeed } from './feeds.js'
 import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
-import { callMethod, feedToRead, objectNamed } from './objects.js'
+import { callMethod, feedToRead, objectToCall } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
 import { serveShard } from './shard-requests.js'
 import { serveSockets } from './sockets/socket-requests.js'
@@ -57,7 +57,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     if (kind === CLASS_REQUEST.http) serveHttp(held, list, body)
     else if (kind === CLASS_REQUEST.visit) serveVisitor(held, list, body)
     else {
-      const result = callMethod(objectNamed(list[0]), list[1], list.slice(2))
+      const result = callMethod(objectToCall(held, list[0], list[1]), list[1], list.slice(2))
       whenDone(held, result, (value) =>
         answer(held, kind === CLASS_REQUEST.jsonCall && value !== undefined ? `J${toJson(value)}` : writeValue(value)),
       )

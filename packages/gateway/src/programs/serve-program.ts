@@ -1,6 +1,7 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
 import type { DwcpNode, ProgramClient, ProgramRequest } from '@dwcp/core'
+import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { type Failure, failureOf, send } from '../http/answers.js'
 import { MAX_CALL_BYTES, readBody, traceOf } from '../http/requests.js'
@@ -102,7 +103,8 @@ export async function serveProgram(
       const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER)$/.test(code)
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
-      return { status, error: { code, message: STATUS_CODES[status] ?? '' } }
+      const isFull = isDwcpError(thrown) && thrown.details['isShardFull'] === true
+      return { status, error: { code, message: isFull ? 'the shard of this object is full' : (STATUS_CODES[status] ?? '') } }
     }
 
     function upgradesTo(sockets: SocketRoutes): Upgrades {

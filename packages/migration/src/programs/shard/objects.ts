@@ -38,7 +38,8 @@ export interface Hooks {
   upgrade(record: ObjectRecord): void
 }
 
-const FULL =
+/** The message of a refusal for lack of room. */
+export const FULL =
   'the shard of this object is full, so the call was not carried out; delete objects, or give the workload more memory and upgrade it'
 const MAX_TRAPS = 3
 const TRAP_WINDOW_MS = 60_000

@@ -11,12 +11,12 @@ import { Effects } from './effects.js'
 import { HeldCalls } from './held-calls.js'
 import type { LaterRules } from './later-rules.js'
 import { Links } from './links.js'
-import { isRefusal, type Listener, nodeRequest, Objects, readMessage, refusalAnswer } from './objects.js'
+import { FULL, isRefusal, type Listener, nodeRequest, Objects, type Refusal, readMessage, refusalAnswer } from './objects.js'
 import type { PagedMemory } from './paged-memory.js'
 import { Readers } from './readers.js'
 import { PRESENCE } from './records.js'
 import { mustResultWait } from './reserve.js'
-import { badRequest, type ShardHost, tooMany } from './shard-host.js'
+import { badRequest, failureAnswer, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
 import { Upgrades } from './upgrades.js'
@@ -210,10 +210,16 @@ export class Shard {
       const ticket = host.hold()
       if (this.#held.holdCall(name, request, ticket)) return false
       const result = this.#objects.call(name, { request, ticket, isOwed: kind === CLASS_REQUEST.feedRead })
-      if (isRefusal(result)) host.answer(ticket, refusalAnswer(result))
+      if (isRefusal(result)) host.answer(ticket, this.#answerOf(result))
       else if (ticket < 0) host.answer(ticket, result)
     }
     return false
+  }
+
+  /** A gateway shows no message of a program to visitors, so it needs a field to tell them of a full shard. */
+  #answerOf(refusal: Refusal): string {
+    const isFull = refusal.message === FULL && this.#store.laterRules.apply()
+    return isFull ? failureAnswer('ERR_PROGRAM_STOPPED', FULL, { details: { isShardFull: true } }) : refusalAnswer(refusal)
   }
 
   #serveNode([what, value]: readonly unknown[], body: Buffer): void {

@@ -5,6 +5,7 @@ import { seededRandom } from '@dwcp/base'
 import { expect, onTestFinished, test } from 'vitest'
 import { PAGE_BYTES, pageRange } from '../../engine/pages/page-lists.ts'
 import { applyDiff, commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.ts'
+import { LaterRules } from './later-rules.ts'
 import { BLOCK_BYTES, PagedMemory } from './paged-memory.ts'
 import { keyOf, ShardStore, textIn } from './shard-store.ts'
 
@@ -27,7 +28,7 @@ test('a store equals a map through random changes, whatever its cache holds, and
       for (const store of stores) store.setBlob(keyOf(9, [], name), value)
     }
   }
-  const wholeStore = new ShardStore(whole)
+  const wholeStore = new ShardStore(whole, new LaterRules())
   change([wholeStore], 600)
   const path = join(directory, 'image')
   const image = Buffer.concat([bytesOf(whole)], 8 << 20)
@@ -37,7 +38,7 @@ test('a store equals a map through random changes, whatever its cache holds, and
     cacheBytes: 3 * BLOCK_BYTES,
     image: { path, startBytes: 100, memoryBytes: whole.lengthBytes },
   })
-  const store = new ShardStore(paged)
+  const store = new ShardStore(paged, new LaterRules())
   const tracker = paged.track()
   change([wholeStore, store], 1500)
   for (const [name, value] of model) expect(value.equals(store.getBlob(keyOf(9, [], name)) ?? Buffer.alloc(0)), name).toBe(true)

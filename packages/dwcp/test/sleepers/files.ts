@@ -1,0 +1,42 @@
+// A class for the tests of a full shard. Its data is random, so that the shard cannot store it in less room.
+import { effects, env, Feed, forget } from '@dwcp/program'
+
+export default class Files {
+  static sleeps = true
+  files: Uint8Array[] = []
+  said: Feed<string> = new Feed()
+
+  put(lengthBytes: number): number {
+    const bytes = new Uint8Array(lengthBytes)
+    for (let at = 0; at < lengthBytes; at += 65_536) crypto.getRandomValues(bytes.subarray(at, at + 65_536))
+    return this.files.push(bytes)
+  }
+  count(): number {
+    return this.files.length
+  }
+  sizes(): number[] {
+    return this.files.map(({ length }) => length)
+  }
+  /** Its answer is much larger than the room that a full shard has. */
+  text(): string {
+    return 'x'.repeat(900_000)
+  }
+  key(): string | undefined {
+    return env['KEY']
+  }
+  say(text: string): void {
+    this.said.push(text)
+  }
+  dropLast(): void {
+    this.files.pop()
+  }
+  remove(): void {
+    forget()
+  }
+  putAfter(delayMs: number, lengthBytes: number): void {
+    setTimeout(() => this.put(lengthBytes), delayMs)
+  }
+  async download(): Promise<number> {
+    return this.files.push(await effects<{ load(): Uint8Array }>().load())
+  }
+}

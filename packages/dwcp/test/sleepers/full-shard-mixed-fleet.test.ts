@@ -1,0 +1,32 @@
+// DWCP_RELEASED names a build of 3.1.0, whose shards have other rules at their limit.
+import { existsSync } from 'node:fs'
+import { join } from 'node:path'
+import { pathToFileURL } from 'node:url'
+import { expect, test } from 'vitest'
+import { formatAddress } from '../../src/index.ts'
+import { openStage } from '../client/stage.ts'
+
+const RELEASED = join(process.env['DWCP_RELEASED'] ?? 'none', 'packages/dwcp/dist/index.js')
+const LONG = { timeout: 300_000 }
+const WAIT = { timeout: 60_000 }
+
+test.skipIf(!existsSync(RELEASED))(
+  'a full shard goes to 3.1.0 and back, and keeps to its rules while that is in the fleet',
+  LONG,
+  async () => {
+    const { filesOf, fill, module, wasm } = await import('./full-shard.ts')
+    const stage = openStage()
+    const older = await stage.node('a', { wasm }, await import(pathToFileURL(RELEASED).href))
+    await older.run(module, { id: 'files', durable: true })
+    const model = await fill((name, lengthBytes) => filesOf(older, name).put(lengthBytes))
+    const node = await stage.node('b', { wasm, join: [formatAddress(older.address)] })
+    await expect.poll(() => node.fleet.supports('a', 'levels'), WAIT).toBe(true)
+    await older.migrate('files', node.address)
+    await expect(filesOf(node, 'user-0').text()).rejects.toThrow('is full')
+    await node.migrate('files', older.address)
+    await Promise.all([older.close(), node.close()])
+    const upgraded = await stage.node('a', { wasm })
+    for (const [name, sizes] of model) expect(await filesOf(upgraded, name).sizes()).toEqual(sizes)
+    expect(await filesOf(upgraded, 'user-0').text()).toHaveLength(900_000)
+  },
+)

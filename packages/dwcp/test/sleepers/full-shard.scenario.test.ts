@@ -1,0 +1,129 @@
+// DWCP_FULL_SHARD_STEPS is the number of random steps at the limit. DWCP_SEED draws the same steps again.
+import { randomBytes } from 'node:crypto'
+import { Deferred } from '@dwcp/base'
+import type { DurableWorkload } from '@dwcp/migration/durable'
+import { decodeResult, encodeCall, encodeEnv } from '@dwcp/program/wire'
+import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import { openStage } from '../client/stage.ts'
+import { newDirectory, openStore, run, started } from '../durable/store-lab.ts'
+import { filesOf, fill, isTaken, module, wasm } from './full-shard.ts'
+
+const SEED = Number(process.env['DWCP_SEED'] ?? (IS_WHOLE ? Date.now() % 1_000_000 : 1))
+const STEPS = Number(process.env['DWCP_FULL_SHARD_STEPS'] ?? (IS_WHOLE ? 5000 : 300))
+const LONG = { timeout: 180_000 + 200 * STEPS }
+const WAIT = { timeout: 60_000 }
+const newSecret = (lengthBytes: number): string => randomBytes(lengthBytes).toString('base64')
+
+test(`random steps at the limit lose nothing, and only writes are refused (DWCP_SEED=${SEED})`, LONG, async () => {
+  const random = new SeededRandom(SEED)
+  const stage = openStage()
+  const options = { wasm, effects: { load: () => new Uint8Array(randomBytes(3000)) } }
+  let node = await stage.node('a', options)
+  await node.run(module, { id: 'files', durable: true })
+  const model = await fill((name, lengthBytes) => filesOf(node, name).put(lengthBytes))
+  let key: string | undefined
+  const outcomes = { taken: 0, refused: 0 }
+  for (let step = 0; step < STEPS; step++) {
+    const name = random.pick([...model.keys()]) ?? ''
+    const sizes = model.get(name) ?? []
+    const files = filesOf(node, name)
+    const write = async (call: Promise<unknown>, onTaken: () => unknown): Promise<void> => {
+      const isDone = await isTaken(call)
+      outcomes[isDone ? 'taken' : 'refused']++
+      if (isDone) await onTaken()
+    }
+    const lengthBytes = random.pick([10, 600, 3000, 20_000, 200_000]) ?? 0
+    const draw = random.below(100)
+    if (draw < 40) await write(files.put(lengthBytes), () => sizes.push(lengthBytes))
+    else if (draw < 46) await write(filesOf(node, `new-${step}`).put(lengthBytes), () => model.set(`new-${step}`, [lengthBytes]))
+    else if (draw < 50) await write(files.download(), () => sizes.push(3000))
+    else if (draw < 54)
+      await write(files.putAfter(1, 3000), async () => {
+        sizes.push(3000)
+        await expect.poll(() => files.count(), WAIT).toBe(sizes.length)
+      })
+    else if (draw < 74) expect(await files.sizes(), `step ${step}`).toEqual(sizes)
+    else if (draw < 87) expect(await files.key(), `step ${step}`).toBe(key)
+    else if (draw < 89) expect(await files.text()).toHaveLength(900_000)
+    else if (draw < 93) await files.dropLast().then(() => sizes.pop())
+    else if (draw < 95 && model.size > 5) await files.remove().then(() => model.delete(name))
+    else if (draw < 99) await node.env.setSecrets('files', { KEY: (key = newSecret(random.pick([20, 1300, 6000]) ?? 0)) })
+    else {
+      await node.close()
+      node = await stage.node('a', options)
+    }
+  }
+  await node.close()
+  node = await stage.node('a', options)
+  for (const [name, sizes] of model) expect([await filesOf(node, name).sizes(), await filesOf(node, name).key()]).toEqual([sizes, key])
+  for (const name of model.keys()) await filesOf(node, name).remove()
+  expect([await filesOf(node, 'last').put(200_000), outcomes.taken > 0, outcomes.refused > 0]).toEqual([1, true, true])
+})
+
+test('timers, results and readers go on in a full shard, and results beyond their share wait for room', LONG, async () => {
+  const loaded = new Deferred<void>()
+  const node = await openStage().node('a', {
+    wasm,
+    effects: { load: () => loaded.promise.then(() => new Uint8Array(randomBytes(150_000))) },
+  })
+  await node.run(module, { id: 'files', durable: true })
+  const ann = filesOf(node, 'ann')
+  const done: number[] = []
+  const downloads = Array.from({ length: 6 }, () => ann.download().then((count) => done.push(count)))
+  const model = await fill((name, lengthBytes) => filesOf(node, name).put(lengthBytes))
+
+  const bob = filesOf(node, 'user-0')
+  const count = await bob.count()
+  await bob.putAfter(1, 100_000)
+  await expect.poll(() => bob.count(), WAIT).toBe(count + 1)
+  const reader = bob.said[Symbol.asyncIterator]()
+  const events: unknown[] = []
+  void reader.next().then(({ value }) => events.push(value))
+  await expect.poll(() => bob.say('hi').then(() => events), WAIT).toEqual(['hi'])
+  await reader.return?.()
+
+  loaded.resolve()
+  await expect.poll(() => done, WAIT).toEqual([1, 2, 3])
+  expect(await ann.count()).toBe(3)
+  for (const name of model.keys()) await filesOf(node, name).remove()
+  await Promise.all(downloads)
+  expect(done).toEqual([1, 2, 3, 4, 5, 6])
+})
+
+test('a log is replayed by the rules under which each record was written', LONG, async () => {
+  const folder = newDirectory()
+  let sequence = 0
+  let workload: DurableWorkload
+  const ask = async (payload: Uint8Array): Promise<unknown> =>
+    decodeResult(await workload.request({ client: 'c', sequence: ++sequence, payload }))
+  const call = (object: string, method: string, ...args: unknown[]): Promise<unknown> => ask(encodeCall({ object, method, args }))
+  let hasOlderPeers = true
+  await using store = await openStore(folder, { ...wasm, hasOlderPeers: () => hasOlderPeers })
+  workload = await run(store, module, { replayMs: 1e9 })
+  await ask(encodeEnv({}))
+  await fill((name, lengthBytes) => call(name, 'put', lengthBytes))
+  const value = newSecret(6000)
+  await ask(encodeEnv({ secrets: { KEY: { value, setMs: 1 } } }))
+  await expect(call('user-0', 'key')).rejects.toThrow('is full')
+  hasOlderPeers = false
+  await expect.poll(() => call('user-0', 'key'), WAIT).toBe(value)
+  await workload.handOver().stop()
+  const digest = await workload.digest()
+  await workload.close()
+
+  hasOlderPeers = true
+  const next = await store.recover('w', 2)
+  expect([next.durableStats().replayedRecords > 50, await next.digest()]).toEqual([true, digest])
+  workload = await started(Promise.resolve(next))
+  await expect(call('user-1', 'key')).rejects.toThrow('is full')
+})
+
+test('a call of a method that an object lacks leaves no new object', LONG, async () => {
+  const node = await openStage().node('a')
+  await node.run(module, { id: 'files', durable: true })
+  const odd = (name: string) => node.program<{ nothing(): void }>('files', name)
+  await filesOf(node, 'ann').put(1)
+  for (const name of ['ann', 'bob']) await expect(odd(name).nothing()).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
+  expect(await node.operations.call('objects', { workload: 'files' })).toMatchObject({ objects: [{ name: 'ann' }] })
+})

@@ -7,6 +7,7 @@ import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 import { newDirectory, openStore, run, started } from '../durable/store-lab.ts'
+import type Files from './files.ts'
 import { filesOf, fill, isTaken, module, wasm } from './full-shard.ts'
 
 const SEED = Number(process.env['DWCP_SEED'] ?? (IS_WHOLE ? Date.now() % 1_000_000 : 1))
@@ -65,10 +66,11 @@ test('timers, results and readers go on in a full shard, and results beyond thei
   const loaded = new Deferred<void>()
   const node = await openStage().node('a', {
     wasm,
+    effectTimeoutMs: LONG.timeout,
     effects: { load: () => loaded.promise.then(() => new Uint8Array(randomBytes(150_000))) },
   })
   await node.run(module, { id: 'files', durable: true })
-  const ann = filesOf(node, 'ann')
+  const ann = node.program<Files>('files', 'ann', { timeoutMs: LONG.timeout })
   const done: number[] = []
   const downloads = Array.from({ length: 6 }, () => ann.download().then((count) => done.push(count)))
   const model = await fill((name, lengthBytes) => filesOf(node, name).put(lengthBytes))
@@ -103,6 +105,7 @@ test('a log is replayed by the rules under which each record was written', LONG,
   workload = await run(store, module, { replayMs: 1e9 })
   await ask(encodeEnv({}))
   await fill((name, lengthBytes) => call(name, 'put', lengthBytes))
+  await workload.checkpoint()
   const value = newSecret(6000)
   await ask(encodeEnv({ secrets: { KEY: { value, setMs: 1 } } }))
   await expect(call('user-0', 'key')).rejects.toThrow('is full')
@@ -114,7 +117,7 @@ test('a log is replayed by the rules under which each record was written', LONG,
 
   hasOlderPeers = true
   const next = await store.recover('w', 2)
-  expect([next.durableStats().replayedRecords > 50, await next.digest()]).toEqual([true, digest])
+  expect([next.durableStats().replayedRecords >= 3, await next.digest()]).toEqual([true, digest])
   workload = await started(Promise.resolve(next))
   await expect(call('user-1', 'key')).rejects.toThrow('is full')
 })

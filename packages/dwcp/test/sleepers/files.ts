@@ -1,6 +1,7 @@
 // A class for the tests of a full shard. Its data is random, so that the shard cannot store it in less room.
 import { effects, env, Feed, forget } from '@dwcp/program'
 
+// oxlint-disable-next-line import/no-default-export
 export default class Files {
   static sleeps = true
   files: Uint8Array[] = []

@@ -63,7 +63,7 @@ test(`random steps at the limit lose nothing, and only writes are refused (DWCP_
 })
 
 test('timers, results and readers go on in a full shard, and results beyond their share wait for room', LONG, async () => {
-  const loaded = new Deferred<void>()
+  const loaded = new Deferred()
   const node = await openStage().node('a', {
     wasm,
     effectTimeoutMs: LONG.timeout,

@@ -23,9 +23,10 @@ export interface OwnedProgram {
   /**
    * Sends a request in the name of the node. Any number may be open. It waits while the program is stopped or has failed.
    *
+   * @param onHeld - Is called if the program puts the request aside.
    * @throws `signal.reason`, or `ERR_WORKLOAD_TRAPPED` if the program has failed at this request.
    */
-  request(payload: Uint8Array): Promise<Uint8Array>
+  request(payload: Uint8Array, onHeld?: () => void): Promise<Uint8Array>
   /** Notes that the class has an effect open, until the result is disposed. */
   noteUse(use: EffectUse): Disposable
 }
@@ -139,7 +140,7 @@ class NodeCaller implements OwnedProgram {
     this.#ending.abort(new DwcpError('ERR_WORKLOAD_MOVED', `${this.id} is no longer a class that this node runs`))
   }
 
-  readonly request = async (payload: Uint8Array): Promise<Uint8Array> => {
+  readonly request = async (payload: Uint8Array, onHeld?: () => void): Promise<Uint8Array> => {
     const { signal, workload } = this
     const lane = this.#freeLanes.pop() ?? ++this.#lanes
     const client = laneName(this.#name, lane)
@@ -148,7 +149,7 @@ class NodeCaller implements OwnedProgram {
       if (traitsOf(workload).source === undefined) this.end()
       signal.throwIfAborted()
       try {
-        const answer = await workload.request?.({ client, sequence, payload }, { signal })
+        const answer = await workload.request?.({ client, sequence, payload }, onHeld ? { signal, onHeld } : { signal })
         this.#freeLanes.push(lane)
         return answer ?? new Uint8Array(0)
       } catch (error) {

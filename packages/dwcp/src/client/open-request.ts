@@ -1,5 +1,5 @@
 import { randomInt } from 'node:crypto'
-import type { Clock, NodeId } from '@dwcp/interface'
+import type { Clock, DwcpError, NodeId } from '@dwcp/interface'
 import type { NamedCaller, RequestLabels } from '../workloads/batch-types.js'
 import type { NodeLink } from './node-link.js'
 
@@ -20,7 +20,11 @@ export interface OpenRequest extends RequestLabels {
   readonly startedMs: number
   readonly named: NamedCaller | undefined
   /** Tells whether the workload is expected to come, so that its absence is no error. */
-  readonly isExpected?: (() => boolean) | undefined
+  readonly isExpected?: ((absence?: Error) => boolean) | undefined
+  /** Tells whether the request stays open despite a refusal. */
+  readonly outlasts?: ((refusal: DwcpError, wasSent: boolean) => boolean) | undefined
+  /** The message of the last refusal despite which it has stayed open. */
+  refusal?: string
   /** Undefined until the request gets its turn. */
   lane: number | undefined
   /** Set if it is sent under the client's own name and not on its lane. */

@@ -8,6 +8,7 @@ import { ClusterRoute } from './cluster-route.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'
 import type { NodeLink } from './node-link.js'
 import type { OpenRequest } from './open-request.js'
+import { isUnavailable, withUnknownOutcome } from './refusals.js'
 import { resultOf, SingleSender, type SingleSenderParts } from './single-sender.js'
 import { type Seeker, WorkloadSearch } from './workload-search.js'
 
@@ -98,14 +99,14 @@ export class RequestQueue implements Seeker {
     request.reject(reason)
   }
 
-  /** Gives up all requests, or those that `isOver` picks. */
-  abandonAll(reason: unknown, isOver: (request: OpenRequest) => boolean = () => true): void {
-    for (const request of [...this.#open.values(), ...this.#waiting]) if (isOver(request)) this.abandon(request, reason)
+  abandonAll(reason: unknown): void {
+    for (const request of [...this.#open.values(), ...this.#waiting]) this.abandon(request, reason)
   }
 
   /** Says why a request has no answer yet. */
   describe(request: OpenRequest): string {
     if (request.isAside && this.isHeld) return 'the program has taken it and not answered yet'
+    if (request.refusal !== undefined) return `it may have been carried out, and its last send was refused: ${request.refusal}`
     const reason = this.#searching().describe()
     return this.#waiting.has(request) && this.#open.size > this.#aside
       ? `it was not sent, since ${this.#open.size - this.#aside} others are open: ${reason}`
@@ -187,7 +188,10 @@ export class RequestQueue implements Seeker {
   giveUp(error: Error): void {
     const former = this.nodes
     const lastSequence = this.#search?.sequence ?? Number.POSITIVE_INFINITY
-    if (!this.#route.follow(error)) this.abandonAll(error, ({ isExpected, sequence }) => sequence <= lastSequence && !isExpected?.())
+    for (const request of this.#route.follow(error) ? [] : [...this.#open.values(), ...this.#waiting]) {
+      if (request.sequence > lastSequence || request.isExpected?.(error)) continue
+      this.abandon(request, request.doubts > 0 ? withUnknownOutcome(error, request.named !== undefined) : error)
+    }
     if (this.nodes !== former) this.#changeCluster()
     if (!this.isIdle) this.#begin(this.#parts.clock.monotonicMs())
   }
@@ -211,8 +215,12 @@ export class RequestQueue implements Seeker {
 
   /** @returns whether the request has ended. */
   #refuse(node: KnownNode, request: OpenRequest, { code, message, newest }: Refusal): boolean {
-    // An earlier send may have been carried out, perhaps by a former owner. Then the caller must not be told to try again.
-    if (code === 'ERR_WORKLOAD_DISK_FULL' && request.doubts > 0) {
+    const details = { node: node.name, workload: this.#workload }
+    const error = new DwcpError(code, message, { retryable: code === 'ERR_WORKLOAD_DISK_FULL', details })
+    // An earlier send may have been carried out, perhaps by a former owner. Only the workload can tell, when it answers again.
+    const wasSent = request.doubts > 0
+    if (request.outlasts?.(error, wasSent) || (wasSent && isUnavailable(error))) {
+      request.refusal = message
       this.#isPaused ||= node === this.#target
       this.#searching().askAll()
       return false
@@ -227,8 +235,7 @@ export class RequestQueue implements Seeker {
       this.#flushSoon()
       return false
     }
-    const details = { node: node.name, workload: this.#workload }
-    this.abandon(request, new DwcpError(code, message, { retryable: code === 'ERR_WORKLOAD_DISK_FULL', details }))
+    this.abandon(request, error)
     return true
   }
 

@@ -17,7 +17,9 @@ export interface WorkloadRequestOptions extends RequestLabels {
   /** Makes all requests with this name and sequence count as one, whichever clients send them. */
   readonly caller?: NamedCaller
   /** While this gives true, the request stays open although no node has the workload. @internal */
-  readonly isExpected?: () => boolean
+  readonly isExpected?: (absence?: Error) => boolean
+  /** While this gives true, the request stays open although it is refused. `wasSent` says that an earlier send may have been taken. @internal */
+  readonly outlasts?: (refusal: DwcpError, wasSent: boolean) => boolean
 }
 
 /** How the nodes of one cluster are reached. */
@@ -102,6 +104,7 @@ export class Requester {
         startedMs: clock.monotonicMs(),
         named: caller && { ...caller },
         isExpected: options.isExpected,
+        outlasts: options.outlasts,
         lane: undefined,
         ownSequence: undefined,
         heldBy: undefined,

@@ -133,7 +133,7 @@ export class Links {
   }
 
   #carryOut(id: string, link: Link, order: SocketOrder): void {
-    const { laterRules, state, tree } = this.#store
+    const { state, tree } = this.#store
     const [kind, slot, first] = order
     const key = keyOf(TABLE.slot, [link.number, slot])
     const record = this.#objects.byId(kind === 'attach' ? this.#objectOf(first) : Number(String(tree.get(key) ?? 0)))

@@ -1,7 +1,7 @@
 import { createHash } from 'node:crypto'
 import { setMaxListeners } from 'node:events'
 import { LinkedAbort, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import {
   decodeEffects,
   type Effect,
@@ -13,28 +13,20 @@ import {
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
 import { RETRY_MS } from '../../../limits.js'
-import { callAsTenant, type Rulebook } from '../../../rulebook.js'
 import type { EffectUse, OwnedProgram } from '../../../workloads/owned-programs.js'
-import { programOfShard } from '../../../workloads/shard-count.js'
 import { allowedHosts } from './allowed-hosts.js'
 import { whyEffectsFail } from './effect-uses.js'
+import { type CallParts, OutgoingCalls } from './outgoing-calls.js'
 import { fetchFor } from './outgoing-fetch.js'
 import type { EffectOptions } from './program-types.js'
 import { isPutOff, PUT_OFF_MS } from './put-off-results.js'
-import type { ShardRouter } from './shard-router.js'
 
-export interface EffectParts {
+export interface EffectParts extends CallParts {
   readonly options: EffectOptions
-  readonly router: ShardRouter
-  readonly rules: Rulebook
-  /** The durable workloads that cannot be found now, since their nodes are away. */
-  readonly away: () => readonly WorkloadId[]
   /** Resolves when no restore of the cluster is under way. */
   readonly restored: (signal: AbortSignal) => Promise<void>
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
-  readonly clock: Clock
-  readonly logger: Logger
 }
 
 const EFFECT_TIMEOUT_MS = 60_000
@@ -50,14 +42,16 @@ export class EffectRunner {
   readonly #isAllowed: (url: URL) => boolean
   /** The effects that wait for a turn, oldest first. */
   readonly #waiting = new Set<() => void>()
-  /** The calls to each of these workloads wait until it is back. */
-  readonly #awaited = new Map<WorkloadId, Promise<void>>()
+  readonly #calls: OutgoingCalls
+  /** Whether the program has had no effect to give since this runner or its code began. A former runner may have begun those before. */
+  #hasCaughtUp = false
   #openCount = 0
 
   constructor(program: OwnedProgram, parts: EffectParts) {
     this.#program = program
     this.#parts = parts
     this.#isAllowed = allowedHosts(parts.options.allowFetch ?? [])
+    this.#calls = new OutgoingCalls(program, parts)
     setMaxListeners(0, program.signal)
   }
 
@@ -66,18 +60,24 @@ export class EffectRunner {
     const { signal } = this.#program
     let after = 0
     let isRestored = false
+    const onHeld = (): void => void (this.#hasCaughtUp = true)
     while (!signal.aborted) {
       try {
         if (!isRestored) await this.#parts.restored(signal)
         isRestored = true
         // A program that has fallen asleep with nothing under way begins no effect before something else wakes it.
-        if (this.#program.sleep?.isBusy === false) await unlessAborted(signal, this.#program.sleep.ended)
+        if (this.#program.sleep?.isBusy === false) {
+          onHeld()
+          await unlessAborted(signal, this.#program.sleep.ended)
+        }
         // The program holds the request while it sleeps, and a small Buffer would keep its whole pool in memory.
-        const answer = await this.#program.request(new Uint8Array(encodeEffectsPoll(after)))
+        const answer = await this.#program.request(new Uint8Array(encodeEffectsPoll(after)), this.#hasCaughtUp ? undefined : onHeld)
         // An upgrade gives no bytes, and the new program may count from 1.
-        if (answer.length === 0) after = 0
+        if (answer.length === 0) {
+          after = 0
+          this.#hasCaughtUp = false
+        }
         const effects = answer.length === 0 ? [] : decodeEffects(answer)
-        if (after === 0) for (const effect of effects) if (effect.kind === 'call') this.#awaitIfAway(effect.workload)
         for (const effect of effects) {
           after = effect.id
           void this.#settle(effect)
@@ -86,17 +86,6 @@ export class EffectRunner {
         await this.#pauseAfter(error, 'its effects could not be read')
       }
     }
-  }
-
-  /** A former runner may have made this call. The program must get its answer, and not be told that there is no such workload. */
-  #awaitIfAway(workload: WorkloadId): void {
-    const { signal } = this.#program
-    const isAway = (): boolean => this.#parts.away().some((name) => name === workload || name.startsWith(`${workload}~`))
-    if (this.#awaited.has(workload) || !isAway()) return
-    const wait = async (): Promise<void> => {
-      while (!signal.aborted && isAway()) await sleepUntilAborted(this.#parts.clock, RETRY_MS, signal)
-    }
-    this.#awaited.set(workload, wait())
   }
 
   async #settle(effect: Effect): Promise<void> {
@@ -120,20 +109,9 @@ export class EffectRunner {
 
   async #carryOut(effect: Effect): Promise<Uint8Array> {
     const { id: workload, signal } = this.#program
-    const { clock, logger, options, router, rules } = this.#parts
+    const { clock, logger, options, rules } = this.#parts
     const tenant = rules.tenantOf(workload)
-    if (effect.kind === 'call') {
-      // It is kept when it has resolved, so that no later call overtakes those that have waited.
-      await this.#awaited.get(effect.workload)
-      // There is no time limit, since the lane is free again only when the other workload has answered.
-      const caller = { name: nameFor(workload, effect.incarnation), sequence: effect.id, lane: effect.lane }
-      // The shards of a program change clusters one by one. A call between them waits until both are in the same one again.
-      const isExpected = (): boolean => effect.workload === programOfShard(workload) && rules.isSplit(effect.workload)
-      const call = { caller, signal, timeoutMs: Infinity, isExpected }
-      // A class that 3.1.0 has built does not say when the chain of a call began, so an upgrade has to take it for an old one.
-      const request = effect.request.includes(0) ? effect.request : Buffer.concat([effect.request, Buffer.from('\x000')])
-      return callAsTenant(tenant?.name, effect.workload, () => router.send(effect, request, call))
-    }
+    if (effect.kind === 'call') return this.#calls.make(effect, nameFor(workload, effect.incarnation), !this.#hasCaughtUp)
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.
     using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined

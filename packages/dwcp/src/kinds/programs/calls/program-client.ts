@@ -19,6 +19,7 @@ import {
   encodeHttpRequest,
   type FeedEvents,
 } from '@dwcp/program/wire'
+import { isUnavailable } from '../../../client/refusals.js'
 import { checkName } from '../../../client/requester.js'
 import { RETRY_MS } from '../../../limits.js'
 import type { FeedEntry, FeedOptions, ProgramCalls, ProgramClient, ProgramTarget, Remote, RemoteOptions } from './program-types.js'
@@ -99,8 +100,7 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
       const answer = await router.send(target, encodeFeedRead({ ...read, object: target.object }), { signal, timeoutMs: Infinity })
       return answer.length === 0 ? undefined : decodeFeedEvents(answer)
     } catch (error) {
-      if (!isDwcpError(error) || !(error.retryable || error.code.startsWith('ERR_WORKLOAD_') || error.details['isFull'] === true))
-        throw error
+      if (!isPassing(error)) throw error
       await sleep(clock, RETRY_MS, signal)
       return undefined
     }
@@ -117,6 +117,11 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
     })
   }
   return { program, programs }
+}
+
+function isPassing(error: unknown): boolean {
+  if (!isDwcpError(error)) return false
+  return error.retryable || isUnavailable(error) || error.code.startsWith('ERR_WORKLOAD_') || error.details['isFull'] === true
 }
 
 /** A client has no class at run time, so each member can be used both as a method and as a feed. */

@@ -63,11 +63,17 @@ function send(held: Held, feed: Feed<never>, from: number): void {
   const oldest = oldestOf(feed)
   const next = feed.next
   if (from < oldest || from > next) {
-    const why =
-      from < oldest ? `the reader has fallen behind, and the oldest is ${oldest} (keep: ${feed.keep})` : `the next will be ${next}`
-    return refuse(held, new Refusal('ERR_PROGRAM_FEED_GAP', `the feed has no event ${from}: ${why}`, { oldest, next }))
+    const message = `the feed has no event ${from}: ${whyMissing(feed, from)}`
+    return refuse(held, new Refusal('ERR_PROGRAM_FEED_GAP', message, { oldest, next }))
   }
   answer(held, `F${JSON.stringify([from, textsFrom(feed, from)])}`)
+}
+
+function whyMissing(feed: Feed<never>, from: number): string {
+  const { first = 0, keep, next } = feed
+  if (from > next) return `the next will be ${next}`
+  if (from < first) return `it has begun anew at ${first}, as it does after its object was deleted or the workload was reverted`
+  return `the reader has fallen behind, and the oldest is ${oldestOf(feed)} (keep: ${keep})`
 }
 
 /** As many events as one answer holds. */

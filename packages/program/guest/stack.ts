@@ -1,14 +1,16 @@
 // Turns places in the bundle into places in the user's source, so that no caller and no log needs a source map.
 import { shared } from './host.js'
 
-const FRAME = /^\s*at (.*) \(program\.js:(\d+):(\d+)\)$/gm
+/** A frame of this bundle, or one that a callee has translated already. Those end in the name of its workload. */
+const FRAME = /^\s*at (?:(.*) \(program\.js:(\d+):(\d+)\)|.* \[.*\])$/gm
 /** Line and column in the bundle, file, and line and column in it. */
 const WORDS = 5
 
 /** The frames of the user's code in a stack, one on each line. */
 export function framesOf(error: unknown): string {
   const stack = error instanceof Error ? String(error.stack) : ''
-  const frames = [...stack.matchAll(FRAME)].flatMap(([, name, line, column]) => {
+  const frames = [...stack.matchAll(FRAME)].flatMap(([frame, name, line, column]) => {
+    if (name === undefined) return frame
     const place = placeOf(Number(line) - 1, Number(column) - 1)
     if (place === undefined) return []
     return name === '<anonymous>' ? `    at ${place}` : `    at ${name} (${place})`

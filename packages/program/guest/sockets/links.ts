@@ -24,7 +24,17 @@ export interface Session {
   watched: Feed<never>[]
   /** Where the feeds of a plain socket were when it began to join. */
   starts: (readonly [Feed<never>, number])[] | undefined
+  /** The readers of a typed client. It is absent until the first one. */
+  reads?: Read[]
   silentSweeps: number
+}
+
+export interface Read {
+  /** The client's number for it. */
+  readonly reader: number
+  readonly field: string
+  /** Is undefined once the field has got another feed. */
+  feed: Feed<never> | undefined
 }
 
 export interface Link {
@@ -108,13 +118,18 @@ export function watch(session: Session, link: Link, feed: Feed<never>): number {
   return found.id
 }
 
+export function unwatch({ link, watched }: Session, feed: Feed<never>): void {
+  const at = watched.indexOf(feed)
+  if (at < 0) return
+  watched.splice(at, 1)
+  const found = link?.watches.get(feed)
+  if (found !== undefined && --found.sessions === 0) link?.watches.delete(feed)
+}
+
 export function unlink(session: Session): void {
   const { link } = session
   if (link === undefined) return
-  for (const feed of session.watched.splice(0)) {
-    const found = link.watches.get(feed)
-    if (found !== undefined && --found.sessions === 0) link.watches.delete(feed)
-  }
+  for (const feed of [...session.watched]) unwatch(session, feed)
   link.sessions.delete(session.slot)
   session.link = undefined
   if (home.isOwn && link.sessions.size === 0) links.delete(link.id)

@@ -27,6 +27,8 @@ let isSweeping = false
 
 export const isSession = (target: unknown): boolean => byTarget.has(target)
 
+export const sessionsOf = (name: string): ReadonlySet<Session> | undefined => byName.get(name)
+
 export function addSession(session: Session): void {
   sessions.set(session.id, session)
   byTarget.set(session.target, session)

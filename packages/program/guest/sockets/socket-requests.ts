@@ -3,7 +3,7 @@ import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } fro
 import { Feed } from '../../src/feed.js'
 import { readValue, writeValue } from '../../src/messages/values.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
-import { oldestOf } from '../feeds.js'
+import { oldestOf, onPush } from '../feeds.js'
 import { home } from '../home.js'
 import { host, RUN_JOBS } from '../host.js'
 import { Response } from '../http.js'
@@ -12,7 +12,20 @@ import { callMethod, type Fields, feedOf, keepObject, objects, tryObject } from 
 import { numbering } from '../outbox.js'
 import { fromBase64 } from '../upgrade/leaves.js'
 import { feedsOf, isOverrun, joins, type Link, links, notify, poll, type Session, together, watch } from './links.js'
-import { addSession, attach, beginCall, detach, dropLink, endSession, isSession, keepResult, keepSweeping, sessions } from './sessions.js'
+import { endReplacedReads, noteRead } from './replaced-feeds.js'
+import {
+  addSession,
+  attach,
+  beginCall,
+  detach,
+  dropLink,
+  endSession,
+  isSession,
+  keepResult,
+  keepSweeping,
+  sessions,
+  sessionsOf,
+} from './sessions.js'
 
 const MAX_RESULT_LENGTH = 256 << 10
 const MAX_PAGE_LENGTH = 64 << 10
@@ -20,6 +33,24 @@ const MAX_PAGE_LENGTH = 64 << 10
 const MAX_RESULTS = 1024
 const MAX_RESULTS_LENGTH = 16 << 20
 const STOPPED = 'this call has stopped the program, as in an endless loop or for lack of memory (maxHeapBytes), and was undone'
+
+/** The joins that are under way, and the objects whose sessions are about to be reviewed. */
+const joining = new WeakSet<Held>()
+const toReview = new Set<string>()
+
+// Any code of the object may have put a new feed into a session. Its first event is the last moment to notice that.
+// Most new feeds are those of a join, and looking at all sessions for each would make joins slower with each client.
+onPush.push((feed) => {
+  if (sessions.size === 0 || feed.next - (feed.first ?? 0) > 1) return
+  const { call, owner } = turn
+  if (owner === undefined || toReview.has(owner.name) || (call !== undefined && joining.has(call))) return
+  for (const link of links.values()) if (link.watches.has(feed)) return
+  toReview.add(owner.name)
+  queueMicrotask(() => {
+    toReview.delete(owner.name)
+    sessionsOf(owner.name)?.forEach(review)
+  })
+})
 
 export function serveSockets(held: Held, name: string, request: SocketRequest): void {
   if (request[0] === 'join') return join(held, name, request)
@@ -61,7 +92,8 @@ function join(held: Held, name: string, [, id, method, isPlain, url, headers]: S
   held.method = held.route = method
   const before = new Map<Feed<never>, number>()
   if (isPlain) joins.add(before)
-  held.afterAnswer = [() => joins.delete(before)]
+  joining.add(held)
+  held.afterAnswer = [() => joins.delete(before), () => joining.delete(held)]
   const object = tryObject(held, name)
   const request = requestOf([name, 'GET', url, headers], undefined)
   whenDone(held, callMethod(object, method, [request]), (value) => {
@@ -102,12 +134,21 @@ function carryOut(link: Link, order: SocketOrder): void {
 function begin(link: Link, slot: number, session: Session | undefined): void {
   if (session === undefined) return notify(link, ['end', slot, 'the session has ended', false])
   attach(session, link, slot)
-  for (const [feed, start] of session.starts ?? []) {
-    let from = Math.max(start, oldestOf(feed))
-    do from = sendPage(session, link, { feed, reader: 0, from })
-    while (from < feed.next)
-  }
+  for (const [feed, start] of session.starts ?? []) sendAll(session, link, feed, Math.max(start, oldestOf(feed)))
   session.starts = undefined
+}
+
+function sendAll(session: Session, link: Link, feed: Feed<never>, start: number): void {
+  let from = start
+  do from = sendPage(session, link, { feed, reader: 0, from })
+  while (from < feed.next)
+}
+
+/** Follows a change of the feeds in a session's fields. A plain socket cannot ask for a new feed, so it gets it unasked. */
+function review(session: Session): void {
+  const { isPlain, link, target, watched } = session
+  if (!isPlain) endReplacedReads(session)
+  else if (link !== undefined) for (const feed of feedsOf(target)) if (!watched.includes(feed)) sendAll(session, link, feed, oldestOf(feed))
 }
 
 function call(session: Session, link: Link, order: SocketOrder & { 0: 'call' }): void {
@@ -125,7 +166,10 @@ function call(session: Session, link: Link, order: SocketOrder & { 0: 'call' }):
   session.last = number
   session.results.set(number, '')
   const method = order[3]
-  const onAnswer = (text: string): void => keepResult(session, number, text[0] === 'E' ? errorText(JSON.parse(text.slice(1))) : text)
+  const onAnswer = (text: string): void => {
+    review(session)
+    keepResult(session, number, text[0] === 'E' ? errorText(JSON.parse(text.slice(1))) : text)
+  }
   const held: Held = { ticket: undefined, method, route: method, isAnswered: false, onAnswer }
   beginCall(session, held)
   try {
@@ -145,7 +189,7 @@ function call(session: Session, link: Link, order: SocketOrder & { 0: 'call' }):
 }
 
 function takeMessage(session: Session, data: string | Uint8Array): void {
-  const held: Held = { ticket: undefined, method: 'message', route: 'message', isAnswered: false }
+  const held: Held = { ticket: undefined, method: 'message', route: 'message', isAnswered: false, onAnswer: () => review(session) }
   beginCall(session, held)
   try {
     whenDone(held, callMethod(session.target, 'message', [data]), () => answer(held, 'J'))
@@ -165,6 +209,7 @@ function dropResult(session: Session, number: number): void {
 function follow(session: Session, link: Link, [, slot, reader, name, position]: SocketOrder & { 0: 'follow' }): void {
   try {
     const feed = feedOf(session.target, name)
+    noteRead(session, { reader, field: name, feed })
     Feed.renumber(feed)
     const oldest = oldestOf(feed)
     const next = feed.next

@@ -4,6 +4,7 @@ import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, noEffectsAnswer
 import type { Failure } from '../src/messages/failure.js'
 import { readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
+import { calleeFrames, isToRepeat } from './call-results.js'
 import { answer, blame, chainStart, checkStarted, countUnderWay, drain, type Held, type Owner, runAs, tooLong, turn } from './calls.js'
 import { logError } from './console.js'
 import { home, tellShard } from './home.js'
@@ -73,11 +74,15 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   })
   signal?.removeEventListener('abort', abort)
   if (!outcome[0].startsWith('E')) return outcome
-  const { code, name: given, message, details }: Failure = JSON.parse(outcome[0].slice(1))
+  const failure: Failure = JSON.parse(outcome[0].slice(1))
+  const { code, name: given, message, details } = failure
   // Libraries know a fetch that was refused or has failed by this name.
   const name = 'url' in fields && given === 'DwcpError' ? 'TypeError' : given
   const error = new (Object.hasOwn(ERRORS, name) ? (ERRORS[name] ?? Error) : Error)(message)
-  Object.defineProperties(error, { name: { value: name, writable: true }, stack: { value: stack, writable: true } })
+  Object.defineProperties(error, {
+    name: { value: name, writable: true },
+    stack: { value: calleeFrames(failure, fields) + stack, writable: true },
+  })
   throw Object.assign(error, code === 'ERR_PROGRAM_THREW' ? details['thrown'] : { code })
 }
 
@@ -124,6 +129,10 @@ export function settleEffect(id: number, result: Uint8Array): void {
   const effect = outbox.get(id)
   if (effect === undefined) return
   turn.call = dropEffect(id)
+  if (effect.lane !== undefined && isToRepeat(effect, result)) {
+    addEffect(Object.assign(effect, { id: ++numbering.lastId, lane: takeLane(), isSent: false }))
+    return servePoll()
+  }
   runAs(effect.owner)
   blame({ effect: id })
   const zero = result.indexOf(0)

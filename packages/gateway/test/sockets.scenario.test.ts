@@ -223,6 +223,89 @@ test('reads a long backlog in pages, and resumes at another gateway', async () =
   expect(onState.mock.lastCall).toMatchObject(['open', { isNewSession: false }])
 })
 
+/** A WebSocket class whose last socket the test can close, as a proxy or a browser does. */
+function tapped(offer: (protocols: string[]) => string[] = (protocols) => protocols) {
+  const sockets: WebSocket[] = []
+  class Tapped extends WebSocket {
+    constructor(url: string, protocols: string[]) {
+      super(url, offer(protocols))
+      sockets.push(this)
+    }
+  }
+  return { WebSocket: Tapped, close: (code?: number) => sockets.at(-1)?.close(code), sockets }
+}
+
+test('keeps a session when a proxy closes its socket, and ends it at once when its page is left', async () => {
+  const page = new EventTarget()
+  for (const name of ['addEventListener', 'removeEventListener'] as const) vi.stubGlobal(name, page[name].bind(page))
+  onTestFinished(() => void vi.unstubAllGlobals())
+  const { url } = await serve()
+  const proxy = tapped()
+  const ann = await enter(`${url}/sockets/proxied?name=ann`, proxy)
+  let count = 0
+  for (const code of [1001, 1011, 1013, undefined]) {
+    const open = ann.later(code)
+    proxy.close(code)
+    expect([await open, await ann.say('a')]).toEqual([code, ++count])
+  }
+  expect(await gone('proxied')).toEqual([])
+  page.dispatchEvent(new Event('pagehide'))
+  await vi.waitFor(async () => expect(await gone('proxied')).toEqual(['ann']), WAIT)
+  // The page has come back from the browser's cache.
+  expect(await ann.say('a')).toBe(1)
+})
+
+test('takes 1001 for the goodbye of a plain socket, and of a client of a former version', async () => {
+  const { url } = await serve()
+  const former = tapped((protocols) => protocols.filter((one) => one !== 'dwcp.goodbye'))
+  await (await enter(`${url}/sockets/tabs?name=former`, former)).say('a')
+  former.close(1001)
+  const { socket } = await plain(`${url}/sockets/tabs?name=plain`)
+  socket.close(1001)
+  await vi.waitFor(async () => expect((await gone('tabs')).toSorted()).toEqual(['former', 'plain']), WAIT)
+})
+
+test('ends the readers of a feed that a session has replaced, and gives a plain socket the new one', async () => {
+  const url = `${(await serve()).url}/sockets/replaced?name=listed`
+  const room = pair.a.program<Chat>('chat', 'replaced')
+  await room.announce('old news')
+  const proxy = tapped()
+  const ann = await enter(url, proxy)
+  const { socket, frames } = await plain(url)
+  const [said, inbox] = [read(ann.said), read(ann.inbox)]
+  await ann.say('here')
+  await ann.goTo()
+  socket.send('lobby')
+  await vi.waitFor(() => expect(said).toEqual(['listed:here', 'ERR_PROGRAM_FEED_GAP']), WAIT)
+  const lobby = read(ann.said)
+  await vi.waitFor(() => expect(frames).toContain('old news'), WAIT)
+  // The notice is lost with the connection, and the new feed has the position at which the reader goes on.
+  proxy.sockets.at(-1)?.pause()
+  await room.clearInboxes()
+  await room.announce('news')
+  await vi.waitFor(() => expect(frames).toEqual(['{"welcome":"listed"}', 'listed:here', 'old news', 'cleared', 'news']), WAIT)
+  proxy.sockets.at(-1)?.removeAllListeners('message').terminate()
+  await vi.waitFor(() => expect(inbox).toEqual([{ welcome: 'listed' }, 'ERR_PROGRAM_FEED_GAP']), WAIT)
+  await vi.waitFor(() => expect(lobby).toEqual(['old news', 'news']), WAIT)
+})
+
+test('blames no call and ends no socket while a program that keeps failing pauses', async () => {
+  await pair.a.run(await buildProgram(join(import.meta.dirname, 'chat.ts'), { maxSteps: 200_000 }), { id: 'failing', durable: true })
+  await using gateway = await serveProgram(pair.b, 'failing', { sockets: { method: 'join' } })
+  const ann = await enter(`${gateway.url}/sockets?name=ann`)
+  await ann.say('a')
+  const room = pair.b.program<Chat>('failing')
+  await vi.waitFor(() => expect(room.spin()).rejects.toThrow('keeps failing'), WAIT)
+  let refused = 0
+  const count = (event: unknown) => void (refused += Number(Object(event).workload === 'failing'))
+  subscribe('dwcp:request', count)
+  onTestFinished(() => void unsubscribe('dwcp:request', count))
+  const said = ann.say('b').catch(({ code }) => code)
+  await vi.waitFor(() => expect(refused).toBeGreaterThan(5), WAIT)
+  await pair.a.revive('failing')
+  expect(await said).toBe(2)
+})
+
 test('answers other requests as before, and serves a client of less than 10 KB', async () => {
   const { url } = await serve()
   const sent = request(url, { method: 'POST', headers: { connection: 'upgrade', upgrade: 'h2c' }, agent: false }).end('body')

@@ -1,6 +1,6 @@
 /* oxlint-disable unicorn/prefer-add-event-listener -- A socket has one listener of each kind, which must go when it is given up. */
 import { readValue, writeValue } from '@dwcp/program/wire'
-import { BEAT_MS, ENDED, PROTOCOL, RESUME, RESUMING } from '../sockets/protocol.js'
+import { BEAT_MS, ENDED, PROTOCOL, RESUME, RESUMING, SAYS_GOODBYE } from '../sockets/protocol.js'
 
 /** Where a connection stands. `closed` is final. */
 export type SocketState = 'connecting' | 'open' | 'reconnecting' | 'closed'
@@ -64,6 +64,9 @@ const ATTEMPT_MS = 35_000
 /** Room for the numbers that go along with a call. */
 const CALL_BYTES = 64
 
+/** Outside of a browser it has no events. */
+const page: Partial<EventTarget> = Object(globalThis)
+
 const errorOf = (code: string, message: string): Error => Object.assign(new Error(message), { code })
 const thrownBy = (text: string): Error => Object.assign(new Error(), JSON.parse(text.slice(1)))
 
@@ -77,6 +80,8 @@ export class Connection {
   readonly #unsent: Call[] = []
   readonly #readers = new Map<number, Reader>()
   readonly #abort = (): void => this.close(this.#options.signal?.reason)
+  /** A page may come back from the browser's cache, and then joins again. */
+  readonly #leave = (): void => this.#retry(1000)
   #received: number[] = []
   #state: SocketState = 'connecting'
   #wire: Wire | undefined
@@ -112,6 +117,7 @@ export class Connection {
       }
     })
     signal?.addEventListener('abort', this.#abort)
+    page.addEventListener?.('pagehide', this.#leave)
     this.#tell('connecting')
   }
 
@@ -163,6 +169,7 @@ export class Connection {
     if (this.#state === 'closed') return
     this.#hangUp(1000)
     this.#options.signal?.removeEventListener('abort', this.#abort)
+    page.removeEventListener?.('pagehide', this.#leave)
     this.#error = error ?? errorOf('ERR_GATEWAY_SOCKET_CLOSED', 'the client has disconnected')
     this.#settle(this.#error)
     this.#tell('closed', false, error)
@@ -173,7 +180,7 @@ export class Connection {
   #dial(): void {
     const Socket = this.#options.WebSocket ?? Reflect.get(globalThis, 'WebSocket')
     const url = this.#urls[this.#attempts++ % this.#urls.length] ?? ''
-    const wire: Wire = Object(new Socket(url, this.#session === undefined ? [PROTOCOL] : [PROTOCOL, RESUME + this.#session]))
+    const wire: Wire = Object(new Socket(url, [PROTOCOL, SAYS_GOODBYE, ...(this.#session === undefined ? [] : [RESUME + this.#session])]))
     this.#wire = wire
     wire.onerror = () => {}
     wire.onmessage = ({ data }) => this.#take(JSON.parse(data))
@@ -191,8 +198,8 @@ export class Connection {
     this.#timer = setTimeout(() => (this.#isHeard ? this.#watchSilence(1.5 * BEAT_MS) : this.#retry()), ms)
   }
 
-  #retry(): void {
-    this.#hangUp(RESUMING)
+  #retry(code: number = RESUMING): void {
+    this.#hangUp(code)
     // The waits differ, so that the clients of a dead gateway do not come back together.
     this.#timer = setTimeout(() => this.#dial(), Math.min(5000, 100 * 1.6 ** this.#failures++) * (0.5 + Math.random() / 2))
     if (this.#state === 'open') this.#tell('reconnecting')

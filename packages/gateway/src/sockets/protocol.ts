@@ -4,6 +4,11 @@
 export const PROTOCOL = 'dwcp.1'
 /** A client resumes by offering this and its session's secret as a second subprotocol, which keeps the secret out of URLs and logs. */
 export const RESUME = 'dwcp.resume.'
+/**
+ * A client offers this too if it closes with 1000 when its page is left. A browser's own code for that is 1001, which a proxy sends as
+ * well when it reloads. Clients of former versions do not offer it.
+ */
+export const SAYS_GOODBYE = 'dwcp.goodbye'
 /** The gateway sends something this often, so that each side notices a dead connection. */
 export const BEAT_MS = 20_000
 /** The close code of a session that is over. */

@@ -19,8 +19,10 @@ const MAX_BATCH_ORDERS = 256
 const ORDER_BYTES = 64
 const RETRY_MS = 100
 const UNREACHABLE = 'the program cannot be reached'
-/** With these codes a client says that it has left. After any other it may resume. */
-const hasLeft = (code: number): boolean => code !== 1006 && code !== RESTART && code !== RESUMING
+/** The close codes after which our client does not come back. Any other may be that of a proxy. */
+const GOODBYES: readonly number[] = [1000, 1008, 1009]
+/** A client of a former version leaves the goodbye to its browser, so only these codes mean that it may resume. */
+const BREAKS: readonly number[] = [1006, RESTART, RESUMING]
 const IS_OVER = /^ERR_(CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER|CLOSED|DENIED|OTHER_PROGRAM)|PROGRAM_NO_MEMBER)$/
 
 /**
@@ -43,12 +45,14 @@ export class ShardLink {
     this.#parts = parts
   }
 
-  add(socket: Socket, session: string): void {
+  add(socket: Socket, session: string, saysGoodbye: boolean): void {
     const slot = ++this.#lastSlot
     this.#sockets.set(slot, socket)
     this.#enqueue(socket, ['attach', slot, session], 0)
     socket.webSocket.on('message', (data: Buffer, isBinary) => this.#take(slot, data, isBinary))
-    socket.webSocket.on('close', (code) => this.#detach(slot, socket.isPlain || hasLeft(code)))
+    socket.webSocket.on('close', (code) =>
+      this.#detach(slot, socket.isPlain || (saysGoodbye ? GOODBYES.includes(code) : !BREAKS.includes(code))),
+    )
   }
 
   /** Closes the sockets so that their clients resume elsewhere, and resolves when the shard knows. */
@@ -109,6 +113,8 @@ export class ShardLink {
   async #send(): Promise<void> {
     /** How many orders still go one by one, to find that which has stopped the program. */
     let suspects = 0
+    /** Whether the program has just been seen to take requests again. */
+    let hasRecovered = false
     do {
       // What all sockets have sent in this turn of the loop goes together.
       await new Promise(setImmediate)
@@ -122,6 +128,9 @@ export class ShardLink {
       const answer = await this.#ask(['send', this.#id, this.#lastBatch + 1, orders])
       const [first] = this.#queue
       if (answer === null || first === undefined) return this.destroy()
+      // A program that keeps failing refuses each request with the code of a trap, and no order is to blame for that.
+      hasRecovered = answer === 'trapped' && !hasRecovered && (await this.#waitsForRecovery())
+      if (hasRecovered) continue
       if (answer === 'trapped') {
         const { order } = first
         if (orders.length > 1) suspects = orders.length
@@ -135,6 +144,14 @@ export class ShardLink {
       if (++this.#lastBatch === 1) this.#poll().catch(() => this.destroy(UNREACHABLE))
     } while (this.#queue.length > 0)
     this.#sending = undefined
+  }
+
+  /** Resolves when the program takes requests. @returns false if it has done so at once. */
+  async #waitsForRecovery(): Promise<boolean> {
+    let hasWaited = false
+    // Ends when the program goes on, which it does within a minute, or when this link ends.
+    for (; (await this.#ask(['find', ''])) === 'trapped'; hasWaited = true) await sleep(this.#parts.clock, RETRY_MS, this.#stop.signal)
+    return hasWaited
   }
 
   async #poll(): Promise<void> {
@@ -160,7 +177,7 @@ export class ShardLink {
         return await programs.call(target, SOCKETS_METHOD, request, { encoding: 'json', signal })
       } catch (error) {
         if (!isDwcpError(error) || IS_OVER.test(error.code)) break
-        if (codeOf(error) === 'ERR_WORKLOAD_TRAPPED' && !error.retryable && request[0] === 'send') return 'trapped'
+        if (codeOf(error) === 'ERR_WORKLOAD_TRAPPED' && !error.retryable && request[0] !== 'poll') return 'trapped'
         // An upgrade answers a held request with nothing.
         await sleep(clock, error.code === 'ERR_PROGRAM_BAD_ANSWER' ? 1 : RETRY_MS, signal)
       }

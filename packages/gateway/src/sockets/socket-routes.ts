@@ -14,7 +14,7 @@ import { gatewayError } from '../errors.js'
 import type { Failure } from '../http/answers.js'
 import { isLoopback } from '../http/own-site.js'
 import type { ServerParts } from '../http/server.js'
-import { BEAT_MS, ENDED, PROTOCOL, RESTART, RESUME } from './protocol.js'
+import { BEAT_MS, ENDED, PROTOCOL, RESTART, RESUME, SAYS_GOODBYE } from './protocol.js'
 import { ShardLink } from './shard-link.js'
 import { frameOf, Socket, type SocketLimits } from './socket.js'
 
@@ -131,7 +131,7 @@ export class SocketRoutes {
       this.#parts.closing.throwIfAborted()
       this.#accept(upgrade, (socket) => {
         if (!isPlain) socket.webSocket.send(JSON.stringify(['hello', session, this.#options.maxMessageBytes, lifeOf(shard)]))
-        this.#linkTo(shard, object).add(socket, session)
+        this.#linkTo(shard, object).add(socket, session, offered.includes(SAYS_GOODBYE))
       })
     } finally {
       this.#joining--

@@ -33,6 +33,7 @@ export default class Room {
   async fetch(request: Request): Promise<Response> {
     const { pathname } = new URL(request.url)
     if (pathname === '/fail') this.fail()
+    if (pathname === '/address') return new Response(request.headers.get('dwcp-client-address'))
     if (pathname === '/empty') return new Response(null, { status: 204 })
     const headers = new Headers({ 'x-seen': `${request.method} ${request.url} ${request.headers.get('x-sent')}`, 'content-length': '1' })
     for (const cookie of ['a=1', 'b=2']) headers.append('set-cookie', cookie)

@@ -1,6 +1,6 @@
 import { once } from 'node:events'
 import { connectClient, type DwcpNode, type ProgramCalls } from '@dwcp/core'
-import { silentLogger } from '@dwcp/interface'
+import { DwcpError, silentLogger } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { serveProgram } from '../src/index.ts'
@@ -29,6 +29,38 @@ test('a request reaches fetch whole and its response comes back, also through a 
   expect(response.headers.getSetCookie()).toEqual(['a=1', 'b=2'])
   expect(new Uint8Array(await response.arrayBuffer())).toEqual(body)
   expect((await fetch(`${web.url}/empty`)).status).toBe(204)
+})
+
+test('a class gets the address of its visitor, who cannot choose it', async () => {
+  await using web = await serveProgram(a, 'room')
+  const response = await fetch(`${web.url}/address`, { headers: { 'DWCP-Client-Address': '192.0.2.1' } })
+  expect(await response.text()).toBe('127.0.0.1')
+})
+
+test('an EventSource is asked to come back while no node runs the workload, and not after its end', async () => {
+  await using web = await serveProgram(a, 'late', { feeds: ['said'], objects: 'admit' })
+  const headers = { accept: 'text/event-stream', 'x-member': 'yes' }
+  for (const path of ['/feeds/said', '/objects/ann/feeds/said']) {
+    const response = await fetch(web.url + path, { headers })
+    expect([response.status, response.headers.get('content-type')]).toEqual([200, 'text/event-stream'])
+    expect(await response.text()).toBe('retry: 1000\n: ERR_CORE_UNKNOWN_WORKLOAD\n\n')
+    expect(await statusOf(web.url + path)).toBe(503)
+  }
+  await a.run(await buildRoom(), { id: 'late' })
+  expect(await statusOf(`${web.url}/feeds/said?from=9`, headers)).toBe(410)
+  await a.end('late')
+  expect(await statusOf(`${web.url}/feeds/said`, headers)).toBe(503)
+})
+
+test('a request that may have been carried out before a hand-over is redirected only if it is safe to repeat', async () => {
+  const statusFor = async (method: string, details: object): Promise<number> => {
+    const error = new DwcpError('ERR_CORE_HANDED_OVER', 'it is in paris', { details: { location: 'http://paris.test/', ...details } })
+    await using web = await serveProgram({ programs: { ...a.programs, fetch: () => Promise.reject(error) } }, 'room')
+    return (await fetch(web.url, { method, redirect: 'manual' })).status
+  }
+  const open = { isOutcomeUnknown: true }
+  const cases = [statusFor('POST', {}), statusFor('POST', open), statusFor('GET', open), statusFor('POST', { ...open, countsOnce: true })]
+  expect(await Promise.all(cases)).toEqual([307, 504, 307, 307])
 })
 
 test('only fetch and the given feeds are served', async () => {

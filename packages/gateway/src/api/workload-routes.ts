@@ -34,7 +34,7 @@ export class WorkloadRoutes {
   }
 
   answer(request: IncomingMessage, response: ServerResponse, admitted: Admitted): Promise<void> {
-    const redirect = (error: unknown): Promise<never> => sendOn(error, this.#node.operations, request.url ?? '', ({ gateway }) => gateway)
+    const redirect = (error: unknown): Promise<never> => sendOn(error, this.#node.operations, request, ({ gateway }) => gateway)
     return this.#answer(request, response, admitted).catch(redirect)
   }
 

@@ -1,3 +1,4 @@
+import type { IncomingMessage } from 'node:http'
 import type { NodeOperations } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -17,11 +18,14 @@ const Specs = v.object({ specs: v.array(v.object({ spec: Peer })) })
 export async function sendOn(
   error: unknown,
   operations: NodeOperations | undefined,
-  path: string,
+  { method, url: path = '' }: IncomingMessage,
   baseOf: (peer: Card) => string | undefined,
 ): Promise<never> {
   if (!isDwcpError(error, 'ERR_CORE_HANDED_OVER')) throw error
   const { code, details, message } = error
+  // Clients repeat a redirected request by themselves, and the other cluster would carry it out a second time.
+  if (details['isOutcomeUnknown'] === true && details['countsOnce'] !== true && method !== 'GET' && method !== 'HEAD')
+    throw new DwcpError('ERR_CORE_NO_ANSWER', message, { details })
   const list = await operations?.call('spec.list', { kind: 'peer', name: details['cluster'] }).catch(() => undefined)
   const [card] = v.is(Specs, list) ? list.specs : []
   const base = card && baseOf(card.spec)

@@ -60,6 +60,8 @@ export interface Routes {
   readonly answer: (request: IncomingMessage, response: ServerResponse) => Promise<void>
   /** What the caller is told of an error. @defaultValue all of it */
   readonly describe?: (error: unknown) => Failure
+  /** Answers a request that has failed. @defaultValue with the failure's status */
+  readonly fail?: (request: IncomingMessage, response: ServerResponse, failure: Failure) => void
   readonly upgrades?: Upgrades | undefined
 }
 
@@ -109,7 +111,8 @@ export async function openServer(
         if (isLocal) requireOwnSite(request, hosts)
         await answer(request, response)
       } catch (error) {
-        sendFailure(response, describe(error))
+        if (routes.fail === undefined) sendFailure(response, describe(error))
+        else routes.fail(request, response, describe(error))
       }
       openRequests--
       if (closing.signal.aborted) setImmediate(() => server.closeIdleConnections())

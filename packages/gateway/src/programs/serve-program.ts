@@ -9,6 +9,7 @@ import { sendOn } from '../http/send-on.js'
 import { type Gateway, type GatewayOptions, openServer, type Upgrades } from '../http/server.js'
 import { TenantGate } from '../http/tenant-gate.js'
 import { checkSocketOptions, clientScript, type SocketOptions, SocketRoutes, type Upgrade } from '../sockets/socket-routes.js'
+import { failOrAskToComeBack } from './come-back.js'
 import { Feeds } from './feeds.js'
 import { decodeName, ObjectRoutes } from './object-routes.js'
 
@@ -29,6 +30,8 @@ export interface ProgramGatewayOptions extends GatewayOptions {
 
 /** These describe one connection, and do not pass a proxy (RFC 9110, 7.6.1). */
 const HOP_BY_HOP = new Set(['connection', 'keep-alive', 'proxy-connection', 'te', 'trailer', 'transfer-encoding', 'upgrade'])
+/** The header that tells a class where a connection comes from. A visitor's own is dropped. */
+const CLIENT_ADDRESS = 'dwcp-client-address'
 const SOCKET_PATH = /^\/sockets(?:\/([^/?]*)\/?)?(?:\?|$)/
 const AUTHORITY = /^([\w.-]+|\[[\da-f:.]+\])(:\d{1,5})?$/i
 
@@ -133,24 +136,24 @@ export async function serveProgram(
       upgrades:
         options.sockets && upgradesTo(new SocketRoutes(programs, options.sockets, { ...parts, node: client.id, workload, describe })),
       answer: (request, response) =>
-        answer(request, response).catch((error: unknown) =>
-          sendOn(error, client.operations, request.url ?? '', ({ sites }) => sites?.[workload]),
-        ),
+        answer(request, response).catch((error: unknown) => sendOn(error, client.operations, request, ({ sites }) => sites?.[workload])),
       describe,
+      fail: failOrAskToComeBack,
     }
   })
 }
 
 /** The request as the class gets it, without its body. @throws `ERR_GATEWAY_REQUEST` */
 function headOf(
-  { method = 'GET', url = '', rawHeaders, headers: { host = 'localhost' } }: IncomingMessage,
+  { method = 'GET', url = '', rawHeaders, socket, headers: { host = 'localhost' } }: IncomingMessage,
   scheme: string,
 ): ProgramRequest {
   if (!url.startsWith('/') || !AUTHORITY.test(host)) throw gatewayError('ERR_GATEWAY_REQUEST', 'the request needs a path and a host')
   const headers: [string, string][] = []
   for (let at = 0; at < rawHeaders.length; at += 2) {
     const name = rawHeaders[at]?.toLowerCase() ?? ''
-    if (!HOP_BY_HOP.has(name)) headers.push([name, rawHeaders[at + 1] ?? ''])
+    if (!HOP_BY_HOP.has(name) && name !== CLIENT_ADDRESS) headers.push([name, rawHeaders[at + 1] ?? ''])
   }
+  headers.push([CLIENT_ADDRESS, socket.remoteAddress?.replace(/^::ffff:(?=\d+\.)/, '') ?? ''])
   return { method, url: `${scheme}://${host}${url}`, headers }
 }

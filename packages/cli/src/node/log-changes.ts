@@ -2,7 +2,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { DwcpNode, FleetMember, WorkloadStatus } from '@dwcp/core'
 import { evidenceText, quorumText } from '../group/group-text.js'
 import type { LogLevel, NodeLog } from '../node-log.js'
-import { workloadText } from './workload-text.js'
+import { workloadTexts } from './workload-text.js'
 
 /** Changes of a fleet come in bursts, and listing a large one takes time. */
 const COLLECT_MS = 50
@@ -17,8 +17,9 @@ export async function logChanges(node: DwcpNode, log: NodeLog, signal: AbortSign
 }
 
 async function logOwnChanges(node: DwcpNode, { tell }: NodeLog, signal: AbortSignal): Promise<void> {
+  const textOf = workloadTexts()
   const logWorkload = (status: WorkloadStatus): void =>
-    tell(`workload ${status.id}`, levelOf(status), workloadText(status), { event: 'workload', ...status })
+    tell(`workload ${status.id}`, levelOf(status), textOf(status), { event: 'workload', ...status })
   const changes = node.changes({ signal })
   for (const status of node.workloads()) if (status.durable || status.state === 'running') logWorkload(status)
   const known = new Set<string>()

@@ -1,9 +1,22 @@
 import { deriveStatus, type WorkloadStatus } from '@dwcp/core'
 import { expect, test } from 'vitest'
-import { workloadText } from './workload-text.js'
+import { workloadText, workloadTexts } from './workload-text.js'
 
 const of = (state: WorkloadStatus['state'], more = {}): string =>
   workloadText({ id: 'w', state, epoch: 2, ...more, status: deriveStatus({ state, ...more }) })
+
+test('only a workload that has run here has moved', () => {
+  const textOf = workloadTexts()
+  const after = (state: WorkloadStatus['state'], epoch: number): string =>
+    textOf({ id: 'w', state, epoch, owner: 'a', status: deriveStatus({ state }) })
+  after('waiting', 2)
+  expect(after('moved', 1)).toBe('w is on a (epoch 1)')
+  after('running', 2)
+  after('settling', 2)
+  expect([after('moved', 3), after('moved', 3)]).toEqual(['w has moved to a (epoch 3)', 'w has moved to a (epoch 3)'])
+  after('waiting', 4)
+  expect(after('moved', 3)).toBe('w is on a (epoch 3)')
+})
 
 test('every status of a workload is a sentence', () => {
   expect(of('running')).toBe('w runs here (epoch 2)')

@@ -22,6 +22,24 @@ export function workloadText({ id, status, state, epoch, owner, reason, phase, d
   return `${id} is ${status}${detail === undefined ? ` ${here}` : `: ${detail}`}`
 }
 
+/** Words the changes of one node's workloads. Only one that has run here has moved: another is elsewhere too after it has failed to arrive. */
+export function workloadTexts(): (status: WorkloadStatus) => string {
+  /** The workloads that have run here. One that has left has its sentence, until it is arriving again. */
+  const known = new Map<string, { readonly epoch: number; readonly text: string } | 'here'>()
+  return (status) => {
+    const { epoch, id, owner, state } = status
+    const last = known.get(id)
+    if (state !== 'moved') {
+      if (state === 'running' || state === 'leaving') known.set(id, 'here')
+      else if (last !== 'here' || state === 'ended') known.delete(id)
+      return workloadText(status)
+    }
+    if (last === 'here') known.set(id, { epoch, text: workloadText(status) })
+    const left = known.get(id)
+    return typeof left === 'object' && left.epoch === epoch ? left.text : `${id} is on ${owner ?? 'another node'} (epoch ${epoch})`
+  }
+}
+
 /** The ports of a door, each with the guest's port to which it leads. */
 export function portsText({ ports }: DoorStatus): string {
   return ports.map(({ guestPort, problem, ...address }) => problem ?? `${writeAddress(address)} → ${guestPort}`).join(', ') || '—'

@@ -14,7 +14,7 @@ export const outcomeOf = (id: number): string => (id % 4 === 3 ? `refused ${id}`
 
 // oxlint-disable-next-line import/no-default-export -- A program is the default export of its file.
 export default class Teller {
-  static transient = ['waiting']
+  static transient: string[] = ['waiting']
   taken: number[] = []
   outcomes: [id: number, outcome: string][] = []
   took: Feed<number> = new Feed()

@@ -58,8 +58,8 @@ test('a request that may have been carried out before a hand-over is redirected 
     await using web = await serveProgram({ programs: { ...a.programs, fetch: () => Promise.reject(error) } }, 'room')
     return (await fetch(web.url, { method, redirect: 'manual' })).status
   }
-  const open = { isOutcomeUnknown: true }
-  const cases = [statusFor('POST', {}), statusFor('POST', open), statusFor('GET', open), statusFor('POST', { ...open, countsOnce: true })]
+  const sent = { isOutcomeUnknown: true }
+  const cases = [statusFor('POST', {}), statusFor('POST', sent), statusFor('GET', sent), statusFor('POST', { ...sent, countsOnce: true })]
   expect(await Promise.all(cases)).toEqual([307, 504, 307, 307])
 })
 

@@ -272,7 +272,8 @@ test('ends the readers of a feed that a session has replaced, and gives a plain 
   const proxy = tapped()
   const ann = await enter(url, proxy)
   const { socket, frames } = await plain(url)
-  const [said, inbox] = [read(ann.said), read(ann.inbox)]
+  const said = read(ann.said)
+  const inbox = read(ann.inbox)
   await ann.say('here')
   await ann.goTo()
   socket.send('lobby')

@@ -23,8 +23,8 @@ export function isToRepeat(call: object, result: Uint8Array): boolean {
 
 /** The frames of a callee's error, each with the name of its workload, to be put above those of the caller. */
 export function calleeFrames({ stack }: Failure, fields: object): string {
-  if (!('workload' in fields) || !stack) return ''
-  const frames = String(stack).split('\n').slice(0, MAX_CALLEE_FRAMES)
+  if (!('workload' in fields) || typeof stack !== 'string' || stack === '') return ''
+  const frames = stack.split('\n').slice(0, MAX_CALLEE_FRAMES)
   return frames.map((frame) => (frame.endsWith(']') ? `${frame}\n` : `${frame} [${String(fields.workload)}]\n`)).join('')
 }
 

@@ -34,6 +34,11 @@ interface Call {
   mayBeUnheard?: boolean
 }
 
+function must<Value>(value: Value | undefined): Value {
+  if (value === undefined) throw new Error('a node or a workload is missing')
+  return value
+}
+
 const chance = openChance()
 
 test(`each accepted call is carried out once and gets its true outcome (DWCP_SEED=${chance.seed})`, {
@@ -49,26 +54,26 @@ test(`each accepted call is carried out once and gets its true outcome (DWCP_SEE
     Promise.all(
       ids.map(async (id) => {
         const at = MEMBERS.indexOf(id)
-        const options = { listen: { port: ports[at]! }, join: addresses.toSpliced(at, 1), mode: 'datacenter', clock } as const
+        const options = { listen: { port: must(ports[at]) }, join: addresses.toSpliced(at, 1), mode: 'datacenter', clock } as const
         nodes.set(id, await stage.node(id, { ...options, group: { members: MEMBERS } }))
       }),
     )
   const close = async (ids: readonly string[]) => {
-    const closing = ids.map((id) => nodes.get(id)!)
+    const closing = ids.map((id) => must(nodes.get(id)))
     // The group goes first, so that the others learn as little as after a crash.
     await Promise.all(closing.map((node) => node.group.close()))
     await Promise.all(closing.map((node) => node.close()))
     for (const id of ids) nodes.delete(id)
   }
   const statusOf = (workload: string) => [...nodes.values()].flatMap((node) => node.workloads(workload)).find(({ durable }) => durable)
-  const ownerOf = (workload: string): DwcpNode => nodes.get(statusOf(workload)?.owner ?? '')!
+  const ownerOf = (workload: string): DwcpNode => must(nodes.get(statusOf(workload)?.owner ?? ''))
   const untilWhole = () => vi.waitFor(() => expect(WORKLOADS.map((id) => statusOf(id)?.status)).toEqual(['running', 'running']), WAIT)
 
   await start(MEMBERS)
   await Promise.all([...nodes.values()].map((node) => node.kv))
-  await nodes.get('a')!.run(MODULES['bank']!, { id: 'bank', durable: { replicas: 1 } })
+  await must(nodes.get('a')).run(must(MODULES['bank']), { id: 'bank', durable: { replicas: 1 } })
   // Without a replica it goes on while the other waits for its keeper.
-  await nodes.get('c')!.run(MODULES['shop']!, { id: 'shop', durable: { replicas: 0 } })
+  await must(nodes.get('c')).run(must(MODULES['shop']), { id: 'shop', durable: { replicas: 0 } })
   await untilWhole()
   const client = await stage.client([...nodes.values()])
   const teller = (workload: string, object: string) => client.program<Teller>(workload, object, { timeoutMs: 100_000 * FAULTS })
@@ -109,7 +114,7 @@ test(`each accepted call is carried out once and gets its true outcome (DWCP_SEE
       heard: outcomes.flatMap(([one, outcome]) => (one === id ? [outcome] : [])),
     }))
   }
-  const openCalls = async () => (await observe()).flatMap(({ heard, id }) => (heard.length === 0 ? [calls[id]!] : []))
+  const openCalls = async () => (await observe()).flatMap(({ heard, id }) => (heard.length === 0 ? [must(calls[id])] : []))
 
   const troubles: Readonly<Record<string, (workload: string) => Promise<unknown>>> = {
     async restart(workload) {
@@ -129,7 +134,7 @@ test(`each accepted call is carried out once and gets its true outcome (DWCP_SEE
       await start(others)
     },
     async 'power cut'() {
-      const late = statusOf('bank')!.durable!.keepers.find((id) => id !== ownerOf('shop').id)!
+      const late = must(statusOf('bank')?.durable?.keepers.find((id) => id !== ownerOf('shop').id))
       await close(MEMBERS)
       await start(MEMBERS.filter((id) => id !== late))
       await vi.waitFor(() => expect(statusOf('shop')?.state).toBe('running'), WAIT)
@@ -138,17 +143,17 @@ test(`each accepted call is carried out once and gets its true outcome (DWCP_SEE
         skippedMs += 100
         expect(statusOf('bank')?.durable?.waitsForKeeper || statusOf('bank')?.state === 'running').toBe(true)
       }, WAIT)
-      const asked = nodes.get(ownerOf('shop').id)!.program<Teller>('bank', undefined, { timeoutMs: 1500 })
+      const asked = ownerOf('shop').program<Teller>('bank', undefined, { timeoutMs: 1500 })
       for (let round = 0; round < 2; round++) await asked.look().catch(() => undefined)
       await start([late])
     },
     move(workload) {
       const owner = ownerOf(workload)
-      return owner.migrate(workload, addresses[MEMBERS.indexOf(chance.pick(MEMBERS.filter((id) => id !== owner.id)))]!)
+      return owner.migrate(workload, chance.pick(addresses.toSpliced(MEMBERS.indexOf(owner.id), 1)))
     },
     async upgrade(workload) {
       for (const open of await openCalls()) open.mayBeUnheard ||= open.from === workload
-      await ownerOf(workload).upgrade(workload, MODULES[workload]!)
+      await ownerOf(workload).upgrade(workload, must(MODULES[workload]))
     },
     // A reader gets the refusal of a stopped program, so the one that is followed is not stopped.
     async stop() {
@@ -167,7 +172,7 @@ test(`each accepted call is carried out once and gets its true outcome (DWCP_SEE
     const trouble = nextTrouble()
     const workload = chance.pick(WORKLOADS)
     steps.push(`${calls.length}: ${trouble} ${workload}`)
-    await troubles[trouble]!(workload)
+    await must(troubles[trouble])(workload)
     await untilWhole()
   }
 

@@ -42,8 +42,8 @@ const toReview = new Set<string>()
 // Most new feeds are those of a join, and looking at all sessions for each would make joins slower with each client.
 onPush.push((feed) => {
   if (sessions.size === 0 || feed.next - (feed.first ?? 0) > 1) return
-  const { call, owner } = turn
-  if (owner === undefined || toReview.has(owner.name) || (call !== undefined && joining.has(call))) return
+  const { call: held, owner } = turn
+  if (owner === undefined || toReview.has(owner.name) || (held !== undefined && joining.has(held))) return
   for (const link of links.values()) if (link.watches.has(feed)) return
   toReview.add(owner.name)
   queueMicrotask(() => {

@@ -4,7 +4,7 @@
 //
 // A message is one letter and UTF-8 text, which a zero byte and a raw body may follow. The text of a request is a list.
 // An answer begins with J or D for a value in JSON or in the typed encoding, with E for an error, and with X for effects.
-// The answer to H or O begins with H, and those to F and W begin with their own letter.
+// The answer to H or O begins with H, and those to F and W begin with their own letter. B begins a piece of a body.
 
 /** The first letter of each kind of request. */
 export const CLASS_REQUEST = {
@@ -56,6 +56,18 @@ export const MAX_UNCONFIRMED_LENGTH: number = 16 << 20
 export const LINK_SWEEP_MS = 10_000
 /** How many sweeps a link outlasts without a request. Each sweep answers its poll, so a gateway that lives asks again. */
 export const LINK_SILENT_SWEEPS = 3
+/** How many bytes of a streamed body one message takes. */
+export const MAX_PIECE_BYTES: number = 256 << 10
+/** How many bytes a streamed body may have. */
+export const MAX_STREAM_BYTES: number = 1 << 30
+/** How long a body may be streamed. */
+export const STREAM_TIMEOUT_MS = 3_600_000
+/** How long a class holds a request for the next piece of its response. Then it gives an empty one. */
+export const BODY_POLL_MS = 20_000
+/** The method whose calls read the response of a class in pieces. As a call, such a read passes the shard of any version. */
+export const BODY_METHOD = '_dwcp.body'
+/** The functions of the node with which a class reads and cancels the response of its `fetch`. An older node refuses them as unknown. */
+export const DOWNLOAD_FUNCTION = { read: '_dwcp.read', cancel: '_dwcp.cancel' } as const
 /** How many characters the id of a client, a link or a session may have. */
 const MAX_ID_LENGTH = 64
 

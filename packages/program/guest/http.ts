@@ -1,8 +1,9 @@
-// Request, Response and fetch, with bodies that travel whole. https://fetch.spec.whatwg.org/
+// Request, Response and fetch. https://fetch.spec.whatwg.org/
+import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
 import { utf8 } from './bytes.js'
 import { checkStarted } from './calls.js'
-import { perform } from './outbox.js'
-import { Body, Received } from './web/body.js'
+import { download } from './streams/download.js'
+import { Body, bytesOf, Received } from './web/body.js'
 import { TOKEN } from './web/headers.js'
 import { isObject, needArguments, tag, toText } from './web/idl.js'
 
@@ -180,12 +181,15 @@ export function fetch(input: unknown, options?: unknown): Promise<Response> {
 async function send(input: unknown, options?: unknown): Promise<Response> {
   const request = new Request(input, options)
   const { method, url, redirect, integrity } = request
-  const read = Body.read(request)
+  const read = bytesOf(Body.take(request), MAX_MESSAGE_BYTES)
   const fields = { kind: 'fetch', method: method.toUpperCase(), url, headers: [...request.headers], redirect }
   // Without an `await` in between, an error of the effect has the line of the user's call.
-  const [head, body] = await perform(fields, read instanceof Uint8Array ? read : await read, request.signal)
-  const [status, statusText, headers, from]: [number, string, [string, string][], string] = JSON.parse(head.slice(1))
-  if (integrity !== '') await checkIntegrity(integrity, body)
+  const [[status, statusText, headers, from], given] = await download(
+    fields,
+    read instanceof Uint8Array ? read : await read,
+    request.signal,
+  )
+  const body = integrity === '' ? given : await checked(integrity, await bytesOf(given))
   const received = new Received(headers, WITHOUT_BODY.has(status) || method === 'HEAD' ? null : body)
   const response = new Response(received, { status, statusText: statusText.replaceAll(/[^\t -~\x80-\xff]/g, '?') })
   const asked = url.replace(/#.*/, '')
@@ -193,9 +197,9 @@ async function send(input: unknown, options?: unknown): Promise<Response> {
 }
 
 /** Only the digests of the strongest algorithm count. https://www.w3.org/TR/sri/ */
-async function checkIntegrity(integrity: string, body: Uint8Array): Promise<void> {
+async function checked(integrity: string, body: Uint8Array): Promise<Uint8Array> {
   const bits = ['512', '384', '256'].find((one) => integrity.includes(`sha${one}-`))
-  if (bits === undefined) return
+  if (bits === undefined) return body
   const digest = btoa(String.fromCharCode(...new Uint8Array(await crypto.subtle.digest(`SHA-${bits}`, body.slice()))))
   if (
     !integrity
@@ -204,6 +208,7 @@ async function checkIntegrity(integrity: string, body: Uint8Array): Promise<void
       .includes(`sha${bits}+${digest.replaceAll('=', '')}`)
   )
     throw new TypeError('the response does not have the digest that `integrity` names')
+  return body
 }
 
 function optionsOf(init: unknown): Options {

@@ -27,7 +27,7 @@ interface Effect extends Order {
   readonly call: Held | undefined
   readonly owner?: Owner | undefined
   readonly step: Step | undefined
-  /** Whether the node has been given it. */
+  /** Whether the node has been given it, or the effect that it continues. */
   isSent: boolean
   /** When it was begun. It is absent if an upgrade has carried it. */
   readonly begunMs?: number
@@ -48,8 +48,12 @@ const freeLanes: number[] = []
 let isRewound = false
 let poll: { readonly held: Held; readonly after: number } | undefined
 
-/** Adds an effect. Its promise rejects with the error that the node reports, which gets the stack of this call. */
-export async function perform(fields: object, body: Uint8Array, signal?: AbortSignal): Promise<Outcome> {
+/**
+ * Adds an effect. Its promise rejects with the error that the node reports, which gets the stack of this call.
+ *
+ * @param continuesMs - When the effect began that this one continues. To an upgrade the two are one, so this one is never held back.
+ */
+export async function perform(fields: object, body: Uint8Array, signal?: AbortSignal, continuesMs?: number): Promise<Outcome> {
   checkStarted('an effect')
   signal?.throwIfAborted()
   const { stack } = new Error()
@@ -63,8 +67,9 @@ export async function perform(fields: object, body: Uint8Array, signal?: AbortSi
   const outcome = await new Promise<Outcome>((resolve, reject) => {
     const { call, owner } = turn
     const id = ++numbering.lastId
-    const begunMs = Date.now()
-    const effect = { id, fields: text, body, lengthBytes, call, owner, lane, step, isSent: false, begunMs, resolve }
+    const begunMs = continuesMs ?? Date.now()
+    const isSent = continuesMs !== undefined && !home.isOwn
+    const effect = { id, fields: text, body, lengthBytes, call, owner, lane, step, isSent, begunMs, resolve }
     addEffect(effect)
     abort = () => {
       dropEffect(effect.id)

@@ -12,6 +12,7 @@ import { checkSocketOptions, clientScript, type SocketOptions, SocketRoutes, typ
 import { failOrAskToComeBack } from './come-back.js'
 import { Feeds } from './feeds.js'
 import { decodeName, ObjectRoutes } from './object-routes.js'
+import { sendPieces } from './send-pieces.js'
 
 /** The options of a program's own port. */
 export interface ProgramGatewayOptions extends GatewayOptions {
@@ -80,22 +81,28 @@ export async function serveProgram(
         return await feeds.stream(request, response, { target, feed })
       }
       const body = await readBody(request, MAX_CALL_BYTES)
-      const sent = { ...described, body }
+      const sent = { ...described, body, streams: true }
       const route = objects?.find(request)
       const traced = { traceparent: traceOf(request) }
       const given = await (route === undefined ? programs.fetch(target, sent, traced) : objects?.visit(route, sent, traced))
       if (given === undefined)
         return await feeds.stream(request, response, { target: { workload, object: route?.object }, feed: route?.feed ?? '' })
+      const { rest } = given
       const head: string[] = []
       for (const [name, value] of given.headers) if (!HOP_BY_HOP.has(name) && name !== 'content-length') head.push(name, value)
-      if (given.status !== 204 && given.status !== 304 && (method !== 'HEAD' || given.body.length > 0))
+      if (rest === undefined && given.status !== 204 && given.status !== 304 && (method !== 'HEAD' || given.body.length > 0))
         head.push('content-length', String(given.body.length))
       try {
-        response.writeHead(given.status, given.statusText || STATUS_CODES[given.status], head).end(given.body)
+        response.writeHead(given.status, given.statusText || STATUS_CODES[given.status], head)
       } catch (cause) {
+        await rest?.cancel()
         response.statusMessage = ''
         throw new Error('the program has given a response that HTTP cannot carry', { cause })
       }
+      if (rest !== undefined && method !== 'HEAD')
+        return await sendPieces(response, { body: given.body, rest }, parts.clock).catch((error: unknown) => void describe(error))
+      await rest?.cancel()
+      response.end(given.body)
     }
 
     /** A visitor learns nothing of the program's source or of the fleet. The log has it. */

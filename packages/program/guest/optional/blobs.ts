@@ -22,10 +22,14 @@ Object.assign(library.Blob.prototype, {
   stream:
     streamOf &&
     function stream(this: Blob) {
-      return streamOf(async () => new Uint8Array(await this.arrayBuffer()))
+      return streamOf(contentOf(this))
     },
 })
 Object.assign(globalThis, { Blob: library.Blob, File: library.File, FormData: Form })
+
+async function* contentOf(blob: Blob): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(await blob.arrayBuffer())
+}
 
 const quoted = (name: string): string => `"${name.replaceAll(/["\r\n]/g, encodeURIComponent)}"`
 const withCrLf = (text: string): string => text.replaceAll(/\r\n?|\n/g, '\r\n')

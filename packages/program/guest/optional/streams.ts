@@ -47,15 +47,18 @@ class TextDecoderStream extends TextStream<string> {
   }
 }
 
-shared.streamOf = (read) =>
+shared.streamOf = (pieces) =>
   new ReadableStream({
     type: 'bytes',
     async pull(controller) {
-      const bytes = await read()
-      if (bytes.length > 0) controller.enqueue(bytes)
+      let piece = await pieces.next()
+      while (!piece.done && piece.value.length === 0) piece = await pieces.next()
+      // The stream takes the buffer away from whoever else has it.
+      if (!piece.done) return controller.enqueue(piece.value.slice())
       controller.close()
       controller.byobRequest?.respond(0)
     },
+    cancel: async () => void (await pieces.return?.()),
   })
 
 tag(TextEncoderStream, TextDecoderStream)

@@ -1,8 +1,8 @@
 // What requests and responses share: headers, and a body that can be read once. https://fetch.spec.whatwg.org/#body-mixin
-import { MAX_MESSAGE_BYTES } from '@dwcp/interface'
 import { joinBytes, textOf, utf8 } from '../bytes.js'
 import { tooLong } from '../calls.js'
 import { shared } from '../host.js'
+import { ArrivingBody, MAX_WHOLE_BYTES, tooLargeForWhole } from '../streams/download.js'
 import { Headers, trustedHeaders } from './headers.js'
 import { toText } from './idl.js'
 
@@ -10,6 +10,8 @@ type Pairs = readonly (readonly [string, string])[]
 type Source = Uint8Array | Blob | AsyncIterable<Uint8Array> | null
 
 const NOTHING = new Uint8Array(0)
+/** The download behind what `body` has given. Libraries look at `body` before they read it whole. */
+const downloads = new WeakMap<object, ArrivingBody>()
 const isStream = (value: unknown): value is ReadableStream<Uint8Array> => 'ReadableStream' in globalThis && value instanceof ReadableStream
 /** The standard has no public way to ask whether a stream has been read, so this reads a field of web-streams-polyfill. */
 const isDisturbed = (source: unknown): boolean => isStream(source) && Reflect.get(source, '_disturbed') === true
@@ -59,10 +61,13 @@ export class Body {
   get body(): AsyncIterable<Uint8Array> | null {
     const source = this.#source
     if (source === null || isStream(source)) return source
-    if (shared.streamOf === undefined) return (this.#chunks ??= { [Symbol.asyncIterator]: () => this.#iterate() })
-    const stream = shared.streamOf(async () => (await bytesOf(source)).slice())
-    if (this.#isUsed) stream.getReader()
-    return (this.#source = stream)
+    const stream = shared.streamOf?.(piecesOf(source))
+    if (this.#isUsed) stream?.getReader()
+    this.#source = stream ?? source
+    const given = stream ?? (this.#chunks ??= { [Symbol.asyncIterator]: () => this.#iterate() })
+    const arriving = untouchedIn(source)
+    if (arriving !== undefined) downloads.set(given, arriving)
+    return given
   }
 
   get bodyUsed(): boolean {
@@ -102,31 +107,33 @@ export class Body {
     return body.#source === null
   }
 
-  /** Gives the bytes at once if they are there. */
-  static read(body: Body): Uint8Array | Promise<Uint8Array> {
-    return bytesOf(body.#take())
+  static take(body: Body): Source {
+    return body.#take()
   }
 
   static copyOf(body: Body): Received {
     if (body.bodyUsed || isLocked(body.#source)) throw usedUp()
     let other = body.#source
-    if (isStream(other)) [body.#source, other] = other.tee()
+    const arriving = untouchedIn(other)
+    if (arriving !== undefined) other = arriving.clone()
+    else if (isStream(other)) [body.#source, other] = other.tee()
     else if (other !== null && isChunks(other)) {
       // Its chunks come only once, so both bodies wait for the same reading.
       const chunks = other
-      let whole: Promise<Uint8Array> | undefined
+      let whole: Uint8Array | Promise<Uint8Array> | undefined
       body.#source = other = {
         async *[Symbol.asyncIterator]() {
-          yield await (whole ??= collect(chunks))
+          yield await (whole ??= bytesOf(chunks))
         },
       }
     }
     return new Received(Body.pairsOf(body), other)
   }
 
-  async *#iterate(): AsyncGenerator<Uint8Array> {
-    const bytes = await this.bytes()
-    if (bytes.length > 0) yield bytes
+  #iterate(): AsyncIterator<Uint8Array> {
+    const source = this.#take()
+    // A clone may have the same bytes.
+    return piecesOf(source instanceof Uint8Array ? source.slice() : source)
   }
 
   #take(): Source {
@@ -154,22 +161,57 @@ function isChunks(value: object): value is AsyncIterable<Uint8Array> {
   return Symbol.asyncIterator in value
 }
 
-function bytesOf(source: Source): Uint8Array | Promise<Uint8Array> {
+/** Gives the bytes at once if they are there. A download is read whole if at all possible, since only then can it be repeated. */
+export function bytesOf(source: Source, maxBytes: number = MAX_WHOLE_BYTES): Uint8Array | Promise<Uint8Array> {
   if (source === null || source instanceof Uint8Array) return source ?? NOTHING
-  return isChunks(source) ? collect(source) : source.arrayBuffer().then((buffer) => new Uint8Array(buffer))
+  const arriving = untouchedIn(source)
+  if (arriving === undefined) return collect(piecesOf(source), maxBytes)
+  if (isStream(source)) source.getReader()
+  return arriving.whole()
 }
 
-async function collect(chunks: AsyncIterable<unknown>): Promise<Uint8Array> {
+/** Begins to read a body. Unlike that of a generator, `return` reaches a stream or a download at once, also while `next` waits. */
+export function piecesOf(source: Source): AsyncIterator<Uint8Array> {
+  if (source === null || source instanceof Uint8Array || !isChunks(source)) return onePiece(source)
+  // A stream that was read as a body stays locked.
+  const reader = isStream(source) ? source.getReader() : undefined
+  let chunks: AsyncIterator<unknown> | undefined
+  const open = (): AsyncIterator<unknown> => (chunks ??= source[Symbol.asyncIterator]())
+  const stop = async (): Promise<IteratorResult<Uint8Array>> => {
+    await (reader ? reader.cancel() : open().return?.())
+    return { done: true, value: undefined }
+  }
+  return {
+    async next() {
+      const { done, value } = await (reader?.read() ?? open().next())
+      if (done) return { done, value: undefined }
+      const chunk = typeof value === 'string' && reader === undefined ? utf8(value) : value
+      if (chunk instanceof Uint8Array) return { done: false, value: chunk }
+      await stop()
+      throw new TypeError('the chunks of a body must be Uint8Arrays; use a TextEncoder')
+    },
+    return: stop,
+  }
+}
+
+async function* onePiece(source: Uint8Array | Blob | null): AsyncGenerator<Uint8Array> {
+  const bytes = source === null || source instanceof Uint8Array ? (source ?? NOTHING) : new Uint8Array(await source.arrayBuffer())
+  if (bytes.length > 0) yield bytes
+}
+
+/** The download behind a source, if nobody has begun to read it. */
+function untouchedIn(source: Source): ArrivingBody | undefined {
+  const arriving = source instanceof ArrivingBody ? source : downloads.get(source ?? NOTHING)
+  return arriving?.mode === undefined ? arriving : undefined
+}
+
+async function collect(chunks: AsyncIterator<Uint8Array>, maxBytes: number): Promise<Uint8Array> {
   const pieces: Uint8Array[] = []
   let lengthBytes = 0
-  for await (const given of chunks) {
-    const chunk = typeof given === 'string' && !isStream(chunks) ? utf8(given) : given
-    if (!(chunk instanceof Uint8Array)) throw new TypeError('the chunks of a body must be Uint8Arrays; use a TextEncoder')
+  for await (const chunk of { [Symbol.asyncIterator]: () => chunks }) {
     pieces.push(chunk)
     lengthBytes += chunk.length
-    if (lengthBytes > MAX_MESSAGE_BYTES) throw tooLong('the body', lengthBytes)
+    if (lengthBytes > maxBytes) throw maxBytes < MAX_WHOLE_BYTES ? tooLong('the body', lengthBytes) : tooLargeForWhole()
   }
-  // A stream that was read as a body stays locked.
-  if (isStream(chunks)) chunks.getReader()
   return joinBytes(pieces)
 }

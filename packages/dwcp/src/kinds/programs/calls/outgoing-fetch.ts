@@ -1,8 +1,8 @@
-import { asError, messageOf, readStreamLimited } from '@dwcp/base'
+import { asError, messageOf } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
-import { type Effect, type HttpResponse, MAX_MESSAGE_BYTES } from '@dwcp/program/wire'
 import type { TenantRules } from '../../../rulebook.js'
 import { allowedHosts } from './allowed-hosts.js'
+import type { FetchEffect, Fetched } from './downloads.js'
 
 interface FetchParts {
   readonly isAllowed: (url: URL) => boolean
@@ -18,7 +18,7 @@ const CREDENTIALS = ['authorization', 'cookie', 'proxy-authorization']
 const BODY_HEADERS = ['content-encoding', 'content-language', 'content-location', 'content-type']
 
 /** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
-export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' }>, parts: FetchParts): Promise<HttpResponse> {
+export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<Fetched> {
   const { isAllowed, idempotencyKey, signal, tenant } = parts
   const headers = new Headers(effect.headers)
   if (!headers.has('idempotency-key')) headers.set('idempotency-key', idempotencyKey)
@@ -37,7 +37,7 @@ export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' 
       signal,
     }).catch((error: unknown) => Promise.reject(signal.aborted ? error : failed(url, asError(error).cause ?? error)))
     const location = REDIRECTS.includes(response.status) && effect.redirect !== 'manual' ? response.headers.get('location') : null
-    if (location === null) return read(response)
+    if (location === null) return fetched(response)
     await response.body?.cancel()
     if (effect.redirect === 'error') throw failed(url, 'it redirects, and the request has redirect: "error"')
     const next = new URL(location, url)
@@ -52,12 +52,10 @@ export async function fetchFor(effect: Extract<Effect, { readonly kind: 'fetch' 
   throw failed(url, `there were more than ${MAX_REDIRECTS} redirects`)
 }
 
-async function read({ body, headers, status, statusText, url }: Response): Promise<HttpResponse> {
-  const limit = { maxBytes: MAX_MESSAGE_BYTES }
-  const bytes = body === null ? new Uint8Array(0) : await readStreamLimited(body, `the response of ${new URL(url).host}`, limit)
-  // The body is unpacked by now, so these two would be wrong.
+function fetched({ body, headers, status, statusText, url }: Response): Fetched {
+  // The body arrives unpacked, so these two would be wrong.
   const dropped = body !== null && headers.has('content-encoding') ? ['content-encoding', 'content-length'] : []
-  return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body: bytes }
+  return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body }
 }
 
 function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: TenantRules): DwcpError {

@@ -10,8 +10,11 @@ export type {
 } from './archives.js'
 export { decodeBounded } from './bounded-msgpack.js'
 export {
+  BODY_METHOD,
+  BODY_POLL_MS,
   CLASS_ANSWER,
   CLASS_REQUEST,
+  DOWNLOAD_FUNCTION,
   EFFECT_NUMBERS_BYTES,
   type FeedWait,
   type FeedWaits,
@@ -25,6 +28,8 @@ export {
   MAX_EFFECTS_BYTES,
   MAX_MESSAGE_BYTES,
   MAX_OBJECT_NAME_LENGTH,
+  MAX_PIECE_BYTES,
+  MAX_STREAM_BYTES,
   MAX_UNCONFIRMED_LENGTH,
   nodeRequestHead,
   noEffectsAnswer,
@@ -32,6 +37,7 @@ export {
   type SocketNotice,
   type SocketOrder,
   type SocketRequest,
+  STREAM_TIMEOUT_MS,
 } from './class-protocol.js'
 export { type ClassOptions, type ClassShare, type ClassShares, checkRate, DEFAULT_CLASSES, resolveClasses } from './class-shares.js'
 export { type Clock, type Random, systemClock } from './clock.js'

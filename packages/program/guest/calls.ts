@@ -18,6 +18,8 @@ export interface Held {
   chainMs?: number
   /** The named object that it has called. */
   object?: object
+  /** Whether the caller of `fetch` can read a response in pieces. */
+  takesPieces?: boolean
   /** What has to be done once it is answered. */
   afterAnswer?: (() => void)[]
   /** Takes the answer of a call that has come over a socket. */

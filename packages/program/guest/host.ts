@@ -22,8 +22,8 @@ export interface Shared {
   lines?: ArrayBuffer
   /** The names of the source files, one on each line. */
   files?: string
-  /** Makes a stream of one chunk, which is read when somebody asks for it. */
-  streamOf?: (read: () => Promise<Uint8Array<ArrayBuffer>>) => ReadableStream<Uint8Array>
+  /** Makes a stream of pieces, each of which is read when somebody asks for it. */
+  streamOf?: (pieces: AsyncIterator<Uint8Array>) => ReadableStream<Uint8Array>
   forms?: {
     write(form: FormData): Blob
     read(bytes: Uint8Array, type: string): FormData

@@ -4,6 +4,7 @@ import { answer, type Held, Refusal, whenDone } from './calls.js'
 import { log } from './console.js'
 import { Received, Request, Response } from './http.js'
 import { type Fields, feedOf, isOnTrial, keepObject, methodOf, objects, objectToCall, tryObject } from './objects.js'
+import { respond } from './streams/responses.js'
 
 /** Calls `fetch`. */
 export function serveHttp(held: Held, list: unknown[], body: Uint8Array | undefined): void {
@@ -72,16 +73,4 @@ function callFetch(held: Held, object: Fields, request: Request): void {
     if (response.status < 400) keepObject(object)
     respond(held, response)
   })
-}
-
-function respond(held: Held, response: Response): void {
-  const head = `H${JSON.stringify([response.status, response.statusText, Response.pairsOf(response), ''])}`
-  const bytes = Response.read(response)
-  if (bytes instanceof Uint8Array) answer(held, head, bytes)
-  else
-    whenDone(
-      held,
-      bytes.then((whole) => answer(held, head, whole)),
-      () => {},
-    )
 }

@@ -1,5 +1,5 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
-import { CLASS_REQUEST, SOCKETS_METHOD } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST, SOCKETS_METHOD } from '@dwcp/interface'
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
 import { answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from './calls.js'
@@ -13,6 +13,7 @@ import { callMethod, feedToRead, objectToCall } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
 import { serveShard } from './shard-requests.js'
 import { serveSockets } from './sockets/socket-requests.js'
+import { readResponse, resumeResponses } from './streams/responses.js'
 import { addTimer, dropTimer } from './timers.js'
 
 /** What the runtime tells itself through a trap, which undoes everything else. */
@@ -49,7 +50,9 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     if (kind === CLASS_REQUEST.feedWaits) return waitForFeeds(held, list)
     if (kind === CLASS_REQUEST.names) return listObjects(held, list)
     if (kind === CLASS_REQUEST.jsonCall && list[1] === SOCKETS_METHOD) return serveSockets(held, String(list[0]), Object(list.slice(2)))
+    if (kind === CLASS_REQUEST.plainCall && list[1] === BODY_METHOD) return readResponse(held, list[2], list[3] ?? undefined)
     const isHttp = kind === CLASS_REQUEST.http || kind === CLASS_REQUEST.visit
+    if (isHttp) held.takesPieces = list[5] === true
     held.method = isHttp ? 'fetch' : String(list[1])
     held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
     if (!isHttp && body !== undefined && body.length > 0) held.chainMs = Number(textOf(body)) || 0
@@ -115,6 +118,7 @@ function setDrain(stage: number): void {
   dropTimer(drainTimer)
   drain.stage = stage
   countUnderWay(0)
+  if (stage === 0) resumeResponses()
   if (stage === 0) servePoll()
   else drainTimer = addTimer(() => setDrain(0), { owner: 'runtime', dueMs: Date.now() + DRAIN_MS }).id
 }

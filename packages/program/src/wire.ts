@@ -21,8 +21,10 @@ export {
   decodeFeedEvents,
   decodeFeedWaits,
   decodeHttpResponse,
+  decodePiece,
   decodeResult,
   type Effect,
+  encodeBodyRead,
   encodeCall,
   encodeEffectResult,
   encodeEffectsPoll,
@@ -31,11 +33,13 @@ export {
   encodeFeedWaits,
   encodeHttpRequest,
   encodeHttpResponse,
+  encodePiece,
   encodeResult,
   type FeedEvents,
   type FeedRead,
   type HttpRequest,
   type HttpResponse,
+  streamOf,
 } from './messages/frames.js'
 export { encodeNamesRead, type NamesRead } from './messages/object-names.js'
 export { ProgramError } from './messages/program-error.js'

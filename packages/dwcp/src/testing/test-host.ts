@@ -1,6 +1,6 @@
 // Does for one class what its node would: it passes requests, runs effects, undoes traps and upgrades. Its clock stands still.
 import timers from 'node:timers/promises'
-import { unlessAborted } from '@dwcp/base'
+import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
 import {
   decodeEffects,
@@ -11,6 +11,7 @@ import {
   encodeError,
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
+import { Downloads } from '../kinds/programs/calls/downloads.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'
 import { carryOut } from './stand-ins.js'
 import type { TestLogLine, TestProgramOptions } from './test-types.js'
@@ -43,6 +44,10 @@ export class TestHost {
   readonly #askers = new Map<number, Asker>()
   /** The effects whose stand-ins have not answered, by their keys. */
   readonly #open = new Map<string, { readonly abort: AbortController; readonly effect: Effect; readonly dueMs: number }>()
+  /** The time limits of downloads. */
+  readonly #limits = new Set<{ readonly dueMs: number; run(): void }>()
+  #crashed = new SharedAbort()
+  #downloads = this.#openDownloads()
   #lastTicket = 0
   #slices = 0
   #pollTicket = 0
@@ -80,7 +85,7 @@ export class TestHost {
 
   /** Waits for the stand-ins that need no timer and no I/O, and for what follows from their results. */
   async settle(): Promise<void> {
-    for (let turns = 0, idle = 0; idle < 2 && turns < MAX_SETTLING_TURNS; turns++) {
+    for (let turns = 0, idle = 0; idle < 3 && turns < MAX_SETTLING_TURNS; turns++) {
       const slices = this.#slices
       await nextTurn()
       idle = slices === this.#slices ? idle + 1 : 0
@@ -91,9 +96,10 @@ export class TestHost {
     const endMs = this.nowMs + ms
     await this.settle()
     while (this.nowMs < endMs) {
-      const dueMs = Math.min(this.#engine.wakeMs, ...[...this.#open.values()].map((one) => one.dueMs), endMs)
+      const dueMs = Math.min(this.#engine.wakeMs, ...[...this.#open.values(), ...this.#limits].map((one) => one.dueMs), endMs)
       this.nowMs = Math.max(this.nowMs, Math.ceil(dueMs))
       for (const { abort, effect, dueMs: limitMs } of this.#open.values()) if (limitMs <= this.nowMs) abort.abort(timeoutOf(effect))
+      for (const limit of this.#limits) if (limit.dueMs <= this.nowMs && this.#limits.delete(limit)) limit.run()
       const answered = this.#askers.size
       this.#run()
       if (this.#open.size > 0 || this.#askers.size !== answered) await this.settle()
@@ -109,6 +115,9 @@ export class TestHost {
       this.#open.delete(key)
       abort.abort(new Error('the program has crashed'))
     }
+    this.#crashed.abort(new Error('the program has crashed'))
+    this.#crashed = new SharedAbort()
+    this.#downloads = this.#openDownloads()
     this.#engine.replay()
     this.nowMs += downMs
     this.#poll(0)
@@ -126,6 +135,15 @@ export class TestHost {
     } finally {
       await this.settle()
     }
+  }
+
+  #openDownloads(): Downloads {
+    const after = (delayMs: number, run: () => void): Disposable => {
+      const limit = { dueMs: this.nowMs + delayMs, run }
+      this.#limits.add(limit)
+      return disposable(() => void this.#limits.delete(limit))
+    }
+    return new Downloads({ options: { effectTimeoutMs: EFFECT_TIMEOUT_MS }, clock: { after }, signal: this.#crashed.signal })
   }
 
   async #drain(): Promise<void> {
@@ -219,7 +237,7 @@ export class TestHost {
     const entry = { abort, effect, dueMs: effect.kind === 'call' ? Number.POSITIVE_INFINITY : this.nowMs + EFFECT_TIMEOUT_MS }
     this.#open.set(effect.key, entry)
     // A stand-in may call the class, so it must not run in the middle of a slice's answers.
-    const carried = Promise.resolve().then(() => carryOut(effect, this.#options, abort.signal))
+    const carried = Promise.resolve().then(() => carryOut(effect, this.#options, this.#downloads, abort.signal))
     let result = encodeEffectResult(effect.id, await unlessAborted(abort.signal, carried).catch(encodeError))
     if (result.length > MAX_MESSAGE_BYTES)
       result = encodeEffectResult(effect.id, encodeError(new RangeError('it was carried out, but its result is larger than 1 MiB')))

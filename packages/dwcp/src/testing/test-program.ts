@@ -6,12 +6,12 @@ import { buildProgram } from '@dwcp/program'
 import { decodeFeedEvents, decodeResult, encodeEnv, encodeFeedRead, encodeNamesRead } from '@dwcp/program/wire'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
 import type { Remote } from '../kinds/programs/calls/program-types.js'
+import { toResponse } from '../kinds/programs/calls/response-pieces.js'
 import { TestHost } from './test-host.js'
 import { connect } from './test-session.js'
 import type { ConnectOptions, TestProgram, TestProgramOptions } from './test-types.js'
 
 const WORKLOAD = 'test'
-const WITHOUT_BODY: readonly number[] = [204, 205, 304]
 
 /**
  * Builds a class and runs it in this thread, in the engine that a node uses. Its clock stands still until the test turns it, and its
@@ -56,10 +56,10 @@ export async function testProgram(file: string | URL | Uint8Array, options: Test
       const check = options.objects
       const name = /^\/objects\/([^/]+)/.exec(new URL(url).pathname)?.[1]
       const isVisit = check !== undefined && name !== undefined
-      const sent = { method, url, headers: [...request.headers], body: new Uint8Array(await request.arrayBuffer()) }
+      const sent = { method, url, headers: [...request.headers], body: new Uint8Array(await request.arrayBuffer()), streams: true }
       const target = { workload: WORKLOAD, object: isVisit ? decodeURIComponent(name) : '' }
       const answer = await client.programs.fetch(target, { ...sent, visit: isVisit ? { check } : undefined }, { signal })
-      return new Response(WITHOUT_BODY.includes(answer.status) ? null : Buffer.from(answer.body), answer)
+      return toResponse(answer, request)
     },
     async connect(method: string, given: ConnectOptions = {}) {
       checkString('method', method)

@@ -236,7 +236,7 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   const host = await serve((request, response) => {
     const [, path, to] = request.url?.split('/') ?? []
     if (path === 'to') response.writeHead(302, { location: to === 'loop' ? '/to/loop' : `http://${to}/` }).end()
-    else if (path === 'large') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync(Buffer.alloc(2 << 20)))
+    else if (path === 'large') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync(Buffer.alloc(17 << 20)))
     else if (keys.push(request.headers['idempotency-key']) > 1) response.end('at last')
   })
   const stage = openStage()
@@ -251,7 +251,7 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   expect(await shop.load(`http://${host}/to/${other}`, { redirect: 'manual' })).toMatchObject({ status: 302 })
   expect(seen).toEqual(['GET / undefined'])
   await expect(shop.load(`http://${host}/to/loop`)).rejects.toThrow('more than 20 redirects')
-  await expect(shop.load(`http://${host}/large`)).rejects.toThrow('larger than the limit of 1 MiB')
+  await expect(shop.load(`http://${host}/large`)).rejects.toThrow('read whole may have 16777216 bytes')
 
   const slow = shop.load(`http://${host}/slow`, post)
   await expect.poll(() => keys.length, WAIT).toBe(1)

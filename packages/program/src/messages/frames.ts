@@ -1,5 +1,5 @@
 // The host's side of the messages. class-protocol.ts of @dwcp/interface defines them.
-import { CLASS_REQUEST, DwcpError, type FeedWaits, nodeRequestHead } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST, DwcpError, type FeedWaits, nodeRequestHead } from '@dwcp/interface'
 import { type Failure, failureOf } from './failure.js'
 import { ProgramError } from './program-error.js'
 import { readValue, toJson, writeValue } from './values.js'
@@ -54,7 +54,13 @@ export type Effect = {
   /** Is the same in each repetition of this effect, and in no other effect. */
   readonly key: string
 } & (
-  | (HttpRequest & { readonly kind: 'fetch'; readonly body: Uint8Array; readonly redirect: 'follow' | 'manual' | 'error' })
+  | (HttpRequest & {
+      readonly kind: 'fetch'
+      readonly body: Uint8Array
+      readonly redirect: 'follow' | 'manual' | 'error'
+      /** The program's name for this request, if it can take the response in pieces. */
+      readonly stream?: string
+    })
   | { readonly kind: 'function'; readonly name: string; readonly args: unknown[] }
   | {
       readonly kind: 'call'
@@ -110,7 +116,7 @@ export function decodeFeedWaits(answer: Uint8Array): Map<number, unknown[] | und
 
 /**
  * The request that calls the method `fetch` of an object. With `visit`, the method `check` must let it in first. If that names a `feed`,
- * the answer to a visitor who may read it is the status 100.
+ * the answer to a visitor who may read it is the status 100. With `streams`, the response may come in pieces: see {@link streamOf}.
  *
  * @public
  */
@@ -118,15 +124,13 @@ export function encodeHttpRequest(
   request: HttpRequest & {
     readonly object?: string | undefined
     readonly visit?: { readonly check: string; readonly feed?: string | undefined; readonly from?: number | undefined } | undefined
+    readonly streams?: boolean | undefined
   },
 ): Uint8Array {
-  const { object = '', method, url, headers, body, visit } = request
+  const { object = '', method, url, headers, body, visit, streams } = request
   // Older programs would ignore a further item and let everybody in, so a visit has a letter of its own.
-  const list = [object, method, url, headers]
-  return frame(
-    visit === undefined ? CLASS_REQUEST.http + JSON.stringify(list) : CLASS_REQUEST.visit + JSON.stringify([...list, visit]),
-    body,
-  )
+  const more = streams === true ? [visit, true] : visit === undefined ? [] : [visit]
+  return frame(CLASS_REQUEST[visit === undefined ? 'http' : 'visit'] + JSON.stringify([object, method, url, headers, ...more]), body)
 }
 
 /** The response that `fetch` returned. @public @throws {@link ProgramError} if the answer is an error. */
@@ -135,6 +139,26 @@ export function decodeHttpResponse(answer: Uint8Array): Required<HttpResponse> {
     const [status, statusText, headers, url]: [number, string, [string, string][], string] = JSON.parse(head.slice(1))
     return { status, statusText, headers: [...headers], body, url }
   })
+}
+
+/** The id with which the rest of a response is read, if this answer has only its first piece. @public */
+export function streamOf(answer: Uint8Array): string | undefined {
+  return decode(answer, 'H', (head): string | undefined => JSON.parse(head.slice(1))[4])
+}
+
+/** The request for the piece of a response that begins at `position`, in bytes. Without a position it cancels the response. @public */
+export function encodeBodyRead(object: string | undefined, stream: string, position?: number): Uint8Array {
+  return frame(CLASS_REQUEST.plainCall + JSON.stringify([object ?? '', BODY_METHOD, stream, position]))
+}
+
+/** A piece of a response. It is empty if none has come for a while. @public @throws {@link ProgramError} if the answer is an error. */
+export function decodePiece(answer: Uint8Array): { readonly piece: Uint8Array; readonly isLast: boolean } {
+  return decode(answer, 'B', (head, piece) => ({ piece, isLast: JSON.parse(head.slice(1))[0] }))
+}
+
+/** The outcome of a read of the response of an outgoing `fetch`. @public */
+export function encodePiece(piece: Uint8Array, isLast: boolean): Uint8Array {
+  return frame(`B[${isLast}]`, piece)
 }
 
 /** The request for the unfinished effects whose id is above `after`. It is answered when there are any. Only a node may send it. @public */
@@ -169,9 +193,12 @@ export function encodeEffectResult(id: number, answer: Uint8Array): Uint8Array {
   return frame(nodeRequestHead('result', id), answer)
 }
 
-/** The outcome of an outgoing `fetch`. @public */
-export function encodeHttpResponse({ status, statusText = '', headers, body, url = '' }: HttpResponse): Uint8Array {
-  return frame(`H${JSON.stringify([status, statusText, headers, url])}`, body)
+/** The outcome of an outgoing `fetch`. With `rest`, the body is only the first piece, which needs an effect with `stream`. @public */
+export function encodeHttpResponse(
+  { status, statusText = '', headers, body, url = '' }: HttpResponse,
+  rest?: readonly [token: string, idempotencyKey: string],
+): Uint8Array {
+  return frame(`H${JSON.stringify([status, statusText, headers, url, ...(rest ? [rest] : [])])}`, body)
 }
 
 /** The outcome of a function of the application. @public @throws TypeError if the value is not data. */

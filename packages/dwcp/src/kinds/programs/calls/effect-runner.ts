@@ -8,13 +8,13 @@ import {
   encodeEffectResult,
   encodeEffectsPoll,
   encodeError,
-  encodeHttpResponse,
   encodeResult,
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
 import { RETRY_MS } from '../../../limits.js'
 import type { EffectUse, OwnedProgram } from '../../../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'
+import { Downloads } from './downloads.js'
 import { whyEffectsFail } from './effect-uses.js'
 import { type CallParts, OutgoingCalls } from './outgoing-calls.js'
 import { fetchFor } from './outgoing-fetch.js'
@@ -40,6 +40,7 @@ export class EffectRunner {
   readonly #program: OwnedProgram
   readonly #parts: EffectParts
   readonly #isAllowed: (url: URL) => boolean
+  readonly #downloads: Downloads
   /** The effects that wait for a turn, oldest first. */
   readonly #waiting = new Set<() => void>()
   readonly #calls: OutgoingCalls
@@ -52,6 +53,8 @@ export class EffectRunner {
     this.#parts = parts
     this.#isAllowed = allowedHosts(parts.options.allowFetch ?? [])
     this.#calls = new OutgoingCalls(program, parts)
+    const options = { ...parts.options, effectTimeoutMs: parts.options.effectTimeoutMs ?? EFFECT_TIMEOUT_MS }
+    this.#downloads = new Downloads({ options, clock: parts.clock, signal: program.signal })
     setMaxListeners(0, program.signal)
   }
 
@@ -112,6 +115,8 @@ export class EffectRunner {
     const { clock, logger, options, rules } = this.#parts
     const tenant = rules.tenantOf(workload)
     if (effect.kind === 'call') return this.#calls.make(effect, nameFor(workload, effect.incarnation), !this.#hasCaughtUp)
+    const served = this.#downloads.serve(effect)
+    if (served !== undefined) return served
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.
     using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined
@@ -127,7 +132,9 @@ export class EffectRunner {
     const context = { workload, idempotencyKey: nameFor(workload, effect.key), signal: abort.signal }
     try {
       signal.throwIfAborted()
-      if (effect.kind === 'fetch') return encodeHttpResponse(await fetchFor(effect, { ...context, tenant, isAllowed: this.#isAllowed }))
+      const rights = { tenant, isAllowed: this.#isAllowed }
+      if (effect.kind === 'fetch')
+        return await this.#downloads.start(effect, context, (aborted) => fetchFor(effect, { ...context, ...rights, signal: aborted }))
       if (tenant !== undefined && !tenant.effects?.includes(effect.name))
         throw new DwcpError('ERR_CORE_DENIED', `the spec of the tenant ${tenant.name} has no function "${effect.name}" in "effects"`)
       const functions = options.effects ?? {}
@@ -138,7 +145,8 @@ export class EffectRunner {
       if (isDwcpError(error, 'ERR_CORE_DENIED')) logger.warn({ workload, error }, 'an effect was refused')
       throw error
     } finally {
-      this.#passTurn()
+      // A body that is still arriving keeps its turn.
+      void this.#downloads.disconnected(effect).then(() => this.#passTurn())
     }
   }
 

@@ -10,19 +10,12 @@ import {
   withoutUndefined,
 } from '@dwcp/base'
 import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import {
-  decodeFeedEvents,
-  decodeHttpResponse,
-  decodeResult,
-  encodeCall,
-  encodeFeedRead,
-  encodeHttpRequest,
-  type FeedEvents,
-} from '@dwcp/program/wire'
+import { decodeFeedEvents, decodeResult, encodeCall, encodeFeedRead, encodeHttpRequest, type FeedEvents } from '@dwcp/program/wire'
 import { isUnavailable } from '../../../client/refusals.js'
 import { checkName } from '../../../client/requester.js'
 import { RETRY_MS } from '../../../limits.js'
 import type { FeedEntry, FeedOptions, ProgramCalls, ProgramClient, ProgramTarget, Remote, RemoteOptions } from './program-types.js'
+import { openResponse, toResponse } from './response-pieces.js'
 import type { ShardRouter } from './shard-router.js'
 import { SharedWaits } from './shared-waits.js'
 
@@ -30,7 +23,6 @@ import { SharedWaits } from './shared-waits.js'
 const NO_MEMBERS: readonly string[] = ['then', 'toJSON']
 /** The base of a URL that has only a path. */
 const ORIGIN = 'http://localhost'
-const WITHOUT_BODY: readonly number[] = [204, 205, 304]
 
 /** Makes the part of a client or a node that calls classes. */
 export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownShardOf'>, clock: Clock): ProgramClient {
@@ -46,7 +38,8 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
     async fetch(target, request, options = {}) {
       checkMember(target, 'fetch', options)
       checkObject('request', request)
-      return decodeHttpResponse(await router.send(target, encodeHttpRequest({ ...request, object: target.object }), options))
+      const answer = await router.send(target, encodeHttpRequest({ ...request, object: target.object }), options)
+      return openResponse(answer, { router, clock, target, timeoutMs: options.timeoutMs })
     },
     async bounds(target, feed, options = {}) {
       checkMember(target, feed, options)
@@ -134,10 +127,10 @@ function memberOf(programs: ProgramCalls, { target, name }: { target: ProgramTar
       using abort = new LinkedAbort(options.signal, request.signal)
       const answer = await programs.fetch(
         target,
-        { method, url, headers: [...request.headers], body },
+        { method, url, headers: [...request.headers], body, streams: true },
         { ...options, signal: abort.signal },
       )
-      return new Response(WITHOUT_BODY.includes(answer.status) ? null : Buffer.from(answer.body), answer)
+      return toResponse(answer, request, options.signal)
     }
   const entries = (given: FeedOptions = {}): AsyncIterable<FeedEntry> =>
     programs.follow(target, name, { ...withoutUndefined({ signal: options.signal, timeoutMs: options.timeoutMs }), ...given })

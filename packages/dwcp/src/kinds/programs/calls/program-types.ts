@@ -41,6 +41,8 @@ export interface ProgramRequest {
    * `fetch` is not called, and the status 100 says that the visitor may read that feed `from` a position on.
    */
   readonly visit?: { readonly check: string; readonly feed?: string | undefined; readonly from?: number | undefined } | undefined
+  /** Lets the class answer in pieces. The caller must then read or cancel `rest`. @defaultValue the whole body, of at most 1 MiB */
+  readonly streams?: boolean | undefined
 }
 
 /** The response of the method `fetch` of a class. */
@@ -49,6 +51,8 @@ export interface ProgramResponse {
   readonly statusText: string
   readonly headers: [string, string][]
   readonly body: Uint8Array
+  /** What follows `body`, if the request had `streams` and the class has not finished. Each read asks the class for one piece. */
+  readonly rest?: ReadableStream<Uint8Array>
 }
 
 /**
@@ -128,8 +132,12 @@ export interface EffectOptions {
   readonly allowFetch?: readonly string[]
   /** The functions that classes call through `effects()`. A call is repeated if its program moves or restarts before it has the result. */
   readonly effects?: Readonly<Record<string, (this: EffectContext, ...args: never[]) => unknown>>
-  /** How long a `fetch` or a function may take, in ms. @defaultValue 60000 */
+  /** How long a function may take, and a `fetch` for its head and for each further piece, in ms. @defaultValue 60000 */
   readonly effectTimeoutMs?: number
   /** How many of them are under way at once for one workload. Further ones wait. @defaultValue 64 */
   readonly maxOpenEffects?: number
+  /** How large the body of a `fetch` may be that a class reads while it arrives. @defaultValue 1 GiB */
+  readonly maxStreamBytes?: number
+  /** How long such a body may take in all, in ms. @defaultValue 3600000 */
+  readonly streamTimeoutMs?: number
 }

@@ -1,6 +1,7 @@
 import type { Suite } from '../harness/suite.js'
 import { computeCase, objectsCase, workloadCase } from './programs/heap-cases.js'
 import { httpCase, moveCase, typedCase } from './programs/put-cases.js'
+import { streamCase } from './programs/stream-case.js'
 
 export const suite: Suite = {
   name: 'programs',
@@ -10,6 +11,7 @@ export const suite: Suite = {
     httpCase('HTTP, 32 clients', 32),
     httpCase('HTTP, one client', 1),
     typedCase,
+    streamCase,
     moveCase,
     workloadCase,
     computeCase('sorting and JSON', 'sort', 50_000),

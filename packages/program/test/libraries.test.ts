@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { decodeEffects, decodeHttpResponse, encodeEffectsPoll, encodeHttpRequest } from '../src/wire.ts'
+import { decodeEffects, decodeHttpResponse, encodeEffectResult, encodeEffectsPoll, encodeHttpRequest, encodeResult } from '../src/wire.ts'
 import { buildClass, Host } from './host.ts'
 
 const module = await buildClass('libraries')
@@ -33,6 +33,9 @@ test('Node reads the forms that a program writes, and a signal ends a fetch', as
   const form = await new Response(Buffer.from(effect.body), { headers: effect.headers }).formData()
   expect([form.get('a'), form.get('file')]).toMatchObject(['ä', { name: 'b".txt', size: 1 }])
   host.pass(50)
+  const [cancel] = decodeEffects(host.ask(encodeEffectsPoll(effect.id)))
+  expect(cancel).toMatchObject({ name: '_dwcp.cancel', args: [effect.stream] })
+  host.ask(encodeEffectResult(cancel?.id ?? 0, encodeResult(undefined)))
   expect([uploaded(), host.exports.busy()]).toEqual(['TimeoutError', 0])
 })
 

@@ -8,7 +8,7 @@ import { expect, onTestFinished } from 'vitest'
 import { WAIT } from './harness.ts'
 
 /** A server whose responses the test writes. */
-export interface Origin {
+interface Origin {
   readonly url: string
   readonly responses: readonly ServerResponse[]
   /** Waits for the next request. */

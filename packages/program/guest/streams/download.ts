@@ -6,7 +6,7 @@ import { joinBytes, utf8 } from '../bytes.js'
 import { type Outcome, perform } from '../outbox.js'
 
 /** The fields of the effect `fetch`. */
-export interface FetchFields {
+interface FetchFields {
   readonly url: string
   readonly headers: readonly (readonly [string, string])[]
 }

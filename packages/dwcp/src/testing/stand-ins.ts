@@ -53,9 +53,7 @@ async function fetchFrom(options: TestProgramOptions, effect: FetchEffect, idemp
   )
   if (!(response instanceof Response)) throw new TypeError('the stand-in for fetch must return a Response')
   const { status, statusText } = response
-  // The pipe cancels the stand-in's stream when the class aborts. It refers to the request, whose signal follows only while that lives.
-  const pieces = response.body?.pipeThrough(new TransformStream(), request) ?? null
-  return { status, statusText, url, headers: [...response.headers], body: pieces }
+  return { status, statusText, url, headers: [...response.headers], body: response.body }
 }
 
 const own = <Value>(table: Readonly<Record<string, Value>> | undefined, name: string): Value | undefined =>

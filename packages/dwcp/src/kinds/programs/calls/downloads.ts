@@ -32,7 +32,7 @@ export type FetchEffect = Extract<Effect, { readonly kind: 'fetch' }>
 /** A response whose body has not been read. */
 export interface Fetched extends Omit<HttpResponse, 'body'> {
   readonly url: string
-  readonly body: AsyncIterable<Uint8Array> | null
+  readonly body: ReadableStream<Uint8Array> | null
 }
 
 /** The downloads of one program on this node. Nothing of them has to survive: a class that finds its download gone repeats it or fails. */
@@ -186,13 +186,16 @@ class Download {
   }
 
   /** It reads one piece ahead. Then the connection fills up, and the server has to wait. */
-  async #receive(body: AsyncIterable<Uint8Array>): Promise<void> {
+  async #receive(body: ReadableStream<Uint8Array>): Promise<void> {
     const { maxStreamBytes = MAX_STREAM_BYTES, streamTimeoutMs = STREAM_TIMEOUT_MS } = this.#parts.options
     const what = `the response of ${this.#host}`
     const late = (): void => this.#fail(timeout(`${what} has not ended within ${streamTimeoutMs} ms (streamTimeoutMs)`))
     this.#deadline = this.#parts.clock.after(streamTimeoutMs, late)
+    const reader = body.getReader()
+    // The signal alone is not enough: a `Request` follows it only until the request is collected as garbage.
+    using _cancel = onAbort(this.#abort.signal, () => void reader.cancel().catch(() => undefined))
     try {
-      for await (const chunk of body) {
+      for (let chunk = (await reader.read()).value; chunk !== undefined; chunk = (await reader.read()).value) {
         if (this.#position + this.#queuedBytes + chunk.length > maxStreamBytes)
           this.#fail(new RangeError(`${what} is larger than the limit of ${maxStreamBytes} bytes (maxStreamBytes)`))
         if (this.#end !== undefined) return
@@ -202,6 +205,7 @@ class Download {
         while (this.#end === undefined && this.#queuedBytes > MAX_PIECE_BYTES) await this.#changed.wait()
         if (this.#end !== undefined) return
       }
+      this.#abort.signal.throwIfAborted()
       this.#finish('done')
     } catch (error) {
       this.#fail(new TypeError(`${what} has broken off: ${messageOf(asError(error).cause ?? error)}`))

@@ -1,0 +1,106 @@
+// What an export makes of a value, wherever it has read it. docs/reference/exports.md lists the forms.
+
+/** A value as JSON has it. A container is read only while it is written, so its size takes no memory and its depth no stack. */
+export type Value = string | number | boolean | null | Container
+
+export type Entry = readonly [key: string, value: Value]
+
+/** `id` is the same for all places that hold one container. It may be absent if there is only one such place. */
+export interface Container {
+  readonly id?: unknown
+  open(): { readonly items: Iterable<Value> } | { readonly entries: Iterable<Entry> }
+}
+
+export type Content = ReturnType<Container['open']>
+
+export const listOf = (items: Iterable<Value>): Container => ({ open: () => ({ items }) })
+export const fieldsOf = (entries: Iterable<Entry>): Container => ({ open: () => ({ entries }) })
+
+/** Stands for what is no data, such as a function. */
+export const opaque = (what: string): Container => fieldsOf([['$opaque', what]])
+export const namedObject = (name: string): Container => fieldsOf([['$object', name]])
+export const numberOf = (number: number): Value => (Number.isFinite(number) ? number : String(number))
+export const dateOf = (ms: number): Value => (Number.isNaN(ms) ? null : new Date(ms).toISOString())
+
+/** An array with more holes than this is written as an object. Otherwise one item could make gigabytes. */
+const MAX_HOLES = 10_000
+/** The size of an item of each typed array, and how to read one. */
+const ITEMS: Readonly<Record<string, readonly [bytes: number, read: (bytes: Buffer, at: number) => number | bigint]>> = {
+  Int8Array: [1, (bytes, at) => bytes.readInt8(at)],
+  Uint8ClampedArray: [1, (bytes, at) => bytes.readUInt8(at)],
+  Int16Array: [2, (bytes, at) => bytes.readInt16LE(at)],
+  Uint16Array: [2, (bytes, at) => bytes.readUInt16LE(at)],
+  Int32Array: [4, (bytes, at) => bytes.readInt32LE(at)],
+  Uint32Array: [4, (bytes, at) => bytes.readUInt32LE(at)],
+  Float16Array: [2, (bytes, at) => halfFloat(bytes.readUInt16LE(at))],
+  Float32Array: [4, (bytes, at) => bytes.readFloatLE(at)],
+  Float64Array: [8, (bytes, at) => bytes.readDoubleLE(at)],
+  BigInt64Array: [8, (bytes, at) => bytes.readBigInt64LE(at)],
+  BigUint64Array: [8, (bytes, at) => bytes.readBigUInt64LE(at)],
+}
+
+export const itemBytesOf = (kind: string): number => ITEMS[kind]?.[0] ?? 1
+
+/** A typed array is a list of its numbers. Plain bytes are base64. */
+export function viewOf(kind: string, bytes: Buffer): Value {
+  const [itemBytes, read] = ITEMS[kind] ?? []
+  if (itemBytes === undefined || read === undefined) return bytes.toString('base64')
+  const itemAt = (at: number): Value => {
+    const item = read(bytes, at * itemBytes)
+    return typeof item === 'bigint' ? String(item) : numberOf(item)
+  }
+  return { open: () => ({ items: mapped(countTo(bytes.length / itemBytes), itemAt) }) }
+}
+
+/** A map is an object if all its keys are strings, or all are numbers. Any other is a list of pairs. */
+export function mapOf(keys: Iterable<Value>, pairs: Iterable<readonly [Value, Value]>): Content {
+  let kind: string | undefined
+  for (const key of keys) {
+    kind ??= typeof key
+    if (typeof key !== kind || (kind !== 'string' && kind !== 'number')) return { items: mapped(pairs, listOf) }
+  }
+  return { entries: mapped(pairs, ([key, value]) => [typeof key === 'string' ? key : JSON.stringify(key), value]) }
+}
+
+/** Does the same for keys and values that take turns in a list. */
+export function mapOfList(list: readonly Value[]): Content {
+  const keys = list.filter((_, at) => at % 2 === 0)
+  return mapOf(
+    keys,
+    keys.map((key, at) => [key, list[2 * at + 1] ?? null]),
+  )
+}
+
+/** An array that may have holes, from its items by their indexes. */
+export function sparseListOf(length: number, items: ReadonlyMap<string, Value>): Content {
+  return length - items.size > MAX_HOLES ? { entries: items } : { items: mapped(countTo(length), (at) => items.get(String(at)) ?? null) }
+}
+
+/** A collection may have fields beside its items, as one of a subclass does. */
+export function withFields(collection: Content, fields: readonly Entry[]): Content {
+  return fields.length === 0 ? collection : { entries: [['$items', { open: () => collection }], ...fields] }
+}
+
+/** A class and its base class may each have a private field of one name. The later one gets one more `#`. */
+export function privateKey(name: string, used: Set<string>): string {
+  let key = name
+  while (used.has(key)) key = `#${key}`
+  used.add(key)
+  return key
+}
+
+export function* mapped<From, To>(all: Iterable<From>, convert: (one: From) => To): Generator<To> {
+  for (const one of all) yield convert(one)
+}
+
+export function* countTo(end: number, start = 0): Generator<number> {
+  for (let at = start; at < end; at++) yield at
+}
+
+function halfFloat(bits: number): number {
+  const exponent = (bits >> 10) & 31
+  const fraction = (bits & 1023) / 1024
+  const odd = fraction === 0 ? Number.POSITIVE_INFINITY : Number.NaN
+  const size = exponent === 31 ? odd : exponent === 0 ? fraction * 2 ** -14 : (1 + fraction) * 2 ** (exponent - 15)
+  return bits >> 15 ? -size : size
+}

@@ -8,6 +8,7 @@ import { printNotice } from '../output.js'
 export interface CallOptions {
   /** Aborting it asks the other side to cancel. The call then settles as the operation does, if that is soon. */
   readonly signal?: AbortSignal
+  /** Nothing more is read from the connection until a promise that it returns has settled. */
   readonly onEvent?: (event: Readonly<Record<string, unknown>>) => unknown
 }
 
@@ -60,7 +61,7 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       const each = typeof id === 'number' ? waiting.get(id) : undefined
       if (each === undefined) continue
       if (Array.isArray(warnings)) for (const warning of warnings) printWarning(String(warning))
-      if (isRecord(event)) each.onEvent?.(event)
+      if (isRecord(event)) await each.onEvent?.(event)
       else if (isRecord(error)) each.reject(errorFrom(error))
       else each.resolve(result)
     }

@@ -61,7 +61,7 @@ function newArgumentsFor(owner: NodeId, { newArguments = [] }: Operation, args: 
 }
 
 /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
-async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
+export async function findOwner(workload: WorkloadId, context: OperationContext, isForOff = false): Promise<NodeId> {
   const { disks, names, view } = context.fleet
   const unknown = (message: string, known?: Pick<WorkloadStatus, 'status'>): DwcpError =>
     new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, ...(known && { status: known.status }) } })

@@ -3,6 +3,7 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { lendMemory, type MemoryLoan } from '@dwcp/native-rdma/memory'
 import { PAGE_BYTES, union } from '../../engine/pages/page-lists.js'
 import { wasmError } from '../errors.js'
+import { type ExportStep, ObjectExport } from '../fields/object-export.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { NO_ENV } from '../shard/shard.js'
@@ -64,6 +65,7 @@ export class WorkerWorkload {
   readonly #lines = new PendingLines()
   readonly #upgrade = new ShardUpgrade()
   #isReplaying = false
+  readonly #export = new ObjectExport()
   /** The loan of the memory to native jobs. It lasts as long as the thread. */
   #loan: MemoryLoan | undefined
 
@@ -157,6 +159,8 @@ export class WorkerWorkload {
       this.#loan ??= flat && lendMemory(() => flat.buffer, this.#require(this.#setup).limits.maxMemoryBytes)
       return this.#loan?.renew()
     },
+    /** A worker that loads no program reads the objects of a checkpoint. */
+    exportObjects: (step: ExportStep): string | undefined => this.#export.take(step),
     untrack: (): void => this.#dirty?.close('export'),
     throttle: (ratio: number): void => this.#require(this.#loop).throttle(ratio),
     /** Sets the share of a core that the program may use. */

@@ -1,12 +1,13 @@
 import { withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, MAX_OBJECT_NAME_LENGTH, type WorkloadId } from '@dwcp/interface'
+import { isDwcpError, MAX_OBJECT_NAME_LENGTH, type WorkloadId } from '@dwcp/interface'
 import { decodeResult, encodeNamesRead, type NamesRead } from '@dwcp/program/wire'
 import * as v from 'valibot'
-import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { ADMINISTER, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { countIn, UNKNOWN_COUNT, withCount } from '../../../workloads/shard-count.js'
 import { isLaterShard, shardName } from '../calls/shards.js'
+import { exportObjects, unsupported } from './export-objects.js'
 
 const MAX_NAMES = 10_000
 const NamePart = v.pipe(v.string(), v.maxLength(MAX_OBJECT_NAME_LENGTH))
@@ -17,7 +18,7 @@ const Names = v.object({
   upgrading: v.optional(Count, 0),
 })
 
-/** Lists the objects of a class. Any node asks the shards as a client would, so their owners need not know the operation. */
+/** Lists and exports the objects of a class. Any node asks the shards itself, so their owners need not know the operations. */
 export const OBJECT_OPERATIONS: Operations = {
   objects: operation({
     summary:
@@ -56,6 +57,17 @@ export const OBJECT_OPERATIONS: Operations = {
         return { objects, count, ...(objects.length < count && { next: objects.at(-1)?.name }), ...(upgrading > 0 && { upgrading }) }
       }),
   }),
+
+  'objects.export': operation({
+    summary:
+      'Sends the fields of each object of a durable class as lines of JSON, in events `{ text }` that may end inside a line. It runs none of the class and changes nothing. Only the result, which counts the objects, says that the export is complete.',
+    ...ADMINISTER,
+    tenants: 'confined',
+    args: v.object({ workload: Text, prefix: v.optional(NamePart, '') }),
+    result: v.object({ count: Count }),
+    handle: ({ workload, prefix }, context) =>
+      callAsTenant(context.role && context.tenant, workload, () => exportObjects(workload, prefix, context)),
+  }),
 }
 
 async function ask(workload: WorkloadId, payload: Uint8Array, { node, signal, tenant }: OperationContext): Promise<Uint8Array> {
@@ -88,6 +100,3 @@ async function pageOf(
     throw unsupported(shard, 'was built by an older DWCP and cannot list its objects: upgrade it to a new build of its class')
   }
 }
-
-const unsupported = (workload: WorkloadId, why: string): DwcpError =>
-  new DwcpError('ERR_CORE_UNSUPPORTED', `${workload} ${why}`, { details: { workload } })

@@ -63,6 +63,9 @@ test('a class has its objects, shards and feeds, also after an upgrade to a buil
     expect(events).toEqual(['ann: red', 'bob: second', 'eve: third'])
   }
   await expectAll()
+  expect(JSON.parse((await dwcp('objects', 'room', '--export', '--prefix', 'red')).stdout)).toMatchObject({
+    fields: { said: { events: ['ann: red', 'bob: second', 'eve: third'] } },
+  })
   await dwcp('control', 'pause')
   expect(await dwcp('upgrade', 'room', join(stored, 'room.ts'))).toMatchObject({ status: 0, stderr: '' })
   await expectAll()

@@ -64,6 +64,10 @@ describe('classes', () => {
     const { cart, expectCarts, output } = await startLeader('lab')
     await expectCarts(['second', 'third'], 'south')
     expect((await output('objects', 'cart')).trim().split('\n')).toEqual(NUMBERS.map((number) => `cart-${number}`).sort())
+    expect(JSON.parse(await output('objects', 'cart', '--export', '--prefix', 'cart-39'))).toEqual({
+      name: 'cart-39',
+      fields: { items: { 'item-39': new Date(1e12).toISOString() }, added: { next: 1, events: ['item-39'] } },
+    })
 
     const source = join(stored, 'cart.ts')
     writeFileSync(source, readFileSync(source, 'utf8').replace('first build', 'second build'))

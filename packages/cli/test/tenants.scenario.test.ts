@@ -130,6 +130,7 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'kv.delete': ({ name, tenant }) => [{ key: name }, { prefix: tenant }, { prefix: '' }],
   'kv.changes': ({ name }) => [{ key: name }, { prefix: '', from: 1 }],
   objects: ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
+  'objects.export': ({ name }) => [{ workload: name }, { workload: `${name}~1` }],
   'env.set': ({ name }) => [
     { workload: name, settings: { A: '1' } },
     { workload: name, settings: {}, replace: true, dryRun: true },
@@ -286,6 +287,7 @@ test('the commands work with the token of a tenant', LONG, async () => {
   expect(stdout).not.toMatch(OF_BANK)
   await far('call', 'shop/cart', 'read', '--object', 'mine')
   expect((await far('objects', 'shop/cart')).stdout).toMatch(/^mine$/m)
+  expect((await far('objects', 'shop/cart', '--export')).stdout).toMatch(/^{"name":"mine","fields":/m)
   const { stderr } = await far('call', 'shop/cart', 'use', '"nothing"')
   expect(stderr).toMatch(/THREW: .*has no function/)
   expect(stderr).not.toContain('errorOf')

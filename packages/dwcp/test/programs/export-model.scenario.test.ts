@@ -54,7 +54,7 @@ test(
       none: async () => {},
       move: () => {
         const workload = chance.pick(['carts', 'carts~1'])
-        return a.operations.call('fleet-migrate', { workload, to: isOnA(workload) ? 'b' : 'a' })
+        return a.operations.call('fleet-migrate', { workload, to: isOnA(workload) ? 'b' : 'a', exceedDowntime: true })
       },
       // The first two versions share a heap.
       upgrade: async () => nodes[isOnA('carts') ? 0 : 1]?.upgrade('carts', await buildSource(sourceOf(++version), version > 2)),

@@ -119,9 +119,9 @@ describe.each([
       walk: { $opaque: 'Map Iterator' },
     })
     type Link = { at: number; next: Link | null; $ref?: [string, number] }
-    const { fields, deep = [] } = lines.get('chain') ?? { fields: {} }
+    const { fields, deep = [] } = lines.get('chain') ?? {}
     const places: number[] = []
-    for (let link = fields['head'] as Link | null; link !== null; link = link.$ref ? (deep[link.$ref[1]] as Link) : link.next)
+    for (let link = fields?.['head'] as Link | null; link !== null; link = link.$ref ? (deep[link.$ref[1]] as Link) : link.next)
       if (!link.$ref) places.push(link.at)
     expect([places, deep.length]).toEqual([Array.from({ length: 1000 }, (_, at) => 999 - at), 10])
   })

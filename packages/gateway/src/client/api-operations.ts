@@ -36,6 +36,8 @@ export interface ApiOperations {
   'revert': { args: { workload: string; epoch?: number; dryRun?: boolean }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Lists the named objects of a class in all its shards, sorted by name. `count` includes those that were left out; ask again `after` the `next` name for them. `notUpgraded` says why an object that sleeps has kept its former code, and as an argument lists only those. `upgrading` counts the objects that the last upgrade has yet to reach. */
   'objects': { args: { workload: string; prefix?: string; after?: string; limit?: number; notUpgraded?: boolean }; result: { objects: ReadonlyArray<{ name: string; shard: string; notUpgraded?: string }>; count: number; next?: string; upgrading?: number } }
+  /** Sends the fields of each object of a durable class as lines of JSON, in events `{ text }` that may end inside a line. It runs none of the class and changes nothing. Only the result, which counts the objects, says that the export is complete. */
+  'objects.export': { args: { workload: string; prefix?: string }; result: { count: number } }
   /** Changes `settings` of a running class. Null deletes one, and `replace` deletes those that are not named. */
   'env.set': { args: { workload: string; settings: Record<string, string | null>; replace?: boolean; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
   /** Lists the names of the settings and secrets of a workload. It gives no values. */

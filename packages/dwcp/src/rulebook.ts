@@ -33,7 +33,7 @@ export interface DeclaredWorkload {
 export interface DeclaredEnv {
   /** The names whose stored secrets it gets. */
   readonly secretsOf: readonly string[]
-  /** Absent if it has no spec. */
+  /** Absent if it has no spec, or is to keep the settings that it has. */
   readonly settings?: Readonly<Record<string, string>> | undefined
 }
 
@@ -84,8 +84,12 @@ export interface NodeRules {
   lostOf?(workload: WorkloadId): readonly WorkloadId[]
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
-  /** Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if no spec concerns it. */
-  envOf?(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined>
+  /**
+   * Yields what is declared of a workload's `env` now, and after each change until the signal aborts. Undefined if no spec concerns it.
+   *
+   * @param source - The hash of the code of the class that asks. A release gives its settings only to its own program.
+   */
+  envOf?(workload: WorkloadId, signal: AbortSignal, source?: string): AsyncIterable<DeclaredEnv | undefined>
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
   withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>
 }
@@ -135,9 +139,9 @@ export class Rulebook implements NodeRules {
   readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 
-  async *envOf(workload: WorkloadId, signal: AbortSignal): AsyncIterable<DeclaredEnv | undefined> {
+  async *envOf(workload: WorkloadId, signal: AbortSignal, source?: string): AsyncIterable<DeclaredEnv | undefined> {
     await unlessAborted(signal, this.#opened.promise)
-    yield* this.#rules?.envOf?.(workload, signal) ?? [undefined]
+    yield* this.#rules?.envOf?.(workload, signal, source) ?? [undefined]
   }
 
   async *changes(signal: AbortSignal): AsyncIterable<unknown> {

@@ -41,6 +41,7 @@ const OF_OLD_CLUSTER = [
   `${LIVE}usage/`,
   `${LIVE}checks/`,
   `${LIVE}calls/`,
+  `${LIVE}settings/`,
   `${LIVE}machines/`,
 ]
 const SPECS = `${LIVE}specs/`

@@ -323,6 +323,8 @@ function changesOf(
     const adopted = former === undefined ? [...names].filter(runs) : []
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
     if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
+    const away = change === 'changed' ? [...names].filter((name) => contents.handOvers.get(name)?.awayAt !== undefined) : []
+    if (away.length > 0) return { spec, change, note: `in another cluster, and getting this revision only on coming back: ${some(away)}` }
     const { incoming, learners } = node.group.status().members
     const needed = 1 + (spec.replicas ?? 0)
     const members = incoming.length + learners.length

@@ -63,6 +63,8 @@ const FEATURES = [
   'ordered-upgrades',
   // It replays the records in which a shard has followed later rules than those of 3.1.0, as for the use of its reserve.
   'shard-reserve',
+  // Its loop releases the `env` of a spec like a program, and it gives classes the settings that were released to them.
+  'released-settings',
 ] as const
 
 /** Something that a node understands from some version on. */

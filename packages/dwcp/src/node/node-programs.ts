@@ -64,10 +64,11 @@ export function prepareProgramParts(
       sleepNoteOf: (workload) => env?.sleepNoteOf(workload),
       secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },
-    open({ changes, closing, group, rules, warnings }, { ownership, table }, { calls, view }) {
+    open({ changes, closing, counter, group, rules, warnings }, { ownership, table }, { calls, view }) {
       const secrets = new Secrets({ self, dataDirectory, group, calls, view })
       const complain = (workload: string, text: string): void => void book.take(workload, { text, timeMs: clock.nowMs(), isFailure: true })
-      const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, closing, clock })
+      const onDeclared = (workload: string): void => counter.meters.beginRelease(table.find(workload))
+      const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, onDeclared, closing, clock })
       own(warnings.add(() => [...opened.problems.values()]))
       env = opened
       // A member may keep a copy, and any live node may get a workload with its log.
@@ -91,7 +92,7 @@ export function prepareProgramParts(
 }
 
 /** The typed face of the operations on `env` and logs. */
-export function envAndLogs(operations: NodeOperations, { logs }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
+export function envAndLogs(operations: NodeOperations, { env, logs }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
   /** The dispatcher's handlers give this type. */
   function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<EnvReport>
   async function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<unknown> {
@@ -115,6 +116,7 @@ export function envAndLogs(operations: NodeOperations, { logs }: ProgramParts): 
         return deleted && secrets.length === 0 ? deleted : order('secret.set', workload, options, { secrets: Object.fromEntries(secrets) })
       },
       list: (workload, options = {}) => order('env.list', workload, options),
+      hasDeclared: (workload, settings) => env.hasDeclared(workload, settings),
     },
     async *logs(workload, options = {}) {
       checkString('workload', workload)

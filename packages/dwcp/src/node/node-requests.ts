@@ -22,7 +22,7 @@ export function serveRequests(
   own(warnings.add(() => errors.problems()))
   const loaded = (): HostedWorkload[] => table.names().flatMap((id) => table.find(id) ?? [])
   own(warnings.add(() => counter.meters.problems(loaded())))
-  void counter.meters.run(loaded, closing)
+  void counter.meters.run(loaded, closing, (id) => table.status(id).durable?.condition === 'held up')
   const client = own(new NodeClient(network, { server: () => server, clock }))
   const server: RequestServer = own(
     openRequestServer({

@@ -22,9 +22,9 @@ export interface WorkloadFigures extends CallCounts {
   readonly workload: WorkloadId
   readonly node: NodeId
   readonly sinceMs: number
-  /** The calls of its present program. */
+  /** The calls of its present release: since its program or the settings of its spec last changed. */
   readonly release: CallCounts & { readonly sinceMs: number }
-  /** The calls of the program before, if it was upgraded here. */
+  /** The calls of the release before, if that was replaced here. */
   readonly former?: CallCounts | undefined
   /** `counts` has the calls up to each bound and above the one before it, and last those above all. Calls over sockets are not timed. */
   readonly latency: { readonly boundsMs: readonly number[]; readonly counts: readonly number[]; readonly sumMs: number }

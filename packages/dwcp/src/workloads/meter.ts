@@ -31,7 +31,7 @@ export class Meter {
   #pointCount = 0
   #sumMs = 0
   #module: Uint8Array | undefined
-  /** The totals when the present program began. */
+  /** The totals when the present release began. */
   #release: CallCounts & { readonly sinceMs: number }
   #former: CallCounts | undefined
   #use: Use = { memoryBytes: 0 }
@@ -53,8 +53,13 @@ export class Meter {
     this.#module = module
     // A revival may load the same program again.
     if (module === undefined || former === undefined || Buffer.compare(module, former) === 0) return
+    this.beginRelease(clock.nowMs())
+  }
+
+  /** Counts the calls from now on apart from those before. */
+  beginRelease(nowMs: number): void {
     this.#former = since(this.#release, this.#total)
-    this.#release = { ...this.#total, sinceMs: clock.nowMs() }
+    this.#release = { ...this.#total, sinceMs: nowMs }
   }
 
   count(calls: number, failures: number): void {

@@ -75,6 +75,11 @@ export class Meters {
     this.#open.delete(request)
   }
 
+  /** Call this when a workload has taken other settings of its spec. A new program is noticed without it. */
+  beginRelease(workload: Metered | undefined): void {
+    if (workload !== undefined) this.#meterOf(workload).beginRelease(this.#clock.nowMs())
+  }
+
   figures(id: WorkloadId, workload: Metered): WorkloadFigures {
     return { workload: id, node: this.#node, ...this.#meterOf(workload).figures() }
   }
@@ -101,12 +106,12 @@ export class Meters {
     })
   }
 
-  /** Adds points until `signal` aborts. */
-  async run(workloads: () => readonly HostedWorkload[], signal: AbortSignal): Promise<void> {
+  /** Adds points until `signal` aborts. @param isHeldUp - Says whether a workload's answers wait for a disk, a replica or the group. */
+  async run(workloads: () => readonly HostedWorkload[], signal: AbortSignal, isHeldUp?: (workload: WorkloadId) => boolean): Promise<void> {
     while (!signal.aborted) {
       await sleepUntilAborted(this.#clock, POINT_MS, signal)
       this.#round++
-      this.#failOverdue()
+      if (!signal.aborted) this.#failOverdue(() => new Set(workloads().filter(({ id }) => isHeldUp?.(id))))
       for (const workload of signal.aborted ? [] : workloads()) void this.#addPoint(workload)
     }
   }
@@ -120,12 +125,14 @@ export class Meters {
     if (use !== undefined) this.#meterOf(workload).measured(use, workload.sleep !== undefined)
   }
 
-  /** A release that answers nothing must not look like one without calls. */
-  #failOverdue(): void {
+  /** A release that answers nothing must not look like one without calls. What its node holds up is not its fault. */
+  #failOverdue(findHeldUp: () => ReadonlySet<Metered>): void {
+    let heldUp: ReadonlySet<Metered> | undefined
     for (const request of this.#open) {
       if ((this.#round - request.round - 1) * POINT_MS < OVERDUE_MS) return
       this.#open.delete(request)
-      if (isCall(request)) this.#meterOf(request.workload).count(1, 1)
+      heldUp ??= findHeldUp()
+      if (isCall(request) && !heldUp.has(request.workload)) this.#meterOf(request.workload).count(1, 1)
     }
   }
 

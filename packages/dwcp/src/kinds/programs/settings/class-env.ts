@@ -1,4 +1,5 @@
 import { hash } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import type { Kv } from '@dwcp/acp'
 import { disposable, KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
@@ -7,11 +8,11 @@ import * as v from 'valibot'
 import { asAdministrator } from '../../../membership/group-members.js'
 import type { DeclaredEnv, Rulebook } from '../../../rulebook.js'
 import type { ReportedProblem } from '../../../workloads/health-types.js'
-import { type OwnedProgram, outlineOf } from '../../../workloads/owned-programs.js'
+import { type OwnedProgram, outlineOf, traitsOf } from '../../../workloads/owned-programs.js'
 import { programOfShard } from '../../../workloads/shard-count.js'
 import { notNowError, requireNotStopped } from '../../../workloads/stopped.js'
 import type { WorkloadTable } from '../../../workloads/workload-table.js'
-import { envOfModule, hasNoEnv } from './module-settings.js'
+import { envOfModule, hasNoEnv, type Settings } from './module-settings.js'
 import { keyIdsIn, SECRETS_PREFIX, storedSecrets } from './secret-shelf.js'
 import type { PlainSecrets, Secrets } from './secrets.js'
 
@@ -22,6 +23,8 @@ interface ClassEnvParts {
   readonly rules: Rulebook
   /** Writes an error into the log of a workload. */
   readonly complain: (workload: WorkloadId, text: string) => void
+  /** Is called when a class that runs has taken other settings of its spec. */
+  readonly onDeclared: (workload: WorkloadId) => void
   readonly closing: AbortSignal
   readonly clock: Clock
 }
@@ -33,6 +36,8 @@ interface Attended {
   /** Ends the watch over its spec, which is made anew for each module. */
   watch?: LinkedAbort
   declared?: DeclaredEnv | undefined
+  /** The settings of its spec that this module is known to have. */
+  taken?: Settings | undefined
   /** The digest of what was declared and stored when it was last brought up to date. Undefined while that is not known. */
   given?: string | undefined
   /** Whether a loop is trying to bring it up to date, and whether that has to go round once more. */
@@ -91,6 +96,7 @@ export class ClassEnv {
     if (attended === undefined || attended.module === module) return
     if (attended.module !== undefined) attended.given = undefined
     attended.module = module
+    attended.taken = undefined
     attended.watch?.abort()
     attended.watch?.[Symbol.dispose]()
     const { isImported, settings } = envOfModule(module) ?? {}
@@ -101,6 +107,12 @@ export class ClassEnv {
   /** What a class that falls asleep stores, so that the next process or owner need not wake it to ask for its env. */
   sleepNoteOf(workload: WorkloadId): string | undefined {
     return this.#classes.get(workload)?.given
+  }
+
+  /** Whether a class has taken these settings of its spec. Undefined if the workload does not read `env`. */
+  hasDeclared(workload: WorkloadId, settings: Settings): boolean | undefined {
+    if (!envOfModule(outlineOf(this.#parts.table.find(workload)))?.isImported) return undefined
+    return isDeepStrictEqual(this.#classes.get(workload)?.taken, settings)
   }
 
   /** Carries out an order for a class of this node. @throws `ERR_WORKLOAD_MOVED` if it is not loaded here at this moment. */
@@ -139,14 +151,17 @@ export class ClassEnv {
 
   /** What the new program of an upgrade needs beyond that which the former one hands over. */
   async firstPartOf(workload: WorkloadId, module: Uint8Array): Promise<Uint8Array | undefined> {
-    const { clock, closing, table } = this.#parts
+    const { clock, closing, rules, table } = this.#parts
     const { isImported, settings } = envOfModule(module) ?? {}
     const isFirstUse = isImported && !envOfModule(outlineOf(table.find(workload)))?.isImported
-    if (!isFirstUse && settings === undefined) return undefined
+    const isDeclared = isImported && rules.declaredOf(workload) !== undefined
+    if (!isFirstUse && !isDeclared && settings === undefined) return undefined
     const late = (): DwcpError =>
       new DwcpError('ERR_CORE_NO_ANSWER', `the env of ${workload} cannot be read without a majority of the group`)
     using ending = new LinkedAbort(closing).abortAfter(clock, TIMEOUT_MS, late)
-    const declared = isFirstUse ? await this.#declaredNow(workload, ending.signal) : undefined
+    const reading = isFirstUse || isDeclared ? this.#declaredNow(workload, module, ending.signal) : undefined
+    // A class that has its env is upgraded without a majority too, and gets its settings later.
+    const declared = await (isFirstUse ? reading : reading?.catch(() => undefined))
     const stored = isFirstUse ? await this.#newSecrets(workload, { declared, known: {} }, ending.signal) : undefined
     if (stored?.failure !== undefined) throw stored.failure
     const envChange: EnvChange = { settings, declared: declared?.settings, secrets: stored?.secrets }
@@ -159,7 +174,7 @@ export class ClassEnv {
     const { clock, closing } = this.#parts
     using ending = new LinkedAbort(closing).abortAfter(clock, TIMEOUT_MS, () => new Error('the store does not answer'))
     try {
-      const declared = await this.#declaredNow(workload, ending.signal)
+      const declared = await this.#declaredNow(workload, module, ending.signal)
       const { secrets } = await this.#newSecrets(workload, { declared, known: {} }, ending.signal)
       return Object.keys(secrets).length === 0 ? undefined : encodeEnv({ secrets })
     } catch {
@@ -174,11 +189,12 @@ export class ClassEnv {
     const send = async (sent?: EnvChange): Promise<EnvState> =>
       v.parse(EnvStateSchema, decodeResult(await program.request(encodeEnv(sent))))
     return this.#turns.run(id, async () => {
-      const { isImported, settings: first } = envOfModule(attended.module) ?? {}
+      const { module } = attended
+      const { isImported, settings: first } = envOfModule(module) ?? {}
       const state = await send()
       // An order for a class that has its env needs no store, and so no majority.
       const isWhole = isImported && (change === undefined || !state.isSet)
-      if (isWhole) attended.declared = await this.#declaredNow(id, signal)
+      if (isWhole) attended.declared = await this.#declaredNow(id, module, signal)
       const { declared } = attended
       const known = { ...state.secrets, ...change?.secrets }
       const { secrets, failure } = isWhole ? await this.#newSecrets(id, { declared, known }, signal) : { secrets: {}, failure: undefined }
@@ -191,6 +207,10 @@ export class ClassEnv {
       })
       const given = isImported ? { ...change?.secrets, ...secrets } : {}
       const updated = Object.keys({ ...whole, ...given }).length === 0 ? state : await send({ ...whole, secrets: given })
+      if (isWhole && attended.module === module) {
+        if (attended.taken !== undefined && !isDeepStrictEqual(attended.taken, declared?.settings)) this.#parts.onDeclared(id)
+        attended.taken = declared?.settings
+      }
       if (failure !== undefined) throw failure
       return updated
     })
@@ -216,18 +236,18 @@ export class ClassEnv {
     return { secrets, failure }
   }
 
-  async #declaredNow(workload: WorkloadId, signal: AbortSignal): Promise<DeclaredEnv | undefined> {
-    for await (const declared of this.#parts.rules.envOf(workload, signal)) return declared
+  async #declaredNow(workload: WorkloadId, module: Uint8Array | undefined, signal: AbortSignal): Promise<DeclaredEnv | undefined> {
+    for await (const declared of this.#parts.rules.envOf(workload, signal, sourceOf(module))) return declared
     signal.throwIfAborted()
     return undefined
   }
 
   async #followSpec(attended: Attended): Promise<void> {
-    const { program } = attended
+    const { module, program } = attended
     attended.watch = new LinkedAbort(program.signal)
     const { signal } = attended.watch
     await this.#persist(program.id, signal, async () => {
-      for await (const _ of this.#parts.rules.envOf(program.id, signal)) void this.#catchUp(attended)
+      for await (const _ of this.#parts.rules.envOf(program.id, signal, sourceOf(module))) void this.#catchUp(attended)
     })
   }
 
@@ -249,13 +269,16 @@ export class ClassEnv {
     const { id, signal } = program
     const digest = async (): Promise<string> => {
       if (!envOfModule(module)?.isImported) return 'first settings'
-      attended.declared = await this.#declaredNow(id, signal)
+      attended.declared = await this.#declaredNow(id, module, signal)
       const stored = await Promise.all(ownersOf(id, attended.declared).map((owner) => this.#parts.secrets.shelf.read(owner, signal)))
       return hash('sha256', JSON.stringify([attended.declared, stored]), 'base64url')
     }
     // A change after this brings another round.
     const wanted = await digest()
-    if (program.sleep !== undefined && attended.given === wanted) return
+    if (program.sleep !== undefined && attended.given === wanted) {
+      attended.taken = attended.declared?.settings
+      return
+    }
     attended.given = undefined
     await this.#update(attended)
     if (attended.module === module) attended.given = wanted
@@ -310,3 +333,5 @@ export class ClassEnv {
 /** The names under which the secrets of a workload are stored. */
 const ownersOf = (workload: WorkloadId, declared: DeclaredEnv | undefined): readonly string[] =>
   declared?.secretsOf ?? [programOfShard(workload)]
+
+const sourceOf = (module: Uint8Array | undefined): string | undefined => module && traitsOf({ module }).source

@@ -35,4 +35,6 @@ export interface NodeEnv {
     options?: { readonly signal?: AbortSignal },
   ): Promise<EnvReport>
   list(workload: WorkloadId, options?: { readonly signal?: AbortSignal }): Promise<EnvReport>
+  /** Whether a class of this node has taken these settings as those of its spec. Undefined if the workload does not read `env`. */
+  hasDeclared?(workload: WorkloadId, settings: Readonly<Record<string, string>>): boolean | undefined
 }

@@ -11,10 +11,13 @@ import { namesOf, type WorkloadSpec } from '../specs/spec.js'
 import { identityOf, splitShards } from '../store/awaited-shards.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { quotaOf, whyOverQuota } from '../tenants/quota.js'
+import { runningRevision } from './running-revision.js'
 
 /** What goes along with a workload. */
 export interface Manifest {
   readonly spec: WorkloadSpec<string>
+  /** When that spec was applied. An earlier version neither sends nor reads it, and a workload without a spec has none. */
+  readonly appliedMs?: number | undefined
   readonly tenant?: string | undefined
   /** The same in all clusters. A workload gets it when it first leaves its home, unless that has an earlier version. */
   readonly identity?: string | undefined
@@ -56,11 +59,8 @@ export function requireShardSupport({ node }: Parts, { spec }: Manifest): void {
 }
 
 /** The manifest of a workload that runs here, and the program that it names. One without a spec gets a plain one. */
-export async function manifestOf(
-  { contents, node, store }: Parts,
-  name: string,
-  signal: AbortSignal,
-): Promise<Manifest & { readonly program: Uint8Array }> {
+export async function manifestOf(parts: Parts, name: string, signal: AbortSignal): Promise<Manifest & { readonly program: Uint8Array }> {
+  const { contents, node, store } = parts
   const { declared, handOvers, rules } = contents
   const workload = node.workload(name)
   const own = declared.get(name)
@@ -69,12 +69,13 @@ export async function manifestOf(
     throw handOverRefusal(`${name} is no durable program that runs on ${node.id}`)
   if (state !== 'running' || handOvers.get(name)?.open !== undefined || own?.isDeleted)
     throw handOverRefusal(`${name} is moving, paused or ending; dwcp explain ${name} says more`)
+  const { appliedMs, spec: running } = own === undefined ? {} : runningRevision(parts, own)
   const program =
-    own?.spec.program === undefined ? unshardedModule(workload.module) : await readProgram(store, storedAs(store, own.spec), signal)
+    running?.program === undefined ? unshardedModule(workload.module) : await readProgram(store, storedAs(store, running), signal)
   const needed = own?.demand ?? node.fleet.workloads().find(({ id }) => id === name)?.demand
   const { memoryBytes } = await workload.stats()
   const spec: WorkloadSpec<string> = {
-    ...(own?.spec ?? { kind: 'workload', demand: needed?.cpuMilli ? { cpu: needed.cpuMilli / 1000 } : undefined }),
+    ...(running ?? { kind: 'workload', demand: needed?.cpuMilli ? { cpu: needed.cpuMilli / 1000 } : undefined }),
     name: shards > 1 ? programOfShard(name) : name,
     count: undefined,
     shards: shards > 1 ? shards : undefined,
@@ -87,12 +88,20 @@ export async function manifestOf(
   const names = namesOf(spec)
   const identity = identityOf(handOvers, names) ?? (handOvers.get(name)?.guestOf === undefined ? randomUUID() : undefined)
   const shard = shards > 1 ? names.indexOf(name) : undefined
-  return { spec: { ...spec, demand }, tenant: rules.tenantOf(name), identity, effects: node.handOvers.effectsOf(name), shard, program }
+  return {
+    spec: { ...spec, demand },
+    appliedMs,
+    tenant: rules.tenantOf(name),
+    identity,
+    effects: node.handOvers.effectsOf(name),
+    shard,
+    program,
+  }
 }
 
 /** Checks what another cluster has sent as a manifest. @throws `ERR_CONTROL_SPEC` */
 export function checkManifest(manifest: unknown): Incoming {
-  const { effects, identity, shard = 0, spec: given, tenant } = isRecord(manifest) ? manifest : {}
+  const { appliedMs, effects, identity, shard = 0, spec: given, tenant } = isRecord(manifest) ? manifest : {}
   const [spec] = checkSpecs([given])
   const isOne = spec?.kind === 'workload' && spec.count === undefined && spec.durable !== false
   if (!isOne || typeof spec.program !== 'string') throw handOverRefusal('the spec is not that of one durable program')
@@ -101,7 +110,14 @@ export function checkManifest(manifest: unknown): Incoming {
   const workload = typeof shard === 'number' ? namesOf(spec)[shard] : undefined
   if (workload === undefined) throw handOverRefusal('the spec has no such shard')
   if ((spec.shards ?? 1) > 1 && identity === undefined) throw handOverRefusal('a shard must come with the identity of its program')
-  return { workload, spec: { ...spec, program: spec.program }, tenant: typeof tenant === 'string' ? tenant : undefined, identity, effects }
+  return {
+    workload,
+    spec: { ...spec, program: spec.program },
+    appliedMs: typeof appliedMs === 'number' && Number.isSafeInteger(appliedMs) ? appliedMs : undefined,
+    tenant: typeof tenant === 'string' ? tenant : undefined,
+    identity,
+    effects,
+  }
 }
 
 /** Why this node does not take a workload from a cluster, if the workload has a memory of this size. */

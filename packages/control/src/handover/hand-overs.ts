@@ -15,8 +15,7 @@ import {
   NO_RECORD,
   stepsFor,
 } from '../store/hand-over-record.js'
-import { entryFor } from '../store/revisions.js'
-import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { deleteLive, NEW_VERSION } from '../store/store.js'
 import { putPart } from '../store/stored-programs.js'
 import {
   checkManifest,
@@ -28,7 +27,7 @@ import {
   requireShardSupport,
   whyNotAdmitted,
 } from './admission.js'
-import { arrivingSpec } from './arriving-spec.js'
+import { arrivalSteps } from './arrival-steps.js'
 
 /** A workload that this node has agreed to take. Dispose of it when its source is no longer heard. */
 export interface Admitted extends Disposable {
@@ -159,13 +158,10 @@ export class HandOvers {
   }
 
   async #specSteps(attempt: Attempt, manifest: Incoming): Promise<readonly TransactionStep[]> {
-    const { contents, store } = this.#parts
     this.#requireAdmitted(attempt, manifest)
-    const spec = arrivingSpec(this.#parts, attempt.cluster, manifest)
-    if (spec === undefined) return []
-    await checkTenants(this.#parts, [spec], { signal: store.closing })
-    const stamp = { time: new Date(store.clock.nowMs()).toISOString(), who: `cluster:${attempt.cluster}` }
-    return [putLive(specKey(spec), entryFor(spec, contents.revisions(spec), stamp))]
+    const { spec, steps } = arrivalSteps(this.#parts, attempt.cluster, manifest)
+    if (spec !== undefined) await checkTenants(this.#parts, [spec], { signal: this.#parts.store.closing })
+    return steps
   }
 
   /** @returns the record afterwards. One that the event does not change is read from the majority. */

@@ -1,5 +1,6 @@
 import { codeOf, LinkedAbort, messageOf } from '@dwcp/base'
 import type { Declared } from '../plan/declared.js'
+import { isPassing } from '../plan/outcome.js'
 import { healthRulesOf } from '../specs/health.js'
 import type { CheckNote } from '../store/health-notes.js'
 import type { Parts } from './parts.js'
@@ -9,7 +10,7 @@ const INTERVAL_MS = { well: 5000, failing: 500, unwell: 2000 }
 const NEW_MS = 10_000
 const WHY_LENGTH_MAX = 300
 
-/** Repeats the health check of one workload, for as long as its program and its epoch stay the same. */
+/** Repeats the health check of one workload, for as long as its program, its settings and its epoch stay the same. */
 export class HealthCheck {
   readonly subject: string
   /** Undefined until the first check is over. */
@@ -63,7 +64,7 @@ export class HealthCheck {
       }
     } catch (error) {
       const why = late.signal.aborted ? `has not answered within ${timeoutMs / 1000} s` : `has failed: ${messageOf(error)}`
-      this.#fail(workload, `${check} ${why}`, codeOf(error) === 'ERR_PROGRAM_NO_MEMBER')
+      if (late.signal.aborted || !isPassing(error)) this.#fail(workload, `${check} ${why}`, codeOf(error) === 'ERR_PROGRAM_NO_MEMBER')
     }
     this.#unanswered = late.signal.aborted ? this.#unanswered + 1 : 0
     this.#askedMs = undefined

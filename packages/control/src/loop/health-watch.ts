@@ -3,14 +3,15 @@ import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatu
 import type { Declared } from '../plan/declared.js'
 import { addCounts, findWorse, NO_CALLS } from '../plan/failure-test.js'
 import type { Release } from '../plan/health-types.js'
-import { isBeingReplaced, shardsOf } from '../plan/releases.js'
+import { changesSettings, isBeingReplaced, leadOf } from '../plan/releases.js'
 import { ENOUGH_CALLS, healthRulesOf } from '../specs/health.js'
 import { digestOf } from '../specs/modules.js'
-import { type CallsNote, type CheckNote, callsNoteOf, checkNoteOf, checkSubject } from '../store/health-notes.js'
+import { type CallsNote, type CheckNote, callsNoteOf, checkNoteOf, checkSubject, settingsNoteOf } from '../store/health-notes.js'
 import { isAtRevision, LIVE, putLive } from '../store/store.js'
 import { HealthCheck } from './health-checks.js'
 import { programOf } from './observe.js'
 import type { Parts } from './parts.js'
+import { releasedTo, settingsNamed } from './released-settings.js'
 
 /** How often it looks, and how often while it watches a release. */
 const TICK_MS = 500
@@ -53,7 +54,7 @@ export class HealthWatch {
     const here = contents.declared.size === 0 ? [] : node.workloads().filter(({ id }) => this.#isOwn(id))
     const isMarkDue = here.length > 0 && store.clock.monotonicMs() - this.#markedMs >= MARK_MS
     const checks = new Map<string, HealthCheck>()
-    const notes: (readonly [key: string, note: CallsNote | CheckNote | undefined])[] = []
+    const notes: (readonly [key: string, note: CallsNote | CheckNote | string | undefined])[] = []
     let figures: ReadonlyMap<string, WorkloadFigures> | undefined
     const figuresNow = (): ReadonlyMap<string, WorkloadFigures> => (figures ??= new Map(node.figures().map((one) => [one.workload, one])))
     this.#isWatching = false
@@ -61,10 +62,21 @@ export class HealthWatch {
       const { id } = status
       const workload = contents.declared.get(id)
       if (workload === undefined) continue
-      if (healthRulesOf(workload.spec).check !== undefined) notes.push([`checks/${id}`, this.#check(workload, status, checks)])
-      const release = this.#releaseOf(workload)
+      const settings = releasedTo(this.#parts, workload, (program) => program === this.#programOf(id))
+      const isChanging = settings !== undefined && changesSettings(contents.memo(leadOf(workload))?.release)
+      const values = isChanging ? settingsNamed(this.#parts, workload, settings) : undefined
+      const hasTaken = values && node.env.hasDeclared?.(id, values)
+      // What it does with its former settings says nothing about the new ones.
+      if (hasTaken === false) continue
+      if (isChanging && settingsNoteOf(store, id) !== settings) notes.push([`settings/${id}`, settings])
+      if (healthRulesOf(workload.spec).check !== undefined) notes.push([`checks/${id}`, this.#check(workload, status, settings, checks)])
+      const release = this.#releaseOf(workload, settings)
       const counted = release && figuresNow().get(id)
-      if (release && counted) notes.push([`calls/${id}`, this.#count(workload, release, counted)])
+      if (!release || !counted) continue
+      // Settings cannot harm a program that does not read them, and its counts do not begin anew with them.
+      const isUntouched = release.from === release.to && hasTaken === undefined
+      const none = { former: NO_CALLS, release: { ...counted.release, ...NO_CALLS } }
+      notes.push([`calls/${id}`, this.#count(workload, release, isUntouched ? { ...counted, ...none } : counted)])
     }
     for (const [id, check] of this.#checks) if (checks.get(id) !== check) check.stop()
     this.#checks = checks
@@ -78,16 +90,23 @@ export class HealthWatch {
   }
 
   /** @returns the result, if the store has another. */
-  #check(workload: Declared, status: WorkloadStatus, checks: Map<string, HealthCheck>): CheckNote | undefined {
+  #check(
+    workload: Declared,
+    status: WorkloadStatus,
+    settings: string | undefined,
+    checks: Map<string, HealthCheck>,
+  ): CheckNote | undefined {
     const { name } = workload
-    const { condition = 'running', stoppedBy } = status.durable ?? {}
+    const { condition = 'running', keepers = [], stoppedBy } = status.durable ?? {}
     // What keeps the answer back in the other states is not the program's fault.
     const isAnswering = status.state === 'running' && stoppedBy === undefined && ['running', 'short of copies'].includes(condition)
-    if (!isAnswering || shardsOf(workload)[0] !== name) return undefined
+    if (!isAnswering || leadOf(workload) !== name) return undefined
+    // Its answers also wait for a replica that has fallen silent, until that is replaced.
+    if (this.#parts.node.fleet.nodes().some(({ id, state }) => state !== 'alive' && keepers.includes(id))) return undefined
     const program = status.durable && workload.spec.program && this.#programOf(name)
     // A check that never returns would make each attempt to replace its program fail.
     if (isBeingReplaced(this.#parts.contents.memo(name), workload, program)) return undefined
-    const subject = checkSubject(workload, status.epoch, program)
+    const subject = checkSubject(workload, status.epoch, program, settings)
     const known = this.#checks.get(name)
     const check = known?.subject === subject ? known : new HealthCheck(this.#parts, subject)
     checks.set(name, check)
@@ -98,11 +117,12 @@ export class HealthWatch {
   }
 
   /** The release that it runs, if its calls are to be counted. */
-  #releaseOf(workload: Declared): Release | undefined {
+  #releaseOf(workload: Declared, settings: string | undefined): Release | undefined {
     const { contents, store } = this.#parts
     const { name, spec } = workload
-    const { release } = contents.memo((spec.shards ?? 1) > 1 ? spec.name : name) ?? {}
+    const { release } = contents.memo(leadOf(workload)) ?? {}
     if (release === undefined || release.to !== spec.program || release.isBack) return undefined
+    if (settings !== undefined && settings !== (release.toSettings ?? settings)) return undefined
     const { check, pauseMs, watchMs, watchMsMax } = healthRulesOf(spec)
     const ageMs = store.clock.nowMs() - release.atMs
     const stored = callsNoteOf(store, name)

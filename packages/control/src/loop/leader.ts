@@ -78,7 +78,7 @@ export class Leader {
 
   async #round(): Promise<void> {
     const { contents, logger, node, store } = this.#parts
-    await this.#tidier.noteLosses()
+    await this.#tidier.takeNotes()
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
     if (contents.isPaused || version !== store.get('version')?.revision) return
@@ -95,7 +95,13 @@ export class Leader {
       memo ? putLive(`memos/${subject}`, memo) : putLive('replacement', { voter: subject, learner }),
     )
     // From here on, `apply` must not take the deletion back.
-    if (chosen.some(({ action }) => action === 'end')) steps.push(NEW_VERSION)
+    const isEnding = chosen.some(({ action }) => action === 'end')
+    // An owner waits for the newest version before it reads the settings for a start or an upgrade.
+    const hasNewSettings = chosen.some(({ memo, subject }) => {
+      const settings = memo?.next?.settings ?? memo?.settings
+      return settings !== (contents.memo(subject)?.settings ?? settings)
+    })
+    if (isEnding || hasNewSettings) steps.push(NEW_VERSION)
     if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)

@@ -28,7 +28,8 @@ export function lostWorkloads(
     if (spec.durable === false || (grant !== undefined && (grant.ended === undefined || grant.keepers === undefined))) continue
     const { cause, reason } = decodeEnding(grant?.ended ?? '')
     const noted = store.get(NOTES + name)?.value
-    let why = cause === 'node-dead' ? reason : undefined
+    // The reason names the replica that was buried last, which need not be the owner.
+    let why = cause !== 'node-dead' ? undefined : grant?.keepers?.includes(grant.owner) === false ? ownerIsDead(grant.owner) : reason
     if (grant === undefined || NEVER_RAN.includes(cause)) why = typeof noted === 'string' ? noted : undefined
     else if (spec.machine !== undefined) why ??= 'no node has its newest disks'
     if (why === undefined) continue
@@ -87,5 +88,7 @@ export function noteLosses(parts: LossParts): readonly TransactionStep[] {
 export function lastResorts(parts: LossParts): ReadonlySet<string> {
   return new Set([...lostWorkloads(parts).keys()].flatMap((name) => lastBackupOf(parts.store, name)?.id ?? []))
 }
+
+const ownerIsDead = (owner: string): string => `its owner "${owner}" and all its replicas were declared dead`
 
 const isAlive = (node: Parts['node'], id: string): boolean => node.fleet.nodes().some((one) => one.id === id && one.state === 'alive')

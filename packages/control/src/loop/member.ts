@@ -4,9 +4,11 @@ import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { lostOf } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
+import { releasedTo, settingsNamed } from './released-settings.js'
 
 const TICK_MS = 2000
 /** A use is written again when it differs by this factor, so that a steady load writes nothing. */
@@ -137,7 +139,8 @@ export function nodeRules(parts: Parts): NodeRules {
       const declared = contents.declared.get(workload)
       // If the spec names the former program again, nothing would upgrade the workload.
       if (declared === undefined || declared.spec.program !== observe(parts).workloads.get(workload)?.report?.program) return
-      const halt = putLive(`memos/${workload}`, { revision: declared.revision, halt: why })
+      const { next, settings } = contents.memo(workload) ?? {}
+      const halt = putLive(`memos/${workload}`, { revision: declared.revision, halt: why, settings, next })
       await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [halt])
     },
     async beforeManualUpgrade(workload, program) {
@@ -152,7 +155,8 @@ export function nodeRules(parts: Parts): NodeRules {
       if (revision === undefined) return undefined
       const why = `${workload} was upgraded by hand to a program that its spec does not name`
       const former = contents.memos().get(workload)
-      const memo = { revision, halt: why, ...(former?.revision === revision && former), manualHalt: why }
+      const { next, settings } = former ?? {}
+      const memo = { revision, halt: why, settings, next, ...(former?.revision === revision && former), manualHalt: why }
       await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [putLive(`memos/${workload}`, memo), NEW_VERSION])
       return `its spec names another program, so the loop has halted: put this one into the spec, since any other change of the spec, or dwcp apply --retry, brings that one back`
     },
@@ -186,19 +190,21 @@ export function nodeRules(parts: Parts): NodeRules {
       const kept = withoutUndefined({ durable: durable && withoutUndefined({ replicas, whenFewer }) })
       return { machine, nodeLabels, domain, demand: declared.demand, ...kept }
     },
-    async *envOf(workload, signal) {
+    async *envOf(workload, signal, source) {
+      const runs = (program: string): boolean => sourceOf(store, storedAs(store, { name: workload, program })) === source
       // The loop may have started the workload for a spec that this member has not heard of yet.
       await store.sync(signal)
       using ending = new LinkedAbort(signal, store.closing)
       let last: string | undefined
       for await (const _ of store.changes(ending.signal)) {
-        const { spec } = contents.declared.get(workload) ?? {}
+        const found = contents.declared.get(workload)
+        const { spec } = found ?? {}
+        const settings = found && settingsNamed(parts, found, releasedTo(parts, found, runs))
         const { awayAt, guestOf, open } = contents.handOvers.get(workload) ?? {}
         // Another cluster has chosen this name, and must not get the secrets that were stored under it.
         const isGuest = guestOf !== undefined || (open?.step === 'arriving' && awayAt === undefined)
         const own = spec?.count === undefined ? [] : [workload]
-        const declared =
-          isGuest || spec ? { secretsOf: isGuest || !spec ? [] : [spec.name, ...own], settings: spec && (spec.env ?? {}) } : undefined
+        const declared = isGuest || spec ? { secretsOf: isGuest || !spec ? [] : [spec.name, ...own], settings } : undefined
         const former = last
         const now = JSON.stringify(declared ?? null)
         last = now

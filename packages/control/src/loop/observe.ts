@@ -1,18 +1,20 @@
 import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
 import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
-import type { History, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
+import type { History, Memo, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
+import { leadOf, settingsIn } from '../plan/releases.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { splitShards } from '../store/awaited-shards.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
 import { specKey } from '../store/contents.js'
 import { reportFor } from '../store/hand-over-record.js'
-import { healthOf } from '../store/health-notes.js'
+import { checkSubject, healthOf } from '../store/health-notes.js'
 import { revisionsIn } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { lossInWords, lostWorkloads } from './lost-state.js'
 import type { Parts } from './parts.js'
+import { hasOlderMembers } from './released-settings.js'
 
 /** What a member knows at one moment, for packages that carry out a kind of spec themselves. */
 export interface LoopState {
@@ -41,13 +43,17 @@ export function observe(parts: Parts): Observed {
   const down = new Map(problems?.map((one) => [`${one.node} ${one.workload}`, one.message]))
   const usage = new Map(ids.map((id) => [id, contents.usage(id)]))
   const watching = new Set(ids.filter((id) => id === node.id || node.fleet.supports(id, 'health')))
+  const isMixed = hasOlderMembers(parts)
   const workloads = new Map<string, ObservedWorkload>()
   for (const { ended, epoch, keepers, owner, workload } of node.ownership.allKnown()) {
     const said = published.get(`${owner} ${workload}`)
     // A report of another epoch may be about a former workload of that name.
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
-    const health = declared && healthOf(parts.store, declared, epoch, declared.spec.program && report?.program)
+    const program = declared?.spec.program && report?.program
+    const memo = declared?.spec.health && !isMixed ? contents.memo(leadOf(declared)) : undefined
+    const settings = settingsIn(memo, (one) => one === (program ?? declared?.spec.program))
+    const health = declared && healthOf(parts.store, declared, checkSubject(declared, epoch, program, settings))
     const problem = report === undefined ? down.get(`${owner} ${workload}`) : undefined
     const whyDown = problem && `${problem}; ${backupInWords(workload, lastBackupOf(parts.store, workload))}`
     workloads.set(workload, { node: owner, epoch, ended, keepers, report, whyDown, health, use: usage.get(owner)?.get(workload) })
@@ -66,6 +72,7 @@ export function observe(parts: Parts): Observed {
     off: node.fleet.off(),
     lost: new Map([...lostWorkloads(parts)].map(([name, cause]) => [name, lossInWords(parts, name, cause)])),
     placement: { isV3: usesV3(node.flags().flags, 'placement', node.id), links: node.fleet.links() },
+    hasOlderMembers: isMixed,
     mayChangeVoters: protocol !== 'pbft' && members.outgoing.length === 0 && contents.replacement === undefined,
   }
 }
@@ -118,11 +125,13 @@ export function peersNow({ contents, node }: Parts): readonly Peer[] {
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */
 export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs: readonly StoredSpec[] = parts.contents.specs()): Plan {
   const observed = observe(parts)
-  return plan(specs, observed, { ...history, memos: withManualHalts(parts, observed) }, parts.store.clock.nowMs())
+  const memos = withManualHalts(parts, observed)
+  if (observed.hasOlderMembers) for (const [name, memo] of memos) memos.set(name, { ...memo, settings: undefined, next: undefined })
+  return plan(specs, observed, { ...history, memos }, parts.store.clock.nowMs())
 }
 
 /** The halt of a manual upgrade is written before it, and holds only while the workload runs another program than its spec names. */
-function withManualHalts({ contents }: Parts, { workloads }: Observed): History['memos'] {
+function withManualHalts({ contents }: Parts, { workloads }: Observed): Map<string, Memo> {
   const memos = new Map(contents.memos())
   for (const [name, memo] of memos) {
     const { manualHalt, halt = manualHalt } = memo

@@ -9,6 +9,7 @@ import type { Action } from '../plan/plan-types.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { changesIn, whyUnfit } from './going-back.js'
 import type { Parts } from './parts.js'
+import { settingsNamed } from './released-settings.js'
 
 interface Order extends Action {
   readonly workload: Declared
@@ -28,7 +29,8 @@ const LOSSES_LENGTH_MAX = 1000
 const Upgraded = v.object({ upgrade: v.custom<UpgradeReport>(isRecord) })
 
 /** Gives the order that an action stands for. */
-export async function carryOut({ node, ownCallers, store }: Parts, order: Order, signal: AbortSignal): Promise<Outcome> {
+export async function carryOut(parts: Parts, order: Order, signal: AbortSignal): Promise<Outcome> {
+  const { node, ownCallers, store } = parts
   const { action, epoch, workload } = order
   const { demand, isDurable, name, spec } = workload
   const caller = { signal }
@@ -36,6 +38,9 @@ export async function carryOut({ node, ownCallers, store }: Parts, order: Order,
   const call = (operation: string, args?: object): Promise<unknown> =>
     node.operations.call(operation, { workload: name, epoch, ...args }, caller)
   const back = releaseTakenBack(order)
+  if (back !== undefined && settingsNamed(parts, workload, back.fromSettings) === undefined)
+    throw controlError('ERR_CONTROL_FAILED', 'its former settings are not stored: apply a spec with those settings')
+  if (order.keepsProgram) return {}
   if (back !== undefined) {
     if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
       throw controlError('ERR_CONTROL_PROGRAM', 'its former program is not stored: apply a spec with that program')

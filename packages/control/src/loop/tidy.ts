@@ -12,6 +12,7 @@ import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
 import { FormerPrograms } from './former-programs.js'
 import { lostWorkloads, noteLosses } from './lost-state.js'
 import type { Parts } from './parts.js'
+import { noteSettings } from './released-settings.js'
 
 /** A transaction has at most 128 steps. */
 const STEPS_MAX = 100
@@ -72,9 +73,9 @@ export class Tidier {
     return version
   }
 
-  /** Notes which workloads have lost their state, also while the loop is paused. */
-  async noteLosses(): Promise<void> {
-    const steps = noteLosses(this.#parts).slice(0, STEPS_MAX)
+  /** Notes which workloads have lost their state, and which settings the others have, also while the loop is paused. */
+  async takeNotes(): Promise<void> {
+    const steps = [...noteLosses(this.#parts), ...noteSettings(this.#parts, this.#isBusy)].slice(0, STEPS_MAX)
     if (steps.length > 0) await this.#commit([], steps, this.#parts.store.unchanged())
   }
 
@@ -85,7 +86,7 @@ export class Tidier {
     const keysUnder = (prefix: string, isLeft: (name: string, value: unknown) => boolean): readonly string[] =>
       store.under(prefix).flatMap(([name, { value }]) => (isLeft(name, value) ? [prefix + name] : []))
     const keys = [
-      ...['memos/', 'checks/', 'calls/'].flatMap((prefix) => keysUnder(prefix, (name) => !contents.declared.has(name))),
+      ...['memos/', 'checks/', 'calls/', 'settings/'].flatMap((prefix) => keysUnder(prefix, (name) => !contents.declared.has(name))),
       ...keysUnder(
         'bindings/workload/',
         (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),

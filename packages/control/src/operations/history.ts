@@ -11,7 +11,7 @@ import { Status } from './read-status.js'
 import { type ApplyReport, unknownSpec, writeSpecs } from './write-specs.js'
 
 /** One version of a spec. */
-export interface SpecRevision extends Omit<Revision, 'haltedWith'> {
+export interface SpecRevision extends Omit<Revision, 'appliedMs' | 'haltedWith' | 'isNeeded'> {
   readonly isCurrent: boolean
   /** What it has changed against the revision before it. The oldest one that is kept has none. */
   readonly changes: readonly SpecDifference[]
@@ -37,11 +37,15 @@ export function historyOf(parts: Parts, { kind, name }: SpecName, tenant: string
   const { contents, store } = parts
   const all = isOwnSpec(tenant, { kind, name }) ? contents.revisions({ kind, name }) : []
   if (all.length === 0) throw unknownSpec(parts, kind, name, tenant)
-  const revisions = all.map(({ haltedWith, ...revision }, index): SpecRevision => {
+  const revisions = all.map(({ appliedMs: _appliedMs, haltedWith, isNeeded: _isNeeded, ...revision }, index): SpecRevision => {
     const { program } = revision.spec
     return {
       ...revision,
-      ...(haltedWith !== undefined && { halt: revision.halt ?? `its program has done badly, as revision ${haltedWith} has shown` }),
+      ...(haltedWith !== undefined && {
+        halt:
+          revision.halt ??
+          `its program has done badly${revision.spec['env'] ? ' with these settings' : ''}, as revision ${haltedWith} has shown`,
+      }),
       isCurrent: index === all.length - 1,
       changes: differencesOf(releaseOf((all[index - 1] ?? revision).spec), releaseOf(revision.spec)),
       ...(typeof program === 'string' && sourceOf(store, storedAs(store, { name, program })) === undefined && { isProgramGone: true }),
@@ -66,9 +70,7 @@ export async function rollBack(
   const stored = parts.contents.spec(kind, name)
   if (stored === undefined) throw refusal([`${name} was applied by a later version: give the order on a member that has it`])
   if (stored.isDeleted) throw refusal([`${name} is being deleted: only dwcp apply takes that back`])
-  const target = revisions.findLast(({ halt, number, spec }) =>
-    to === undefined ? halt === undefined && !isSameRelease(spec, stored.spec) : number === to,
-  )
+  const target = rollbackTarget(revisions, stored.spec, to)
   if (target === undefined) {
     const kept = `its revisions are ${revisions.map(({ number }) => number).join(', ')}`
     const why = to !== undefined ? `no revision ${to}; ${kept}` : 'no earlier revision'
@@ -86,6 +88,14 @@ export async function rollBack(
   )
   return { changes: noted, plan, to: target.number }
 }
+
+/** The revision with the number `to`, or else the newest that differs from the current spec and has not halted. */
+export const rollbackTarget = (
+  revisions: readonly SpecRevision[],
+  current: Spec<string>,
+  to: number | undefined,
+): SpecRevision | undefined =>
+  revisions.findLast(({ halt, number, spec }) => (to === undefined ? halt === undefined && !isSameRelease(spec, current) : number === to))
 
 /** After a halt, other programs run than the spec names, so the differences of the specs do not show what is replaced. */
 function programChange(parts: Parts, spec: Spec<string>, target: SpecRevision): string | undefined {

@@ -1,5 +1,6 @@
 import type { NodeResources } from '@dwcp/core'
 import type { NodeRequirements } from '@dwcp/core/placement'
+import { digestOfSettings } from '../specs/settings.js'
 import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
 import type { StoredSpec } from './plan-types.js'
@@ -8,6 +9,8 @@ import type { StoredSpec } from './plan-types.js'
 export interface Declared extends Omit<StoredSpec, 'spec'> {
   readonly name: string
   readonly spec: WorkloadSpec<string>
+  /** The digest of the spec's `env`. */
+  readonly settings: string
   readonly isDurable: boolean
   readonly demand: NodeResources
   readonly requirements: NodeRequirements & { readonly kind: string }
@@ -41,6 +44,7 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
         isInDoubt,
         name,
         spec,
+        settings: digestOfSettings(spec.env),
         isDurable,
         demand,
         requirements,

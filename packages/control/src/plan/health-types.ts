@@ -1,21 +1,25 @@
 import type { CallCounts } from '@dwcp/core'
 
-/** What the loop remembers of an upgrade, in order to judge it and to take it back. For shards, the memo of the first one has it. */
+/** What the loop remembers of a new program or new settings, in order to judge it and to take it back. For shards, the memo of the first one has it. */
 export interface Release {
   /** The digests of the program to go back to, and of the new one. */
   readonly from: string
   readonly to: string
+  /** The digests of the settings that go with each. Absent if the workload just follows its spec, as among older members. */
+  readonly fromSettings?: string | undefined
+  readonly toSettings?: string | undefined
   /** When it was ordered. This also tells it from another upgrade to the same program. */
   readonly atMs: number
   /** Whether the former program had trapped, and whether it was failing its health check. */
   readonly hadTrapped?: boolean | undefined
   readonly wasUnwell?: boolean | undefined
-  /** The program that it has replaced, if that was failing while its own release was still watched. */
+  /** The program and the settings that it has replaced, if those were failing while their own release was still watched. */
   readonly unfit?: string | undefined
+  readonly unfitSettings?: string | undefined
   /** The fields that the new program has converted or dropped, and those that it has got with another type than it expects. */
   readonly converted?: readonly string[] | undefined
   readonly mistyped?: readonly string[] | undefined
-  /** Why the new program does worse. Once one workload has this, all that got the program go back. */
+  /** Why the new program does worse. Once one workload has this, all that got the release go back. */
   readonly worse?: string | undefined
   readonly isBack?: boolean | undefined
   /** Why it cannot go back. */
@@ -45,4 +49,6 @@ export interface ObservedHealth {
   /** The result for its present program, owner and spec. */
   readonly check?: CheckResult | undefined
   readonly calls?: ReleaseCalls | undefined
+  /** The digest of the settings that its class has taken. It is written only after a release that changes them. */
+  readonly settings?: string | undefined
 }

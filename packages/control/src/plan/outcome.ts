@@ -9,12 +9,16 @@ const REFUSALS_KEPT = 16
 /** After these errors no node will run the program. */
 const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$/
 /** These errors say nothing about the program. */
-const PASSING = /^ERR_(OWNERSHIP_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER))$/
+const PASSING =
+  /^ERR_((OWNERSHIP|AMST)_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER)|CONTROL_NO_STORE)$/
 
 /** An upgrade also fails with these if the program that it replaces traps meanwhile. */
 const TRAPS = /^ERR_WORKLOAD_(TRAPPED|CRASHED)$/
 /** How often an upgrade is tried that leaves a failing program, before a trap counts as the fault of the next one. */
 export const TRIES_MAX = 3
+
+/** Whether an error tells of a node, a link or a move, and so must not count against a release. */
+export const isPassing = (error: unknown): boolean => PASSING.test(codeOf(error))
 
 /** The release that an action takes back, if it does. */
 export const releaseTakenBack = ({ action, memo }: Pick<Action, 'action' | 'memo'>): Release | undefined =>
@@ -25,8 +29,9 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   if (memo === undefined) return undefined
   const back = releaseTakenBack({ action, memo })
   if (error === undefined) {
-    if (back) return { ...memo, errors: undefined, halt: `${back.worse}; ${subject} has gone back`, release: { ...back, isBack: true } }
-    if (action === 'upgrade') return { ...memo, errors: undefined, upgradedMs: nowMs }
+    const done = { ...memo, errors: undefined, settings: memo.next?.settings ?? memo.settings, next: undefined }
+    if (back) return { ...done, halt: `${back.worse}; ${subject} has gone back`, release: { ...back, isBack: true } }
+    if (action === 'upgrade') return { ...done, upgradedMs: nowMs }
     return memo.errors && { ...memo, errors: undefined }
   }
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
@@ -35,7 +40,7 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   const { byNode = {}, count = 0, retryMs = 0 } = memo.errors ?? {}
   const { hadTrapped, unfit, wasUnwell } = memo.release ?? {}
   const mayPass = Boolean(back || hadTrapped || wasUnwell || unfit) && TRAPS.test(code) && count + 1 < TRIES_MAX
-  const isFinal = action === 'upgrade' && !mayPass && !PASSING.test(code) && !(isDwcpError(error) && error.retryable)
+  const isFinal = action === 'upgrade' && !mayPass && !isPassing(error) && !(isDwcpError(error) && error.retryable)
   if (isFinal && back) return { ...memo, halt: `${back.worse}; ${subject} cannot go back: ${reason}`, release: { ...back, stuck: reason } }
   if (isFinal) return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
   const refusals = [...(nowMs < retryMs ? Object.entries(byNode) : []), [node, reason] as const].slice(-REFUSALS_KEPT)

@@ -102,13 +102,15 @@ export interface Observed {
   readonly handOvers?: ReadonlyMap<string, WorkloadReport>
   /** Whether the flag `enableV3Placement` is on for the observer, which is the default, and the measured links with their forecasts. */
   readonly placement?: { readonly isV3?: boolean; readonly links?: readonly FleetLinkStatus[] }
+  /** Whether a member's version gives classes the settings of their specs at once. Settings are then no part of a release. */
+  readonly hasOlderMembers?: boolean
   /** False under PBFT, where that needs an operator's signature, and while the members are being changed. */
   readonly mayChangeVoters: boolean
 }
 
 /** What the loop has done to a workload. It is kept in the store, for the next leader. */
 export interface Memo {
-  /** The revision of the spec that it is about. After a change of the spec, only `movedMs`, `spreadMs`, `use` and `release` still hold. */
+  /** The revision of the spec that it is about. After a change of the spec, only moves, `use`, settings and `release` still hold. */
   readonly revision: number
   /** The epoch that the name had before the loop last started it. */
   readonly epoch?: number | undefined
@@ -117,6 +119,10 @@ export interface Memo {
   readonly attemptedMs?: number | undefined
   readonly upgradedMs?: number | undefined
   readonly release?: Release | undefined
+  /** The digest of the settings that its owner gives it. Without it, those are the spec's. For shards, the first one's memo has it. */
+  readonly settings?: string | undefined
+  /** The settings that hold instead as soon as it runs this program, so that both change in one step. */
+  readonly next?: { readonly program: string; readonly settings: string } | undefined
   /** When it last moved for room, and what it used then. */
   readonly movedMs?: number | undefined
   readonly use?: NodeResources | undefined
@@ -145,6 +151,8 @@ export interface Action {
   readonly why: string
   /** Set for a move that nothing forces. It is given up if it would pause the workload for longer than usual. */
   readonly isOptional?: boolean
+  /** Set for an `upgrade` that changes only settings. It needs no order, since the owner follows the memo. */
+  readonly keepsProgram?: boolean
   /** What to remember of the workload from now on. */
   readonly memo?: Memo
 }

@@ -17,7 +17,7 @@ import type {
   WorkloadReport,
   WorkloadState,
 } from './plan-types.js'
-import { carriedRelease } from './releases.js'
+import { carriedRelease, leadOf } from './releases.js'
 import { Rollouts } from './rollouts.js'
 import { Spreading } from './spreading.js'
 import { conditionText, IN_DOUBT, STATE_DURING, whyWait } from './states.js'
@@ -96,9 +96,10 @@ class Planner {
       nowMs,
       live: (name) => this.#live(name),
       memo: (workload) => this.#memo(workload),
+      isAway: (name) => observed.handOvers?.has(name) === true,
       isIdle: (name) => this.#idle.has(name),
       hasFailed: (name) => this.#failed.has(name),
-      order: (workload, action, why, changes) => this.#order(workload, action, why, changes),
+      order: (...order) => this.#order(...order),
       stateOf: (name) => this.#reports.get(name)?.state,
       tell: (name, state, why) => this.#tell(name, state, why),
     })
@@ -205,7 +206,9 @@ class Planner {
     placement.put(claim, to)
     const cause = ended === undefined ? 'it is declared' : `it has ended (${ended})`
     const why = `${cause}, and ${to.id} ${home === undefined ? placement.whyChosen(workload, to) : 'has its newest disks'}`
-    this.#act({ action: 'start', subject: name, node: to.id, why, memo: { ...memo, ...attempt, epoch } })
+    const hasSettings = workload.spec.program !== undefined && leadOf(workload) === name && !this.#observed.hasOlderMembers
+    const settings = { settings: hasSettings ? workload.settings : undefined, next: undefined }
+    this.#act({ action: 'start', subject: name, node: to.id, why, memo: { ...memo, ...attempt, ...settings, epoch } })
   }
 
   #revive({ seen, workload }: Placed): void {
@@ -244,12 +247,20 @@ class Planner {
   }
 
   /** Plans an action for the owner, unless an order to it has just failed. */
-  #order(workload: Declared, action: Action['action'], why: string, changes: Partial<Memo> = {}): boolean {
+  #order(workload: Declared, action: Action['action'], why: string, changes: Partial<Memo> = {}, keepsProgram = false): boolean {
     const node = this.#observed.workloads.get(workload.name)?.node ?? ''
     const { refused } = this.#placement.claim(workload)
     const mustWait = action !== 'halt' && action !== 'give up' && Object.hasOwn(refused, node)
     if (mustWait) this.#tell(workload.name, STATE_DURING[action], `${why}; the last order to ${node} has failed: ${refused[node]}`)
-    else this.#act({ action, subject: workload.name, node, why, memo: { ...this.#memo(workload), ...changes } })
+    else
+      this.#act({
+        action,
+        subject: workload.name,
+        node,
+        why,
+        memo: { ...this.#memo(workload), ...changes },
+        ...(keepsProgram && { keepsProgram }),
+      })
     return !mustWait
   }
 

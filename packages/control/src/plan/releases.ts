@@ -20,51 +20,64 @@ const DOUBT_WAIT_MS = 30_000
 /** The names of a workload and of those that are upgraded together with it, the first shard first. */
 export const shardsOf = ({ name, spec }: Declared): readonly string[] => ((spec.shards ?? 1) > 1 ? namesOf(spec) : [name])
 
-/** A change of a spec that keeps its program does not end the watch, but the release is judged anew. */
-export function carriedRelease(memo: Memo | undefined, { spec }: Declared): Pick<Memo, 'release'> {
-  const { release } = memo ?? {}
-  return release?.to !== undefined && release.to === spec.program && !release.isBack
-    ? { release: { ...release, worse: undefined, stuck: undefined } }
-    : {}
+/** The workload whose memo has the release and the settings of this one: the first shard, or else itself. */
+export const leadOf = ({ name, spec }: Declared): string => ((spec.shards ?? 1) > 1 ? spec.name : name)
+
+/** The digest of the settings that a memo gives to a workload. @param runs - Says whether the workload runs a program. */
+export const settingsIn = (memo: Memo | undefined, runs: (program: string) => boolean): string | undefined =>
+  memo?.next !== undefined && runs(memo.next.program) ? memo.next.settings : memo?.settings
+
+export const changesSettings = (release: Release | undefined): boolean => release?.fromSettings !== release?.toSettings
+
+/** What outlasts a change of the spec. One that keeps program and settings does not end the watch, but the release is judged anew. */
+export function carriedRelease(memo: Memo | undefined, workload: Declared): Pick<Memo, 'next' | 'release' | 'settings'> {
+  const { next, release, settings } = memo ?? {}
+  const isSame = release?.to === workload.spec.program && (release?.toSettings ?? workload.settings) === workload.settings
+  return { settings, next, ...(release && isSame && !release.isBack && { release: { ...release, worse: undefined, stuck: undefined } }) }
 }
 
 /** Whether the loop has ordered that a workload gives up `program`, and has not given that order up. */
 export function isBeingReplaced(memo: Memo | undefined, { revision, spec }: Declared, program: string | undefined): boolean {
   if (memo?.revision !== revision || program === undefined) return false
   const { halt, release, upgradedMs } = memo
-  if (release?.worse !== undefined) return program === release.to && release.stuck === undefined
+  if (release?.worse !== undefined) return program === release.to && program !== release.from && release.stuck === undefined
   return program !== spec.program && upgradedMs !== undefined && halt === undefined
 }
 
 /** If a release replaces one that is failing and could still have gone back, it takes over that way back. */
 export function following(previous: Release | undefined, release: Release, watchMs: number): Release {
-  const { atMs, from, hadTrapped, to, wasUnwell } = release
-  if (previous?.to !== from || previous.isBack || previous.hadTrapped || previous.wasUnwell) return release
+  const { atMs, from, fromSettings, hadTrapped, to, toSettings, wasUnwell } = release
+  if (previous?.to !== from || previous.toSettings !== fromSettings) return release
+  if (previous.isBack || previous.hadTrapped || previous.wasUnwell) return release
   const isFailing = previous.worse !== undefined || ((hadTrapped || wasUnwell) && atMs - previous.atMs < watchMs)
   if (!isFailing) return release
-  const isOpen = previous.from !== to && previous.stuck === undefined && previous.converted === undefined
-  return { ...(isOpen ? { from: previous.from, to, atMs } : release), unfit: from }
+  const isReturn = previous.from === to && previous.fromSettings === toSettings
+  const isOpen = !isReturn && previous.stuck === undefined && previous.converted === undefined
+  // A program that stays keeps the trap that it has had.
+  const longer = { from: previous.from, fromSettings: previous.fromSettings, to, toSettings, atMs, ...(from === to && { hadTrapped }) }
+  return { ...(isOpen ? longer : release), unfit: from, unfitSettings: fromSettings }
 }
 
-/** One workload, or all shards of one, that the loop has upgraded to the program of its spec. */
+/** One workload, or all shards of one, that the loop has given the program and the settings of its spec. */
 export class Upgraded implements Comparison {
   readonly workload: Declared
   readonly release: Release
   readonly before: Comparison['before']
   readonly after: Comparison['after']
-  /** The shards that run the new program. */
+  /** The shards that have the release. */
   readonly shards: readonly (ObservedWorkload & { readonly name: string })[]
   readonly #rules: ReturnType<typeof healthRulesOf>
   readonly #ageMs: number
 
-  constructor(workload: Declared, release: Release, live: (name: string) => ObservedWorkload | undefined, nowMs: number) {
+  /** @param having - Gives a shard if it has the release. */
+  constructor(workload: Declared, release: Release, having: (name: string) => ObservedWorkload | undefined, nowMs: number) {
     this.workload = workload
     this.release = release
     this.#rules = healthRulesOf(workload.spec)
     this.#ageMs = nowMs - release.atMs
     this.shards = shardsOf(workload).flatMap((name) => {
-      const seen = live(name)
-      return seen?.report?.program === release.to ? [{ ...seen, name }] : []
+      const seen = having(name)
+      return seen === undefined ? [] : [{ ...seen, name }]
     })
     const counted = this.shards.flatMap((shard) => this.#callsOf(shard) ?? [])
     this.before = counted.reduce((sum, { before }) => addCounts(sum, before), NO_CALLS)

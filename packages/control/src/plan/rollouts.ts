@@ -3,7 +3,7 @@ import { type Declared, rolloutOf } from './declared.js'
 import type { Release } from './health-types.js'
 import { TRIES_MAX } from './outcome.js'
 import type { Action, History, Memo, ObservedWorkload, WorkloadState } from './plan-types.js'
-import { describeCalls, following, judge, shardsOf, Upgraded } from './releases.js'
+import { changesSettings, describeCalls, following, judge, leadOf, settingsIn, shardsOf, Upgraded } from './releases.js'
 import { isStopped } from './stops.js'
 
 /** What the rollouts need of the plan that is being made. */
@@ -14,26 +14,35 @@ export interface Round {
   /** The workload, unless it has ended. */
   live(name: string): ObservedWorkload | undefined
   memo(workload: Declared): Memo
+  /** Whether another cluster has it, or may have it. */
+  isAway(name: string): boolean
   /** Whether it runs, and nothing is being done to it. */
   isIdle(name: string): boolean
   /** Whether it has failed, and nothing is being done to it. */
   hasFailed(name: string): boolean
   /** Plans an action. @returns false if the action must wait, since an order to the owner has just failed. */
-  order(workload: Declared, action: Action['action'], why: string, changes: Partial<Memo>): boolean
+  order(workload: Declared, action: Action['action'], why: string, changes: Partial<Memo>, keepsProgram?: boolean): boolean
   stateOf(name: string): WorkloadState | undefined
   tell(name: string, state: WorkloadState, why: string): void
 }
 
-/** Plans the upgrades. All workloads of a tenant that are to get the same program take turns, whichever specs declare them. */
+/**
+ * Plans the releases. All workloads of a tenant that are to get the same program take turns, whichever specs declare them. They also halt
+ * and go back together, except for those whose settings change: a failure there says nothing about the program with other settings.
+ */
 export class Rollouts {
   readonly #round: Round
   readonly #rollouts = new Map<string, Rollout>()
+  /** The specs whose settings change. */
+  readonly #resetting = new Set<string>()
 
   constructor(round: Round) {
     this.#round = round
     const members = new Map<string, Declared[]>()
+    for (const workload of round.declared.values())
+      if (lacksSettings(round, workload) || changesSettings(round.memo(workload).release)) this.#resetting.add(workload.spec.name)
     for (const workload of round.declared.values()) {
-      const key = rolloutOf(workload)
+      const key = this.#keyOf(workload)
       if (!workload.isDeleted && members.get(key)?.push(workload) === undefined) members.set(key, [workload])
     }
     for (const [key, workloads] of members) this.#rollouts.set(key, new Rollout(round, workloads))
@@ -41,12 +50,22 @@ export class Rollouts {
 
   /** Halts the rollout if the workload has failed since its upgrade, and going back would not help. @returns whether it did. */
   haltOnTrap(workload: Declared): boolean {
-    return this.#rollouts.get(rolloutOf(workload))?.haltOnTrap(workload) ?? false
+    return this.#rollouts.get(this.#keyOf(workload))?.haltOnTrap(workload) ?? false
   }
 
   /** @returns the workloads that a halt concerns, each with its reason. */
   run(): ReadonlyMap<string, string> {
-    return new Map([...this.#rollouts.values()].flatMap((rollout) => rollout.run()))
+    const halts: Halt[] = []
+    const going: Rollout[] = []
+    for (const rollout of this.#rollouts.values()) {
+      const halted = rollout.judge()
+      if (halted === undefined) going.push(rollout)
+      else halts.push(...halted)
+    }
+    const turns = new Map<string, string | undefined>()
+    for (const rollout of going) turns.set(rollout.program, rollout.watch() ?? turns.get(rollout.program))
+    for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program)))
+    return new Map(halts)
   }
 
   /** Says what is known of a workload's health: the result of its check, or the calls of its release. */
@@ -54,17 +73,41 @@ export class Rollouts {
     const workload = this.#round.declared.get(name)
     if (workload === undefined) return undefined
     if (healthRulesOf(workload.spec).check !== undefined) return this.#round.live(name)?.health?.check?.why
-    return this.#rollouts.get(rolloutOf(workload))?.describeCalls()
+    return this.#rollouts.get(this.#keyOf(workload))?.describeCalls()
+  }
+
+  #keyOf(workload: Declared): string {
+    return this.#resetting.has(workload.spec.name) ? `${rolloutOf(workload)} ${workload.settings}` : rolloutOf(workload)
   }
 }
+
+/** What a workload has, once its owner has reported on it. One whose owner does not name its program has that of its spec. */
+function versionOf(
+  round: Round,
+  workload: Declared,
+  name = workload.name,
+): { program?: string | undefined; settings?: string | undefined } {
+  const { report } = round.live(name) ?? {}
+  if (report === undefined || workload.spec.program === undefined) return {}
+  const { program = workload.spec.program } = report
+  return { program, settings: settingsIn(round.history.memos.get(leadOf(workload)), (one) => one === program) }
+}
+
+/** The first shard stands for all, since they get their settings together. */
+const lacksSettings = (round: Round, workload: Declared): boolean =>
+  leadOf(workload) === workload.name && (versionOf(round, workload).settings ?? workload.settings) !== workload.settings
 
 type Halt = readonly [workload: string, why: string]
 
 const NAMES_SHOWN = 5
 
+const partOf = ({ from, to }: Release): string => (from === to ? 'settings' : 'program')
+
 const listed = (names: readonly string[]): string => `${names.slice(0, NAMES_SHOWN).join(', ')}${names.length > NAMES_SHOWN ? ', …' : ''}`
 
 class Rollout {
+  /** The rollouts that have the same one take turns. */
+  readonly program: string
   readonly #round: Round
   /** Those that are stopped take no turn, but their halts hold. */
   readonly #all: readonly Declared[]
@@ -78,21 +121,30 @@ class Rollout {
   constructor(round: Round, workloads: readonly Declared[]) {
     this.#round = round
     this.#all = workloads
+    this.program = workloads.slice(0, 1).map(rolloutOf).join()
     this.#stopped = new Set(workloads.flatMap((one) => (isStopped(one, round.live(one.name)) ? [one.name] : [])))
     this.#workloads = workloads.filter(({ name }) => !this.#stopped.has(name))
     this.#upgraded = new Map(
       workloads.flatMap((workload) => {
         const { release } = round.memo(workload)
-        return release ? [[workload.name, new Upgraded(workload, release, (name) => round.live(name), round.nowMs)] as const] : []
+        if (release === undefined) return []
+        const having = (name: string): ObservedWorkload | undefined => {
+          const { program, settings = release.toSettings } = versionOf(round, workload, name)
+          return program === release.to && settings === (release.toSettings ?? settings) ? round.live(name) : undefined
+        }
+        return [[workload.name, new Upgraded(workload, release, having, round.nowMs)] as const]
       }),
     )
     this.#isRollingOut = this.#workloads.some((one) => this.#overMs(one) < 0 || !this.#isCurrent(one))
   }
 
   haltOnTrap(workload: Declared): boolean {
-    const { halt, upgradedMs } = this.#round.memo(workload)
-    const trap = this.#round.live(workload.name)?.report?.trap
+    const { halt, release, upgradedMs } = this.#round.memo(workload)
+    const { health, report } = this.#round.live(workload.name) ?? {}
+    const { hasTrapped, trap } = report ?? {}
     if (trap === undefined || upgradedMs === undefined || halt !== undefined) return false
+    // A failure of its node says nothing about the release, and neither does a trap from before its new settings.
+    if ((health !== undefined && hasTrapped === false) || (release?.hadTrapped && release.from === release.to)) return false
     const upgraded = this.#upgraded.get(workload.name)
     if (!this.#isCurrent(workload) || !this.#isRollingOut || (upgraded?.isJudged && upgraded.trapped)) return false
     const why = `${workload.name} has failed after its upgrade: ${trap}`
@@ -100,13 +152,14 @@ class Rollout {
     return this.#round.order(workload, 'halt', why, { halt: why })
   }
 
-  run(): readonly Halt[] {
+  /** Halts the rollout or takes it back, if it has to. @returns undefined if it goes on. */
+  judge(): readonly Halt[] | undefined {
     for (const workload of this.#workloads) this.#tellCheck(workload)
     const worse = [...this.#upgraded.values()].find(({ release }) => release.worse !== undefined)?.release.worse
     if (worse !== undefined) return this.#goBack(worse)
     const halt = this.#all.map((one) => this.#haltOf(one)).findLast((why) => why !== undefined)
     const verdict = judge(this.#judged(), this.#workloads.length, this.#isRollingOut)
-    if (verdict === undefined || (halt !== undefined && !verdict.goesBack)) return halt === undefined ? this.#upgrade() : this.#halted(halt)
+    if (verdict === undefined || (halt !== undefined && !verdict.goesBack)) return halt === undefined ? undefined : this.#halted(halt)
     // The order that is under way for a busy workload would overwrite its memo.
     const holder = [verdict.workload, ...this.#judged().map(({ workload }) => workload)].find(({ name }) => this.#isFree(name))
     const { release } = this.#upgraded.get(holder?.name ?? '') ?? {}
@@ -124,34 +177,77 @@ class Rollout {
       : describeCalls(this.#judged(), this.#isRollingOut)
   }
 
-  #upgrade(): readonly Halt[] {
+  /** @returns the workload for which the others must wait. */
+  watch(): string | undefined {
     const round = this.#round
     let turn: string | undefined
     for (const workload of this.#workloads) {
       const { name } = workload
       const upgraded = this.#upgraded.get(name)
       const overMs = this.#overMs(workload)
-      const hold = overMs < 0 ? 'it is watched for a moment after its upgrade' : upgraded?.isJudged ? upgraded.whyHold(overMs) : undefined
-      const isUnproven = Number.isFinite(overMs) && round.live(name) !== undefined && round.live(name)?.report === undefined
+      const watch = overMs < 0 ? 'it is watched for a moment after its upgrade' : upgraded?.isJudged ? upgraded.whyHold(overMs) : undefined
+      const hold = this.#isTakingSettings(workload) ? 'it has yet to take its new settings' : watch
+      const { report } = round.live(name) ?? {}
+      const isDown = report === undefined || (report.condition === 'failed' && report.hasTrapped === false)
+      const isUnproven = Number.isFinite(overMs) && round.live(name) !== undefined && isDown
       if (hold !== undefined || isUnproven || round.history.busy.get(name)?.action === 'upgrade') turn = name
       if (hold !== undefined && round.isIdle(name)) round.tell(name, 'upgrading', hold)
     }
+    return turn
+  }
+
+  /** Gives the next workload its release, unless it is another's turn. @returns whose turn it is then. */
+  upgrade(taken: string | undefined): string | undefined {
+    const round = this.#round
+    let turn = taken
     for (const workload of this.#workloads) {
       const { name, spec } = workload
       if (this.#isCurrent(workload) || !this.#isFree(name) || turn === name) continue
+      // The shards that are in another cluster could not follow.
+      if (shardsOf(workload).some((shard) => round.isAway(shard))) continue
       const first = (spec.shards ?? 1) > 1 && name !== spec.name ? round.declared.get(spec.name) : undefined
-      const awaited = turn ?? (first === undefined || this.#isCurrent(first) ? undefined : first.name)
-      const why = `its spec names another program, ${spec.program?.slice(0, 19)}`
-      if (awaited !== undefined) round.tell(name, 'upgrading', `it waits for the upgrade of ${awaited}`)
-      else if (round.order(workload, 'upgrade', why, { upgradedMs: round.nowMs, release: first ? undefined : this.#releaseOf(workload) }))
+      // A first shard that is silent may not have the release yet, and only its memo could take that back.
+      const isLed = first === undefined || round.live(first.name) === undefined || this.#runsIt(first)
+      const awaited = turn ?? (isLed ? undefined : first.name)
+      if (awaited !== undefined) {
+        round.tell(name, 'upgrading', `it waits for the upgrade of ${awaited}`)
+        continue
+      }
+      const news = [
+        ...(versionOf(round, workload).program === spec.program ? [] : [`names another program, ${spec.program?.slice(0, 19)}`]),
+        ...(lacksSettings(round, workload) ? ['has other settings'] : []),
+      ]
+      const changes = { upgradedMs: round.nowMs, release: first ? undefined : this.#releaseOf(workload) }
+      if (this.#give(workload, { program: spec.program ?? '', settings: workload.settings }, `its spec ${news.join(', and ')}`, changes))
         turn = name
     }
-    return []
+    return turn
+  }
+
+  /** Orders a program together with its settings. */
+  #give(workload: Declared, to: { program: string; settings: string | undefined }, why: string, changes: Partial<Memo>): boolean {
+    const round = this.#round
+    const { program } = to
+    const { settings } = leadOf(workload) === workload.name ? versionOf(round, workload) : {}
+    const next = settings === undefined ? undefined : { program, settings: to.settings ?? settings }
+    const keepsProgram = shardsOf(workload).every((name) => (versionOf(round, workload, name).program ?? program) === program)
+    return round.order(workload, 'upgrade', why, { ...changes, settings, next }, keepsProgram)
+  }
+
+  /** Whether a class that runs has not got the settings yet that its release, or the way back, has given it. */
+  #isTakingSettings(workload: Declared): boolean {
+    const round = this.#round
+    if (!changesSettings(round.memo(workload).release)) return false
+    return shardsOf(workload).some((name) => {
+      const { health } = round.live(name) ?? {}
+      const { settings = health?.settings } = versionOf(round, workload, name)
+      return health !== undefined && health.settings !== settings && round.isIdle(name) && !this.#stopped.has(name)
+    })
   }
 
   #releaseOf(workload: Declared): Release | undefined {
-    const { health, report } = this.#round.live(workload.name) ?? {}
-    const from = report?.program
+    const { health } = this.#round.live(workload.name) ?? {}
+    const { program: from, settings: fromSettings } = versionOf(this.#round, workload)
     const to = workload.spec.program
     if (from === undefined || to === undefined) return undefined
     const { history, nowMs } = this.#round
@@ -161,11 +257,12 @@ class Rollout {
     const hadTrapped = shardsOf(workload).some((name) => this.#round.live(name)?.report?.hasTrapped)
     // The method may be new in this release.
     const wasUnwell = health?.check !== undefined && health.check.status !== 'well' && !health.check.isMissing
-    const release = { from, to, atMs: nowMs, ...(hadTrapped && { hadTrapped }), ...(wasUnwell && { wasUnwell }) }
+    const settings = fromSettings !== undefined && { fromSettings, toSettings: workload.settings }
+    const release = { from, to, ...settings, atMs: nowMs, ...(hadTrapped && { hadTrapped }), ...(wasUnwell && { wasUnwell }) }
     return following(history.memos.get(workload.name)?.release, release, healthRulesOf(workload.spec).watchMs)
   }
 
-  /** Gives the former program to all that have got the new one, without pauses. */
+  /** Gives the former program and settings to all that have got the new ones, without pauses. */
   #goBack(worse: string): readonly Halt[] {
     const round = this.#round
     const stuck: string[] = []
@@ -173,14 +270,20 @@ class Rollout {
     let isUnderWay = false
     for (const { release, shards, workload } of this.#upgraded.values()) {
       const { name } = workload
+      isUnderWay ||= shards.length === 0 && this.#isTakingSettings(workload)
       if (release.isBack) continue
       const isBusy = shardsOf(workload).some((shard) => round.history.busy.has(shard))
       const isSilent = round.live(name) !== undefined && round.live(name)?.report === undefined
-      if (release.stuck !== undefined) stuck.push(`${name} cannot go back, and keeps the new program: ${release.stuck}`)
+      if (release.stuck !== undefined) stuck.push(`${name} cannot go back, and keeps the new ${partOf(release)}: ${release.stuck}`)
       else if (isBusy) isUnderWay = true
       else if (shards.length > 0 && this.#isFree(name)) {
-        const why = `it goes back to ${release.from.slice(0, 19)}, since ${worse}`
-        const isOrdered = round.order(workload, 'upgrade', why, { halt: worse, release: { ...release, worse } })
+        const { from: program, fromSettings: settings } = release
+        const former = [
+          ...(program === release.to ? [] : [program.slice(0, 19)]),
+          ...(changesSettings(release) ? ['its former settings'] : []),
+        ]
+        const why = `it goes back to ${former.join(' and ')}, since ${worse}`
+        const isOrdered = this.#give(workload, { program, settings }, why, { halt: worse, release: { ...release, worse } })
         const { byNode = {}, count = 0 } = round.memo(workload).errors ?? {}
         if (isOrdered || count < TRIES_MAX) isUnderWay = true
         else left.push(`${name} (${Object.values(byNode).at(-1)})`)
@@ -192,7 +295,9 @@ class Rollout {
       ...stuck.slice(0, 1).map((first) => (stuck.length > 1 ? `${first}; nor can ${stuck.length - 1} more` : first)),
       ...(left.length > 0 ? [`still to go back: ${listed(left)}`] : []),
       ...(born.length > 0
-        ? [`the new program still runs in those that were started with it: ${listed(born.map(({ name }) => name))}`]
+        ? [
+            `the new ${[...this.#upgraded.values()].some(({ release }) => changesSettings(release)) ? 'release' : 'program'} still runs in those that were started with it: ${listed(born.map(({ name }) => name))}`,
+          ]
         : []),
     ]
     const why = `${worse}; ${outcomes.join('; ') || 'the release was taken back'}`
@@ -210,7 +315,9 @@ class Rollout {
   }
 
   #halted(why: string): readonly Halt[] {
-    return this.#workloads.flatMap((one) => (!this.#isCurrent(one) || this.#haltOf(one) !== undefined ? [[one.name, why] as const] : []))
+    const lacks = (one: Declared): boolean =>
+      !this.#isCurrent(one) || lacksSettings(this.#round, this.#round.declared.get(leadOf(one)) ?? one)
+    return this.#workloads.flatMap((one) => (lacks(one) || this.#haltOf(one) !== undefined ? [[one.name, why] as const] : []))
   }
 
   /** A workload with a health check counts as running only while it passes. Of shards, the first has the main object. */
@@ -236,13 +343,15 @@ class Rollout {
     return !this.#stopped.has(name) && (this.#round.isIdle(name) || this.#round.hasFailed(name))
   }
 
-  #runsIt({ name, spec }: Declared): boolean {
-    return this.#round.live(name)?.report?.program === spec.program
+  #runsIt(workload: Declared): boolean {
+    const { program, settings = workload.settings } = versionOf(this.#round, workload)
+    return program === workload.spec.program && settings === workload.settings
   }
 
-  /** A workload whose owner does not name its program counts as current. */
-  #isCurrent({ name, spec }: Declared): boolean {
-    return spec.program === undefined || (this.#round.live(name)?.report?.program ?? spec.program) === spec.program
+  /** A workload of which its owner says nothing counts as current. */
+  #isCurrent(workload: Declared): boolean {
+    const { program = workload.spec.program } = versionOf(this.#round, workload)
+    return program === workload.spec.program && !lacksSettings(this.#round, workload)
   }
 
   /** For how long the pause after its upgrade has been over. It is infinite without an upgrade. */

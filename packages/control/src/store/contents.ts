@@ -11,7 +11,7 @@ import { withAwaitedShards } from './awaited-shards.js'
 import { type HandOverRecord, RecordSchema } from './hand-over-record.js'
 import { ReleaseSchema } from './health-notes.js'
 import { Borders } from './peers.js'
-import { type Revision, revisionsIn, withVerdicts } from './revisions.js'
+import { type Revision, revisionsIn, withNeeds, withVerdicts } from './revisions.js'
 import type { LiveEntry, Store } from './store.js'
 
 const Ms = v.optional(v.number())
@@ -24,6 +24,8 @@ const MemoSchema = v.object({
   attemptedMs: Ms,
   upgradedMs: Ms,
   release: v.optional(ReleaseSchema),
+  settings: v.optional(v.string()),
+  next: v.optional(v.object({ program: v.string(), settings: v.string() })),
   movedMs: Ms,
   spreadMs: Ms,
   use: v.optional(Resources),
@@ -120,7 +122,7 @@ export class Contents {
     if (stored?.spec.kind !== 'workload') return revisions
     const memos = namesOf(stored.spec).flatMap((name) => this.memo(name) ?? [])
     return withVerdicts(
-      revisions,
+      withNeeds(revisions, memos),
       memos.filter(({ revision }) => revision === stored.revision),
     )
   }

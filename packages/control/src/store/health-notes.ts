@@ -5,7 +5,7 @@ import type { CheckResult, ObservedHealth, Release, ReleaseCalls } from '../plan
 import { healthRulesOf } from '../specs/health.js'
 import type { Store } from './store.js'
 
-/** A result holds only for what was checked: this check, of this program, in this epoch. */
+/** A result holds only for what was checked: this check, of this program with these settings, in this epoch. */
 export interface CheckNote extends CheckResult {
   readonly subject: string
 }
@@ -45,10 +45,13 @@ const Texts = v.optional(v.array(v.string()))
 export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   from: v.string(),
   to: v.string(),
+  fromSettings: Text,
+  toSettings: Text,
   atMs: v.number(),
   hadTrapped: Flag,
   wasUnwell: Flag,
   unfit: Text,
+  unfitSettings: Text,
   converted: Texts,
   mistyped: Texts,
   worse: Text,
@@ -56,7 +59,8 @@ export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   stuck: Text,
 })
 
-export const checkSubject = ({ spec }: Declared, epoch: number, program = ''): string => `${healthRulesOf(spec).check} ${epoch} ${program}`
+export const checkSubject = ({ spec }: Declared, epoch: number, program = '', settings = ''): string =>
+  `${healthRulesOf(spec).check} ${epoch} ${program}${settings && ` ${settings}`}`
 
 export function checkNoteOf(store: Store, name: string, subject: string): CheckNote | undefined {
   const note = store.get(`checks/${name}`)?.value
@@ -68,7 +72,12 @@ export function callsNoteOf(store: Store, name: string): CallsNote | undefined {
   return v.is(CallsSchema, note) ? note : undefined
 }
 
-export function healthOf(store: Store, workload: Declared, epoch: number, program: string | undefined): ObservedHealth {
-  const { name, spec } = workload
-  return { check: spec.health && checkNoteOf(store, name, checkSubject(workload, epoch, program)), calls: callsNoteOf(store, name) }
+/** The digest of the settings that a class has taken. */
+export function settingsNoteOf(store: Store, name: string): string | undefined {
+  const note = store.get(`settings/${name}`)?.value
+  return typeof note === 'string' ? note : undefined
+}
+
+export function healthOf(store: Store, { name, spec }: Declared, subject: string): ObservedHealth {
+  return { check: spec.health && checkNoteOf(store, name, subject), calls: callsNoteOf(store, name), settings: settingsNoteOf(store, name) }
 }

@@ -1,0 +1,68 @@
+// On real nodes, the settings of a spec are released, judged and taken back together with its program.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildProgram } from '@dwcp/program'
+import { expect, onTestFinished, test } from 'vitest'
+import type { Spec } from '../src/index.ts'
+import { eventually, Members, stateOf, type TestMember } from './members.ts'
+
+const LONG = { timeout: 300_000 }
+const CHECKED = { upgradePause: '0s', health: { method: 'isWell', grace: '0s', timeout: '1min' } }
+
+function build({ home }: Members, version: number): Promise<Uint8Array> {
+  const source = `import { env } from '@dwcp/program'
+    export default class {
+      upgraded() { if (env.DB !== 'db${version}' && env.DB !== 'bad') throw new Error('these settings are for another version') }
+      read() { return '${version} ' + env.DB }
+      query() { if (env.DB === 'bad') throw new Error('no database') }
+      isWell() { return env.DB !== 'bad' }
+    }`
+  writeFileSync(join(home, 'app.ts'), source)
+  return buildProgram(join(home, 'app.ts'))
+}
+
+const specOf = (program: Uint8Array, DB: string, keys: object): Spec[] => [{ kind: 'workload', name: 'app', program, env: { DB }, ...keys }]
+const call = ({ node }: TestMember, workload: string, method: string, object = ''): Promise<unknown> =>
+  node.programs.call({ workload, object }, method, [])
+
+test('bad settings go back with or without a new program, in all shards, and a rollback finds the last good revision', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const one = await build(members, 1)
+  const two = await build(members, 2)
+  const apply = (program: Uint8Array, DB: string) => a.control.apply(specOf(program, DB, { ...CHECKED, shards: 2 }), { wait: true })
+  const read = async (): Promise<unknown[]> => [...new Set(await Promise.all(['', ...'abcdef'].map((key) => call(a, 'app', 'read', key))))]
+  await apply(one, 'db1')
+  await read()
+  await expect(apply(two, 'bad')).rejects.toThrow('the release was taken back')
+  expect(await read()).toEqual(['1 db1'])
+  await apply(two, 'db2')
+  await expect(apply(two, 'bad')).rejects.toThrow('the release was taken back')
+  expect(await read()).toEqual(['2 db2'])
+  expect((await a.control.history('app')).revisions.map(({ halt }) => halt !== undefined)).toEqual([false, true, false, true])
+  expect(await a.control.rollback('app', { wait: true })).toMatchObject({ to: 3 })
+  await apply(two, 'other')
+  expect(await read()).toEqual(['2 other'])
+})
+
+test('settings with which calls fail reach one workload, and stay taken back through a move', LONG, async () => {
+  const members = new Members('a', 'b')
+  const a = await members.start('a')
+  await members.start('b')
+  const program = await build(members, 1)
+  const keys = { count: 2, upgradePause: '1h' }
+  await eventually(() => a.control.apply(specOf(program, 'db1', keys), { wait: true }))
+  const query = (): Promise<unknown> => Promise.allSettled(Array.from({ length: 20 }, () => call(a, 'app-0', 'query')))
+  await query()
+  let isOver = false
+  onTestFinished(() => void (isOver = true))
+  const load = (async () => {
+    for (; !isOver; await query()) expect(await call(a, 'app-1', 'read')).toBe('1 db1')
+  })()
+  await expect(a.control.apply(specOf(program, 'bad', keys), { wait: true })).rejects.toThrow(/app-0 does worse .* was taken back/)
+  isOver = true
+  await load
+  await a.node.fleet.migrate('app-0', a.node.ownership.known('app-0')?.owner === 'a' ? 'b' : 'a')
+  await eventually(async () => expect(await stateOf(a, 'app')).toMatch(/^halted: .* was taken back/))
+  expect(await call(a, 'app-0', 'read')).toBe('1 db1')
+})

@@ -31,7 +31,9 @@ test('bad settings go back with or without a new program, in all shards, and a r
   const one = await build(members, 1)
   const two = await build(members, 2)
   const apply = (program: Uint8Array, DB: string) => a.control.apply(specOf(program, DB, { ...CHECKED, shards: 2 }), { wait: true })
-  const read = async (): Promise<unknown[]> => [...new Set(await Promise.all(['', ...'abcdef'].map((key) => call(a, 'app', 'read', key))))]
+  const read = async (): Promise<unknown[]> => [
+    ...new Set(await Promise.all(' a b c d e f'.split(' ').map((key) => call(a, 'app', 'read', key)))),
+  ]
   await apply(one, 'db1')
   await read()
   await expect(apply(two, 'bad')).rejects.toThrow('the release was taken back')

@@ -168,7 +168,7 @@ class Cluster {
   }
 
   #commit(steps: ReturnType<typeof noteSettings>): void {
-    for (const step of steps) if ('put' in step) this.#put(String(step.put).slice(LIVE.length), JSON.parse(String(step.value)))
+    for (const step of steps) if ('put' in step) this.#put(step.put.slice(LIVE.length), JSON.parse(String(step.value)))
   }
 
   #put(key: string, value: unknown): void {

@@ -20,7 +20,7 @@ test('the newest revision wins when shards come back, and one that was taken bac
   const expectToRun = ({ first: { control, node } }: Cluster, state: string, answer: string): Promise<void> =>
     eventually(async () => {
       expect((await control.explain('app')).state).toBe(state)
-      for (const object of ['', ...'abcd']) expect(await node.programs.call({ workload: 'app', object }, 'read', [])).toBe(answer)
+      for (const object of ' a b c d'.split(' ')) expect(await node.programs.call({ workload: 'app', object }, 'read', [])).toBe(answer)
     })
   const hand = (from: Cluster, to: Cluster) => eventually(() => from.first.node.fleet.migrate('app', `cluster:${to.name}`))
 

@@ -74,6 +74,11 @@ export interface NodeRules {
   isSplit?(program: WorkloadId): boolean
   /** The workloads that the spec of this name declares with `count`. */
   countedBy?(spec: string): readonly WorkloadId[] | undefined
+  /**
+   * The workloads that the name of a spec with `count` stands for, with those that a lower `count` has left behind. Undefined if a workload
+   * has this very name.
+   */
+  workloadsOf?(name: string): readonly WorkloadId[] | undefined
   /** Resolves when the other methods know all that was declared before the call. It needs a majority of the group. */
   sync?(signal: AbortSignal): Promise<void>
   /** Yields now, and whenever the specs may have changed, until the signal aborts. */
@@ -93,6 +98,9 @@ export interface NodeRules {
   /** Calls `write`, which gives a key of a tenant a value of so many bytes, unless that would pass the tenant's quota. */
   withinQuota<T>(put: { readonly tenant: string; readonly key: string; readonly bytes: number }, write: () => Promise<T>): Promise<T>
 }
+
+/** How many workloads of a spec a refusal names. */
+const LISTED_MAX = 20
 
 /** The rules that a node obeys. Until it is given some, there is no tenant and all is allowed. */
 export class Rulebook implements NodeRules {
@@ -134,6 +142,7 @@ export class Rulebook implements NodeRules {
   readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
   readonly isSplit: NonNullable<NodeRules['isSplit']> = (program) => this.#rules?.isSplit?.(program) ?? false
   readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
+  readonly workloadsOf: NonNullable<NodeRules['workloadsOf']> = (name) => this.#rules?.workloadsOf?.(name)
   readonly lastBackupOf: NonNullable<NodeRules['lastBackupOf']> = (workload) => this.#rules?.lastBackupOf?.(workload)
   readonly lostOf: NonNullable<NodeRules['lostOf']> = (workload) => this.#rules?.lostOf?.(workload) ?? []
   readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
@@ -157,6 +166,14 @@ export class Rulebook implements NodeRules {
     }
   }
 
+  /** Why a name does not do where one workload is needed, if it is that of a spec. */
+  whyNotOne(name: string): string | undefined {
+    const workloads = this.workloadsOf(name)
+    if (workloads === undefined) return undefined
+    const more = workloads.length > LISTED_MAX ? ` and ${workloads.length - LISTED_MAX} more` : ''
+    return `${name} is a spec, and this takes one workload: name one of ${workloads.slice(0, LISTED_MAX).join(', ')}${more}`
+  }
+
   tenantOf(workload: WorkloadId): TenantRules | undefined {
     return this.tenant(workload.slice(0, Math.max(0, workload.indexOf('/'))))
   }
@@ -167,6 +184,10 @@ export function backupInWords(workload: WorkloadId, backup: LastBackup | undefin
   if (backup === undefined) return `no backup is known to have ${workload}`
   return `the newest backup with ${workload} is of ${backup.time}${workload.includes('/') ? '' : `, written by ${backup.node} to ${backup.place}`}`
 }
+
+/** The refusal of a spec's name, for a reason that `whyNotOne` has given. */
+export const specNameError = (workload: string, why: string): DwcpError =>
+  new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', why, { details: { workload, isSpec: true } })
 
 /**
  * Calls a workload for a tenant, or for the fleet's own user if there is none. A name that is not the tenant's gets the error of a missing
@@ -180,5 +201,7 @@ export async function callAsTenant<T>(tenant: string | undefined, workload: Work
   if (tenant === undefined) return call()
   const missing = (): Error => new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${workload}`, { details: { workload } })
   if (!workload.startsWith(`${tenant}/`)) throw missing()
-  return call().catch((error: unknown) => Promise.reject(isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') ? missing() : error))
+  // The refusal of a spec's name lists only the tenant's own workloads.
+  const isMissing = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_UNKNOWN_WORKLOAD') && error.details['isSpec'] !== true
+  return call().catch((error: unknown) => Promise.reject(isMissing(error) ? missing() : error))
 }

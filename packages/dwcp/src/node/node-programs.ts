@@ -86,7 +86,7 @@ export function prepareProgramParts(
       for (const workload of table.names()) follow(table.find(workload))
       const uploads = own(new Uploads(join(dataDirectory, 'uploads'), clock))
       const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
-      return { env: opened, secrets, uploads, logs: { self, book, calls, view, isKnown, closing, clock } }
+      return { env: opened, secrets, uploads, logs: { self, book, calls, view, isKnown, workloadsOf: rules.workloadsOf, closing, clock } }
     },
   }
 }

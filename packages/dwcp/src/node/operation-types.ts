@@ -96,6 +96,8 @@ export interface AddedOperation<Args = unknown, Result = unknown> {
    * a node that lacks it. They must have no default in `args`.
    */
   readonly newArguments?: readonly string[]
+  /** Refuses the name of a spec with `count` as the argument `workload`, and lists the workloads of that spec. @defaultValue false */
+  readonly needsOneWorkload?: boolean
   /** Says what the call would destroy, and refuses what `handle` would. With it, the operation has the argument `dryRun`. */
   preview?(args: Args, call: OperationCall): Promise<readonly string[] | Omit<DryRun, 'isDryRun'>>
   readonly result: OperationSchema<Result>

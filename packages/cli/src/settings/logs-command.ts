@@ -23,7 +23,7 @@ export function addLogsCommand(program: Command): void {
   addDirectoryFlag(program.command('logs'))
     .summary('print what a program has logged')
     .description(
-      'Prints the lines that a program has logged, with time, level and object, from all nodes on which it has run. It also works after the workload has ended.',
+      'Prints the lines that a program has logged, with time, level and object, from all nodes on which it has run. It also works after the workload has ended. For a spec with count, each line names its workload.',
     )
     .argument('<workload>')
     .option('-f, --follow', 'go on printing new lines, also through moves and upgrades')
@@ -36,14 +36,14 @@ export function addLogsCommand(program: Command): void {
       using signal = listenForInterruption({ isWatching: true })
       using node = await reachAny('logs.read', workload, dir)
       const onEvent = (event: object): void => {
-        if (hasFields<{ line: LogLine }>(event, 'line')) printLogLine(output, event.line)
+        if (hasFields<{ line: LogLine }>(event, 'line')) printLogLine(output, event.line, workload)
         else if (hasFields<{ warning: string }>(event, 'warning')) printWarning(event.warning)
       }
       const reading = node.caller.call('logs.read', { workload, follow, level, object, limit: tail, ...since }, { signal, onEvent })
       // Ctrl-C is the usual end of following.
       const result = await reading.catch((error: unknown) => (follow && signal.aborted ? { lines: [], notes: [] } : Promise.reject(error)))
       const { lines, notes } = answerWith<{ lines: readonly LogLine[]; notes: readonly string[] }>(result, 'lines', 'notes')
-      for (const line of lines) printLogLine(output, line)
+      for (const line of lines) printLogLine(output, line, workload)
       for (const note of notes) printWarning(note)
     })
 }

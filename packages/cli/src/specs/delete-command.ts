@@ -19,7 +19,7 @@ export function addDeleteCommand(program: Command): void {
   addWaitFlags(program.command('delete'), 'its workloads have ended')
     .summary('delete a spec, and end its workloads')
     .description(
-      'Deletes a spec and its history. The loop ends the workloads that it declares, and deletes their state. At a terminal it asks first.',
+      'Deletes a spec and its history. The loop ends the workloads that it declares, and deletes their state. Those that a lower count has left behind run on, and are named. At a terminal it asks first.',
     )
     .argument('<name>', 'the name of the spec')
     .option('--kind <kind>', 'the kind of the spec, such as node or backup', 'workload')

@@ -70,6 +70,8 @@ export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promi
         ? ['nothing is declared: see dwcp help apply']
         : formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows),
     )
+    for (const { left, name: spec } of list.specs)
+      if (left) output.line(output.palette.yellow(`${spec} no longer declares these, which run on until dwcp end: ${left.join(', ')}`))
     if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume lets it go on'))
     output.record(list)
   })

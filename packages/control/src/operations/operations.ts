@@ -3,6 +3,7 @@ import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
+import { subjectsOf } from '../loop/spec-names.js'
 import { SpecSchema } from '../specs/describe-specs.js'
 import { DIGEST, PART_BYTES, PROGRAM_BYTES_MAX } from '../specs/modules.js'
 import { type AuditRecord, NotedHead, RecordSchema } from '../store/audit-log.js'
@@ -98,7 +99,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
 
     'spec.delete': defineOperation({
       summary:
-        'Deletes a spec. The loop ends its workloads, and deletes their state. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now.',
+        'Deletes a spec. The loop ends its workloads, and deletes their state. `stays` names those that a lower `count` has left behind, which run on. With the `basis` of a dry run, it refuses if the spec or its workloads are others by now.',
       ...deploying,
       args: v.object({ kind: v.optional(Text, 'workload'), name: Text, basis: v.optional(Text) }),
       newArguments: ['basis'],
@@ -108,7 +109,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     }),
 
     'spec.list': defineOperation({
-      summary: 'Lists the specs, and says how each does.',
+      summary: 'Lists the specs, and says how each does. `left` has the workloads that a lower `count` has left behind.',
       ...confined,
       args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
       result: v.object({
@@ -121,6 +122,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
             running: v.optional(v.number()),
             inStatus: v.optional(v.number()),
             inState: v.optional(v.number()),
+            left: v.optional(v.array(v.string())),
             losses: Maybe,
             programs: v.optional(v.array(v.string())),
           }),
@@ -165,12 +167,13 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     }),
 
     'audit.list': defineOperation({
-      summary: 'Gives the newest records of the audit log, oldest first.',
+      summary: 'Gives the newest records of the audit log, oldest first. The name of a spec as `subject` includes its workloads.',
       ...confined,
       args: v.object({ subject: v.optional(Text), limit: v.optional(upTo(1, 10_000), 50) }),
       result: v.object({ records: v.array(RecordSchema) }),
       async handle({ limit, subject }, { signal, tenant }) {
-        const accepts = ({ subject: about = '' }: AuditRecord): boolean => about === (subject ?? about) && isOwnName(tenant, about)
+        const subjects = subject === undefined ? undefined : subjectsOf(parts, subject)
+        const accepts = ({ subject: about = '' }: AuditRecord): boolean => (subjects?.has(about) ?? true) && isOwnName(tenant, about)
         return { records: recordsFor(tenant, await audit.list(limit, (subject ?? tenant) === undefined ? undefined : accepts, signal)) }
       },
     }),

@@ -2,6 +2,7 @@ import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStat
 import * as v from 'valibot'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
+import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
 import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
 import { type BackupSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
@@ -11,7 +12,7 @@ import { outcomeOf } from '../store/backup-outcomes.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
 import { some } from '../store/leftovers.js'
 import { isOwnName } from '../tenants/rules.js'
-import { unknownSpec } from './write-specs.js'
+import { leftInWords, unknownSpec } from './write-specs.js'
 
 /** A spec and how it does. A spec of several workloads has the state of the one that does worst. */
 export interface SpecStatus {
@@ -32,6 +33,8 @@ export interface SpecStatus {
   readonly running?: number | undefined
   /** How many of them are in `state`. */
   readonly inState?: number | undefined
+  /** The workloads that it no longer declares, as after a lower `count`, and that run on. Absent if there are none. */
+  readonly left?: readonly string[] | undefined
   /** What the upgrades to its program have dropped or ended. */
   readonly losses?: string | undefined
   /** The digests of the programs that its workloads have now. Absent if they have no other than the one that it names. */
@@ -118,6 +121,7 @@ export class Status {
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
     const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
     const node = reports.length === 1 ? worst.node : undefined
+    const left = leftBy(this.#parts, name)
     return {
       kind,
       name,
@@ -130,6 +134,7 @@ export class Status {
       workloads: reports.length,
       running,
       inState,
+      ...(left.length > 0 && { left }),
       ...this.#lossesOf(spec),
       ...this.#programsOf(spec),
     }
@@ -140,9 +145,10 @@ export class Status {
     const { audit, contents, node } = this.#parts
     if (!isOwnName(tenant, name)) throw unknownSpec(this.#parts, undefined, name, tenant)
     const declared = contents.declared.get(name)
-    const { spec } = contents.spec('workload', name) ?? contents.specs().find((one) => one.spec.name === name) ?? {}
-    const subjects = new Set<unknown>([name, declared?.spec.name, ...(spec === undefined ? [] : namesOf(spec))])
-    subjects.delete(undefined)
+    const named = (contents.spec('workload', name) ?? contents.specs().find((one) => one.spec.name === name))?.spec
+    // A workload of this very name comes before a spec with `count`.
+    const spec = named?.kind === 'workload' && named.count !== undefined && !workloadsOf(this.#parts, name) ? undefined : named
+    const subjects = new Set([...subjectsOf(this.#parts, name), declared?.spec.name ?? name])
     const records = recordsFor(tenant, await audit.list(RECORDS_SHOWN, ({ subject }) => subjects.has(subject), signal))
     if (declared !== undefined) {
       const own = this.ofWorkload(name)
@@ -152,7 +158,8 @@ export class Status {
       return { name, ...own, ...whole, ...this.#healthOf([name]), nodes: this.plan.nodesFor(name), records }
     }
     if (spec !== undefined) {
-      const { status, state, why } = this.of(spec)
+      const { left, status, state, why: ofDeclared } = this.of(spec)
+      const why = left === undefined ? ofDeclared : `${ofDeclared}; ${leftInWords(left)}`
       const unwell = namesOf(spec).find((one) => this.plan.workloads.get(one)?.state === 'waiting')
       return { name, status, state, why, ...this.#healthOf(namesOf(spec)), nodes: this.plan.nodesFor(unwell ?? ''), records }
     }
@@ -161,11 +168,12 @@ export class Status {
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
+    const former = specThatLeft(this.#parts, name)
     return {
       name,
       status: node.workloads(name)[0]?.status,
       state: 'not declared',
-      why: 'no spec names it, so the loop leaves it alone',
+      why: `${former === undefined ? 'no spec names it' : `the spec ${former} no longer declares it`}, so the loop leaves it alone`,
       node: owner,
       nodes: {},
       records,

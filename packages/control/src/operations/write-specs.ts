@@ -6,6 +6,7 @@ import { DwcpError } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
+import { leftBy, specThatLeft } from '../loop/spec-names.js'
 import { declaredBy } from '../plan/declared.js'
 import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
@@ -71,6 +72,9 @@ const BATCH = 60
 const BATCH_HISTORY_BYTES = 256 << 10
 /** These travel with a workload from its start on. */
 const FIXED = ['machine', 'driver', 'config', 'shards', 'durable', 'whenFewer', 'domain'] as const
+
+/** Names the workloads that a spec has left behind. */
+export const leftInWords = (left: readonly string[]): string => `no longer declared, and running on until dwcp end: ${some(left)}`
 
 export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'user'>): string =>
   user ?? (principal ? `node:${principal.nodeId}` : 'local')
@@ -155,7 +159,9 @@ export async function deleteSpec(parts: Parts, order: DeleteOrder, call: Operati
     const running = (spec?.kind === 'workload' ? namesOf(spec) : []).filter(
       (one) => (node.ownership.known(one) ?? { ended: '' }).ended === undefined,
     )
-    const stays = whatStays(parts, { kind, name })
+    // Only their names tie these to the spec, which is too little to delete their state.
+    const left = kind === 'workload' ? leftBy(parts, name) : []
+    const stays = [left.length > 0 && leftInWords(left), whatStays(parts, { kind, name })].filter(Boolean).join('; ') || undefined
     const basis = checkBasis(`the ${kind} spec ${name}`, [revision, running, kind === 'pool' && stays], order.basis)
     const deletion = { stays, destroys: describeState(parts, running), running, basis }
     if (isDeleted && !isInDoubt) return deletion
@@ -209,10 +215,11 @@ function forgetHandOver({ contents, node }: Parts, name: string): readonly (read
   return records.map(([one, record]) => forgetting(one, record, node.handOvers.holdKey(one))).filter(({ length }) => length > 0)
 }
 
-export function unknownSpec({ contents, node }: Parts, kind: string | undefined, name: string, tenant?: string): Error {
+export function unknownSpec(parts: Parts, kind: string | undefined, name: string, tenant?: string): Error {
+  const { contents, node } = parts
   const specs = contents.specs().filter(({ spec }) => isOwnSpec(tenant, spec))
   const names = specs.flatMap(({ spec }) => (spec.kind === (kind ?? spec.kind) ? [spec.name] : []))
-  const parent = isOwnName(tenant, name) && contents.declared.get(name)?.spec.name
+  const parent = isOwnName(tenant, name) && (contents.declared.get(name)?.spec.name ?? specThatLeft(parts, name))
   const other = specs.find(({ spec }) => spec.name === name)?.spec.kind
   const grant = isOwnName(tenant, name) && node.ownership.known(name)
   const meant = similarWord(name, names)
@@ -320,9 +327,10 @@ function changesOf(
     else if (source === '' && (spec.shards ?? 1) > 1) mistakes.push(`${spec.name}: "shards" is only for classes`)
     else if (source === '' && spec.health?.method !== undefined) mistakes.push(`${spec.name}: "health.method" is only for classes`)
     const left = before.filter((name) => !names.has(name))
-    const adopted = former === undefined ? [...names].filter(runs) : []
+    const own = new Set([...before, ...leftBy(parts, spec.name)])
+    const adopted = [...names].filter((name) => runs(name) && !own.has(name))
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
-    if (left.length > 0) return { spec, change, note: `no longer declared, and running on until dwcp end: ${some(left)}` }
+    if (left.length > 0) return { spec, change, note: leftInWords(left) }
     const away = change === 'changed' ? [...names].filter((name) => contents.handOvers.get(name)?.awayAt !== undefined) : []
     if (away.length > 0) return { spec, change, note: `in another cluster, and getting this revision only on coming back: ${some(away)}` }
     const { incoming, learners } = node.group.status().members

@@ -18,6 +18,8 @@ export interface LogParts {
   readonly view: FleetView
   /** Whether ownership has a record of a workload, also one that has ended. */
   readonly isKnown: (workload: WorkloadId) => boolean
+  /** The workloads that the name of a spec stands for. */
+  readonly workloadsOf: (name: string) => readonly WorkloadId[] | undefined
   readonly closing: AbortSignal
   readonly clock: Clock
 }
@@ -51,6 +53,8 @@ const WAIT_MS = 3000
 /** A follower holds lines back for this long, so that those of a move's source come before those of its target. */
 const REORDER_MS = 100
 const RETRY_MS = 1000
+/** A node holds a question about one log only, so the follower of a spec asks for each of its logs in turn, with this pause. */
+const POLL_MS = 250
 /** A program may log faster than it is read. The lines so far end after this many pages of a node. */
 const MAX_PAGES = 48
 /** The lines so far are cut to this many characters, so that they fit into one answer. */
@@ -88,32 +92,40 @@ class Reading {
   readonly #parts: LogParts
   readonly #workload: WorkloadId
   readonly #options: LogOptions & { readonly signal: AbortSignal }
-  readonly #positions = new Map<NodeId, number>()
+  /** How far the log of each workload was read on each node. */
+  readonly #positions = new Map<NodeId, Map<WorkloadId, number>>()
+  /** Whether the name is that of a spec. */
+  readonly #isSpec: boolean
   readonly #missing = new Set<NodeId>()
 
   constructor(parts: LogParts, workload: WorkloadId, options: LogOptions & { readonly signal: AbortSignal }) {
     this.#parts = parts
     this.#workload = workload
     this.#options = options
+    this.#isSpec = parts.workloadsOf(workload) !== undefined
   }
 
   async soFar(): Promise<readonly LogLine[]> {
     const { isKnown, view } = this.#parts
     const { limit = 1000, signal } = this.#options
+    const workloads = this.#workloads()
     let lines: readonly LogLine[] = []
     const gather = async (node: NodeId): Promise<void> => {
-      for (let pages = 0, isAtEnd = false; !isAtEnd && pages < MAX_PAGES; pages++) {
-        const page = await this.#next(node, false)
-        lines = latest(byTime([...lines, ...(page?.lines ?? [])]), limit)
-        isAtEnd = page?.isAtEnd ?? true
-      }
+      for (const workload of workloads)
+        for (let pages = 0, isAtEnd = false; !isAtEnd && pages < MAX_PAGES; pages++) {
+          const page = await this.#next(node, workload, false)
+          if (page === undefined) return
+          lines = latest(byTime([...lines, ...page.lines]), limit)
+          isAtEnd = page.isAtEnd
+        }
     }
     await Promise.all(this.#nodes().map(gather))
     signal.throwIfAborted()
     const places = [...view.workloads(), ...view.workloadsOfGone()].filter(
-      ({ id }) => id === this.#workload || programOfShard(id) === this.#workload,
+      ({ id }) => workloads.includes(id) || workloads.includes(programOfShard(id)),
     )
-    if (places.length === 0 && !isKnown(this.#workload) && [...this.#positions.values()].every((position) => position === 0))
+    const hasLog = [...this.#positions.values()].some((positions) => positions.get(this.#workload))
+    if (places.length === 0 && !this.#isSpec && !isKnown(this.#workload) && !hasLog)
       throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `no node of the fleet runs ${this.#workload}, or has a log of it`)
     for (const { id, state } of view.nodes()) if (state !== 'alive' && !this.#positions.has(id)) this.#miss(id, 'it is gone')
     for (const { node } of places)
@@ -130,11 +142,17 @@ class Reading {
     const followNode = async (node: NodeId): Promise<void> => {
       followed.add(node)
       while (!signal.aborted && this.#nodes().includes(node)) {
-        // A slow reader holds up the questions, and is told of a gap if the log moves on meanwhile.
-        const page = fresh.length < 1000 ? await this.#next(node, true) : undefined
-        for (const line of page?.lines ?? []) fresh.push(line)
-        changed.notify()
-        if (page === undefined) await sleepUntilAborted(clock, fresh.length < 1000 ? RETRY_MS : REORDER_MS, signal)
+        let pauseMs = this.#isSpec ? POLL_MS : 0
+        for (const workload of this.#workloads()) {
+          // A slow reader holds up the questions, and is told of a gap if the log moves on meanwhile.
+          while (fresh.length >= 1000 && !signal.aborted) await sleepUntilAborted(clock, REORDER_MS, signal)
+          const page = await this.#next(node, workload, !this.#isSpec)
+          if (page?.isAtEnd !== true) pauseMs = page === undefined ? RETRY_MS : 0
+          if (page === undefined) break
+          for (const line of page.lines) fresh.push(line)
+          changed.notify()
+        }
+        if (pauseMs > 0) await sleepUntilAborted(clock, pauseMs, signal)
       }
       followed.delete(node)
     }
@@ -149,21 +167,21 @@ class Reading {
   }
 
   /** Undefined if the node gives none. */
-  async #next(node: NodeId, waits: boolean): Promise<Page | undefined> {
+  async #next(node: NodeId, workload: WorkloadId, waits: boolean): Promise<Page | undefined> {
     const { calls, self } = this.#parts
     const { level, object, onWarning, signal, sinceMs } = this.#options
     const given = Object.entries({ level, object, sinceMs }).filter(([, value]) => value !== undefined)
     const request = {
       ...Object.fromEntries(given),
       kind: 'logs',
-      workload: this.#workload,
-      position: this.#positions.get(node) ?? 0,
+      workload,
+      position: this.#positions.get(node)?.get(workload) ?? 0,
       waits,
     } as const
     try {
       const page =
         node === self ? await readPage(this.#parts, request, signal) : v.parse(PageSchema, await calls.call(node, request, signal))
-      this.#positions.set(node, page.next)
+      this.#positions.set(node, (this.#positions.get(node) ?? new Map()).set(workload, page.next))
       this.#missing.delete(node)
       if (page.hasGap) onWarning?.(`lines of ${node} are missing, since they came faster than they were read`)
       return { ...page, lines: page.lines.map((line) => ({ ...line, node })) }
@@ -176,6 +194,13 @@ class Reading {
   #miss(node: NodeId, why: string): void {
     if (!this.#missing.has(node)) this.#options.onWarning?.(`any lines that were logged on ${node} are missing: ${why}`)
     this.#missing.add(node)
+  }
+
+  /** A follower goes on with the workloads that a spec gains, and with the last lines of those that it loses. */
+  #workloads(): readonly WorkloadId[] {
+    if (!this.#isSpec) return [this.#workload]
+    const read = [...this.#positions.values()].flatMap((positions) => [...positions.keys()])
+    return [...new Set([...(this.#parts.workloadsOf(this.#workload) ?? []), ...read])]
   }
 
   #nodes(): readonly NodeId[] {

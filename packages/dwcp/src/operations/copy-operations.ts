@@ -5,6 +5,7 @@ import type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from '../durab
 import type { KnownDisks } from '../kinds/machines/off-copies.js'
 import { Name } from '../links/message-parser.js'
 import { membersOf } from '../membership/group-members.js'
+import { programOfShard } from '../workloads/shard-count.js'
 import { describeDisks, unprovenOf } from './disk-copies.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
@@ -54,50 +55,33 @@ const Overview = v.object({ backups: v.array(v.object({ kind: v.string(), place:
 export const COPY_OPERATIONS: Operations = {
   'copies.list': operation({
     summary:
-      'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. `unanswered` has the nodes that have not said what they have.',
+      'Lists each copy of a workload with its shards, of the workloads of a spec, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. `unanswered` has the nodes that have not said what they have.',
     ...VIEW,
+    needsOneWorkload: false,
     args: Which,
     result: v.object(REPORT),
-    handle: ({ workload }, context) => survey(workload, context),
+    async handle({ workload }, context) {
+      const reports: CopiesReport[] = []
+      for (const one of meantBy(workload, context)) reports.push(await survey(one, context))
+      return joined(reports)
+    },
   }),
 
   'copies.verify': operation({
     summary:
       'Has each node read and compare its copies now, and then does `copies.list`. `findings` says what was wrong. Events `{ readBytes }` show the progress.',
     ...DEPLOY,
+    needsOneWorkload: false,
     args: Which,
     result: v.object({ ...REPORT, findings: Findings }),
     async handle({ workload }, context) {
-      const before = await askDisks(workload, context)
-      const { copies } = await survey(workload, context, before)
-      const nodes = [...new Set(copies.flatMap(({ node, state }) => (state === 'unknown' ? [] : [node])))]
-      using _progress = await followProgress(nodes, context)
-      const found = await Promise.all(nodes.map((node) => verifyOn(node, workload, copies, context)))
-      const disks = await askDisks(workload, context)
-      const report = await survey(workload, context, disks)
-      const former = before.flatMap(({ all }) => all)
-      const isAnyChecked = copies.some(({ state }) => state !== 'unknown')
-      // Old disks and those of a machine that is not durable have no check to miss, unless they are all that was asked for.
-      const isOwed = ({ role, workload: id }: CopyStatus): boolean =>
-        (workload !== undefined && !isAnyChecked) ||
-        (role !== 'old' &&
-          (context.runtime.ownership.known(id)?.keepers !== undefined || former.some((one) => one.id === id && one.replicas !== undefined)))
-      const finding = ({ node, reason = '', workload: id }: CopyStatus, outcome: CopyFinding['outcome']): CopyFinding => ({
-        workload: id,
-        node,
-        outcome,
-        reason,
-      })
-      const others = [
-        ...disks.flatMap((known) => (known.grant?.ended === undefined ? [] : unprovenOf(known, former))),
-        ...copies.flatMap((one) => (one.state === 'unknown' && isOwed(one) ? [finding(one, 'not verified')] : [])),
-        ...report.copies.flatMap((one) =>
-          (one.role === 'off' || one.role === 'equal') && (one.state === 'bad' || one.state === 'differs') ? [finding(one, one.state)] : [],
-        ),
-      ]
-      // Both the owner and the keeper may have found the same fault.
-      const findings = new Map([...others, ...found.flat()].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
-      return { ...report, findings: [...findings.values()] }
+      const reports: CopiesReport[] = []
+      let readBytes = 0
+      for (const one of meantBy(workload, context)) {
+        const earlierBytes = readBytes
+        reports.push(await verify(one, context, (bytes) => context.emit({ readBytes: (readBytes = earlierBytes + bytes) })))
+      }
+      return { ...joined(reports), findings: reports.flatMap(({ findings = [] }) => findings) }
     },
   }),
 }
@@ -118,6 +102,53 @@ export const COPY_PEER_OPERATIONS: Operations = {
     result: Findings,
     handle: ({ workload }, context) => verifyHere(workload, context),
   }),
+}
+
+/** The workloads of a spec with `count`, or a workload with its shards. Undefined stands for all that there are. */
+function meantBy(name: string | undefined, { context, fleet, runtime }: OperationContext): readonly (WorkloadId | undefined)[] {
+  if (name === undefined) return [undefined]
+  const granted = runtime.ownership.allKnown().flatMap(({ ended, workload }) => (ended === undefined ? [workload] : []))
+  const shards = [...granted, ...fleet.view.workloads().map(({ id }) => id)].filter((id) => programOfShard(id) === name)
+  return context.rules.workloadsOf(name) ?? [...new Set([name, ...shards.sort()])]
+}
+
+const joined = (reports: readonly CopiesReport[]): CopiesReport => ({
+  copies: reports.flatMap(({ copies }) => copies),
+  backups: reports.flatMap(({ backups }) => backups),
+  unanswered: [...new Map(reports.flatMap(({ unanswered }) => unanswered).map((one) => [one.node, one])).values()],
+})
+
+async function verify(workload: WorkloadId | undefined, context: OperationContext, onRead: (bytes: number) => void): Promise<CopiesReport> {
+  const before = await askDisks(workload, context)
+  const { copies } = await survey(workload, context, before)
+  const nodes = [...new Set(copies.flatMap(({ node, state }) => (state === 'unknown' ? [] : [node])))]
+  using _progress = await followProgress(nodes, context, onRead)
+  const found = await Promise.all(nodes.map((node) => verifyOn(node, workload, copies, context)))
+  const disks = await askDisks(workload, context)
+  const report = await survey(workload, context, disks)
+  const former = before.flatMap(({ all }) => all)
+  const isAnyChecked = copies.some(({ state }) => state !== 'unknown')
+  // Old disks and those of a machine that is not durable have no check to miss, unless they are all that was asked for.
+  const isOwed = ({ role, workload: id }: CopyStatus): boolean =>
+    (workload !== undefined && !isAnyChecked) ||
+    (role !== 'old' &&
+      (context.runtime.ownership.known(id)?.keepers !== undefined || former.some((one) => one.id === id && one.replicas !== undefined)))
+  const finding = ({ node, reason = '', workload: id }: CopyStatus, outcome: CopyFinding['outcome']): CopyFinding => ({
+    workload: id,
+    node,
+    outcome,
+    reason,
+  })
+  const others = [
+    ...disks.flatMap((known) => (known.grant?.ended === undefined ? [] : unprovenOf(known, former))),
+    ...copies.flatMap((one) => (one.state === 'unknown' && isOwed(one) ? [finding(one, 'not verified')] : [])),
+    ...report.copies.flatMap((one) =>
+      (one.role === 'off' || one.role === 'equal') && (one.state === 'bad' || one.state === 'differs') ? [finding(one, one.state)] : [],
+    ),
+  ]
+  // Both the owner and the keeper may have found the same fault.
+  const findings = new Map([...others, ...found.flat()].map((one) => [JSON.stringify([one.workload, one.node, one.outcome]), one]))
+  return { ...report, findings: [...findings.values()] }
 }
 
 const shortened = <Item extends { readonly reason?: string | undefined }>(item: Item): Item =>
@@ -166,8 +197,8 @@ async function verifyOn(
   }
 }
 
-/** Sends how many bytes these nodes have read, until the result is disposed of. */
-async function followProgress(nodes: readonly NodeId[], context: OperationContext): Promise<Disposable> {
+/** Tells how many bytes these nodes have read, until the result is disposed of. */
+async function followProgress(nodes: readonly NodeId[], context: OperationContext, onRead: (bytes: number) => void): Promise<Disposable> {
   const counts = new Map<NodeId, { readonly first: number; readonly last: number }>()
   const count = async (node: NodeId): Promise<void> => {
     const page = await pageOn(node, undefined, undefined, context).catch(() => undefined)
@@ -175,7 +206,7 @@ async function followProgress(nodes: readonly NodeId[], context: OperationContex
   }
   await Promise.all(nodes.map(count))
   return every(context.context.clock, PROGRESS_MS, () => {
-    context.emit({ readBytes: [...counts.values()].reduce((sum, { first, last }) => sum + Math.max(0, last - first), 0) })
+    onRead([...counts.values()].reduce((sum, { first, last }) => sum + Math.max(0, last - first), 0))
     for (const node of nodes) void count(node)
   })
 }

@@ -13,7 +13,7 @@ import {
   ROLES,
   type Role,
 } from '../node/operation-types.js'
-import { callAsTenant } from '../rulebook.js'
+import { callAsTenant, specNameError } from '../rulebook.js'
 import { checkArguments } from './check-arguments.js'
 import { openControl } from './control-adapter.js'
 import { isDryRun, withDryRun } from './entry/dry-run.js'
@@ -77,7 +77,10 @@ export class Dispatcher implements NodeOperations {
       throw operationError(`there is no operation "${name.slice(0, 40)}"; there are ${[...this.#table.keys()].join(', ')}`)
     const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
     return this.#run({ name, entry, args, caller }, async (parsed, context) => {
-      const carryOut = (): Promise<unknown> => forwardOrHandle(entry, parsed, { ...context, origin })
+      const carryOut = async (): Promise<unknown> => {
+        if (entry.needsOneWorkload && v.is(Subject, parsed)) await requireOneWorkload(parsed.workload, context)
+        return forwardOrHandle(entry, parsed, { ...context, origin })
+      }
       // A tenant must not learn where a foreign workload is, or whether it exists.
       const isConfined = entry.forwarding !== undefined && caller.role !== undefined
       const result = isConfined ? callAsTenant(caller.tenant, v.parse(Subject, parsed).workload, carryOut) : carryOut()
@@ -159,6 +162,12 @@ export class Dispatcher implements NodeOperations {
     }
     return CHANNEL.tracePromise(run, { node: parts.node.id, operation: name, workload, principal, tenant, trace })
   }
+}
+
+/** @throws `ERR_CORE_UNKNOWN_WORKLOAD` for the name of a spec. It lists the workloads, unless they are another tenant's. */
+async function requireOneWorkload(workload: string, { context, role, tenant }: OperationContext): Promise<void> {
+  const why = context.rules.whyNotOne(workload)
+  if (why !== undefined) await callAsTenant(role && tenant, workload, () => Promise.reject(specNameError(workload, why)))
 }
 
 function requireRole(role: Role, name: string, { role: needed }: Operation): void {

@@ -16,10 +16,11 @@ const Filter = {
 export const LOG_OPERATIONS: Operations = {
   'logs.read': operation({
     summary:
-      'Gives the last `limit` lines that a program has logged on any node. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled.',
+      'Gives the last `limit` lines that a program has logged on any node, or all workloads of a spec with `count`. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled.',
     ...DEPLOY,
     isChange: false,
     tenants: 'confined',
+    needsOneWorkload: false,
     args: v.object({
       workload: Name,
       ...Filter,

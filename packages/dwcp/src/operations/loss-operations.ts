@@ -18,13 +18,15 @@ export const LOSS_OPERATIONS: Operations = {
     ...DEPLOY,
     isChange: false,
     tenants: 'confined',
+    needsOneWorkload: false,
     args: v.object({ workload: Text, step: Step, on: v.optional(Text) }),
     result: v.object({ notice: v.optional(v.string()) }),
     handle: ({ on, step, workload }, context) =>
       callAsTenant(context.role && context.tenant, workload, async () => {
         const { rules } = context.context
         const notices: string[] = []
-        const names = (step === 'delete' && rules.countedBy(workload)) || [workload]
+        // Only a deletion loses anything under the name of a spec, and only of the workloads that it declares.
+        const names = step === 'delete' ? (rules.countedBy(workload) ?? [workload]) : rules.workloadsOf(workload) ? [] : [workload]
         for (const name of names.slice(0, NAMED_MAX)) {
           const loss = await lossOf(step, name, on, context)
           if (loss !== undefined) notices.push(`${loss}; ${backupInWords(name, rules.lastBackupOf(name))}`)

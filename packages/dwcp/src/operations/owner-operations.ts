@@ -1,5 +1,5 @@
 import { withoutUndefined } from '@dwcp/base'
-import { encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, encodeEnding, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
@@ -8,7 +8,8 @@ import { loadProgram } from '../kinds/programs/operations/program-file.js'
 import { tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
 import { withSettings } from '../kinds/programs/settings/module-settings.js'
 import { unknownScheme } from '../scheduling/migration-targets.js'
-import { DEPLOY, type Operations, operation } from './entry/operation.js'
+import { forEachWorkload } from './entry/each-workload.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Base64, Count, EnvValues, Flag, NoResult, Status, Text, UpgradedStatus } from './entry/schemas.js'
 import { lastCopyOf, lostOf } from './last-copies.js'
 
@@ -56,16 +57,22 @@ export const OWNER_OPERATIONS: Operations = {
   }),
 
   revive: operation({
-    summary: 'Lets a durable workload go on after its program has failed, or a lost one from the copy that a buried node has brought back.',
+    summary:
+      'Lets a durable workload go on after its program has failed, or a lost one from the copy that a buried node has brought back. For a spec with `count` it revives each workload that has failed, and gives the status of the first.',
     ...DEPLOY,
+    needsOneWorkload: false,
     args: v.object(Subject),
     result: Status,
     forwarding: {
+      needsNoOwner: (workload, { context }) => context.rules.workloadsOf(workload) !== undefined,
       inPlaceOfOwner: lastCopyOf,
       request: async ({ workload }) => ({ kind: 'revive', workload }),
       isPublished: (_status, { fleet, workload }) => fleet.view.holders(workload).every(({ durable }) => durable?.condition !== 'failed'),
     },
-    async handle({ workload }, { fleet, node }) {
+    async handle({ workload }, context) {
+      const { fleet, node } = context
+      const counted = context.context.rules.workloadsOf(workload)
+      if (counted !== undefined) return reviveFailed(workload, counted, context)
       const status = await node.revive(workload)
       fleet.publisher.publish()
       return status
@@ -140,6 +147,21 @@ export const OWNER_OPERATIONS: Operations = {
       return null
     },
   }),
+}
+
+/** A lost workload is left out, since going on from an older copy loses answers, and so needs its own name. */
+async function reviveFailed(
+  name: string,
+  all: readonly WorkloadId[],
+  { node, signal }: OperationContext,
+): Promise<{ readonly id: string }> {
+  const failed = new Set(node.fleet.workloads().flatMap(({ durable, id }) => (durable?.condition === 'failed' ? [id] : [])))
+  const workloads = all.filter((one) => failed.has(one))
+  const [first] = await forEachWorkload({ name, workloads }, `that have failed did not go on (revive ${name} again)`, (workload) =>
+    node.operations.call('revive', { workload }, { signal, user: `node:${node.id}` }),
+  )
+  if (v.is(Status, first)) return first
+  throw new DwcpError('ERR_WORKLOAD_STATE', `no workload of ${name} has a program that has failed`, { details: { workload: name } })
 }
 
 function requireMove(workload: WorkloadId, from: NodeId, to: NodeId): void {

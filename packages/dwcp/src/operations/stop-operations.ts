@@ -1,6 +1,6 @@
 // An order and a spec each stop a workload, and each lifts only its own stop.
 import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { startMachine, stopMachine } from '../kinds/machines/operations/off-operations.js'
@@ -8,6 +8,7 @@ import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
+import { forEachWorkload } from './entry/each-workload.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Flag, Text } from './entry/schemas.js'
 
@@ -16,8 +17,6 @@ const STOP_TIMEOUT_MS = 90_000
 /** How long an order waits for a workload that is held up. A keeper is usually replaced sooner. */
 const HELD_UP_MS = 10_000
 const POLL_MS = 500
-/** How many shards, or workloads of a `count`, get an order at the same time. */
-const AT_ONCE = 8
 /** A timer cannot wait much longer than three weeks. */
 const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
 const Subject = { workload: Text, isDeclared: Flag }
@@ -32,6 +31,7 @@ export const STOP_OPERATIONS: Operations = {
       'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec.',
     ...DEPLOY,
     tenants: 'confined',
+    needsOneWorkload: false,
     args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, STOP_TIMEOUT_MS) }),
     newArguments: ['isDeclared'],
     result: v.object({ ...Reached, outcome: v.picklist(['shut down', 'plug pulled', 'was off', 'stopped', 'was stopped']) }),
@@ -62,6 +62,7 @@ export const STOP_OPERATIONS: Operations = {
       'Lets a stopped program go on with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`.',
     ...DEPLOY,
     tenants: 'confined',
+    needsOneWorkload: false,
     args: v.object(Subject),
     newArguments: ['isDeclared'],
     result: v.object({ ...Reached, outcome: v.picklist(['started', 'was running']) }),
@@ -75,6 +76,9 @@ export const STOP_OPERATIONS: Operations = {
       const { isDeclared, workload } = args
       const isBySpec = context.runtime.table.find(workload)?.stoppedBy === 'spec'
       await requireNotDeclaredStopped(context.context.rules, workload, context.signal, isBySpec)
+      // The workloads that the spec has left behind would start all the same.
+      for (const one of countedBy(workload, context)?.slice(0, 1) ?? [])
+        await requireNotDeclaredStopped(context.context.rules, one, context.signal)
       // Only the node that was asked knows the caller's role, with which a machine is started.
       if (context.principal === undefined && !isDeclared && isIdleName(workload, context)) {
         const { isNew = true, owner = context.node.id } = await startMachine({ machine: workload }, context)
@@ -108,12 +112,9 @@ function isIdleName(workload: WorkloadId, context: OperationContext): boolean {
   return isOff || (context.context.rules.declaredOf(workload)?.stopped === true && !hasOwner(workload, context))
 }
 
-/** A workload of that very name comes first. */
-function countedBy(name: string, context: OperationContext): readonly WorkloadId[] | undefined {
-  return hasOwner(name, context) ? undefined : context.context.rules.countedBy(name)
-}
+const countedBy = (name: string, { context }: OperationContext): readonly WorkloadId[] | undefined => context.rules.workloadsOf(name)
 
-/** Gives an order to all that a name stands for. One that fails does not hold up the others, and giving the order again completes it. */
+/** Gives an order to all that a name stands for. */
 async function orderAll(
   order: 'stop' | 'start',
   { isDeclared, workload }: { readonly workload: WorkloadId; readonly isDeclared?: boolean | undefined },
@@ -128,15 +129,8 @@ async function orderAll(
   const workloads = [...(counted ?? [workload, ...laterShards(workload, shards)])]
   const give = async (one: WorkloadId): Promise<boolean> =>
     one === workload ? own() : v.is(HasChanged, await node.operations.call(order, { workload: one }, { signal, user: `node:${node.id}` }))
-  const results: PromiseSettledResult<boolean>[] = []
-  while (results.length < workloads.length)
-    results.push(...(await Promise.allSettled(workloads.slice(results.length, results.length + AT_ONCE).map(give))))
-  const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []))
-  const [cause] = errors
-  if (errors.length === 0) return { hasChanged: results.some((result) => result.status === 'fulfilled' && result.value), workloads }
-  if (!isDwcpError(cause) || errors.length === workloads.length) throw cause
-  const message = `${errors.length} of the ${workloads.length} workloads of ${workload} did not ${order} (${order} ${workload} again): ${cause.message}`
-  throw new DwcpError(cause.code, message, { cause, details: cause.details, retryable: cause.retryable })
+  const changed = await forEachWorkload({ name: workload, workloads }, `did not ${order} (${order} ${workload} again)`, give)
+  return { hasChanged: changed.includes(true), workloads }
 }
 
 /**

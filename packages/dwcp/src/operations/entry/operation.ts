@@ -55,9 +55,9 @@ export const ADMINISTER: Access = { right: 'administer', role: 'admin' }
 /** Only an administrator may see what it gives, but it changes nothing that the audit log would record. */
 export const INSPECT: Access = { ...ADMINISTER, isChange: false }
 
-/** Has the compiler check a handler against its schemas. */
+/** Has the compiler check a handler against its schemas. An operation refuses the name of a spec, unless it says that it can take one. */
 export function operation<Args, Result>(entry: Operation<Args, Result>): Operation {
-  return withDryRun(entry)
+  return withDryRun({ needsOneWorkload: true, ...entry })
 }
 
 /** @throws `ERR_CORE_OPERATION`, which names the first argument that is wrong. */

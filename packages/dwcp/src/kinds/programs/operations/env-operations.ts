@@ -4,6 +4,7 @@ import type { EnvChange } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { RETRY_MS } from '../../../limits.js'
 import { Name } from '../../../links/message-parser.js'
+import { forEachWorkload } from '../../../operations/entry/each-workload.js'
 import { forwardOrHandle } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type Operation, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, EnvValues, Flag, Text } from '../../../operations/entry/schemas.js'
@@ -21,10 +22,15 @@ const MAX_ATTEMPTS = 40
 const TIMEOUT_MS = 10_000
 /** In a group the store has the secrets, so a class whose owner is silent is not waited for long. */
 const GROUP_CLASS_TIMEOUT_MS = 4000
-const ACCESS = { ...DEPLOY, tenants: 'confined' } as const
+/** How many notes about the workloads of a spec a report has. */
+const NOTES_MAX = 5
+const ACCESS = { ...DEPLOY, tenants: 'confined', needsOneWorkload: false } as const
 const Changes = v.record(v.string(), v.nullable(v.string('it must be a string or null')), 'it must be an object of names and values')
 const Entry = v.object({ name: Text, source: v.picklist(['setting', 'spec', 'secret']), setMs: v.optional(Count) })
 const Report = v.object({ names: v.array(Entry), notes: v.array(v.string()) })
+
+/** What a class says of its env, or else why it says nothing. */
+type Answer = { readonly workload: WorkloadId } & (RunningEnv | { readonly error: unknown })
 
 const GIVE_ENV: Operation = operation({
   summary: 'Changes the env of a class of this node, and of its other shards.',
@@ -54,7 +60,7 @@ const GIVE_ENV: Operation = operation({
   },
 })
 
-/** The settings and secrets of classes. No result and no error has a value. */
+/** The settings and secrets of classes, each with all its shards, and of all workloads of a spec with `count`. No result and no error has a value. */
 export const ENV_OPERATIONS: Operations = {
   'env.set': operation({
     summary: 'Changes `settings` of a running class. Null deletes one, and `replace` deletes those that are not named.',
@@ -64,15 +70,15 @@ export const ENV_OPERATIONS: Operations = {
     preview: ({ workload, settings, replace }, context) =>
       confined(workload, context, async () => {
         checkEnv('settings', settings, true)
-        const former = (await tellClass(workload, {}, context)).settings
+        const former = [...new Set((await tellAll(workload, {}, context)).flatMap((one) => one.settings))]
         const deleted = former.filter((name) => settings[name] === null || (replace && settings[name] === undefined))
         return [...effectsOf(settings, former), ...deleted.map((name) => `${name} would be deleted`)]
       }),
     handle: ({ workload, settings, replace }, context) =>
       confined(workload, context, async () => {
         checkEnv('settings', settings, true)
-        const running = await tellClass(workload, { settings, replace }, context)
-        const { names, notes } = reportOf(workload, running, {})
+        const running = await tellAll(workload, { settings, replace }, context)
+        const { names, notes } = reportOf(running, {})
         const hidden = names.filter(({ name, source }) => source !== 'setting' && Object.hasOwn(settings, name))
         return { names, notes: [...notes, ...hidden.map(({ name, source }) => `the class still reads ${name} from its ${source}`)] }
       }),
@@ -157,6 +163,17 @@ async function tellClass(workload: WorkloadId, change: EnvChange, context: Opera
   }
 }
 
+const meantBy = (name: string, { context }: OperationContext): Parameters<typeof forEachWorkload>[0] => ({
+  name,
+  workloads: context.rules.workloadsOf(name) ?? [name],
+})
+
+const tellAll = (name: string, change: EnvChange, context: OperationContext): Promise<readonly (Answer & RunningEnv)[]> =>
+  forEachWorkload(meantBy(name, context), 'did not take the order, so give it again', async (workload) => ({
+    workload,
+    ...(await tellClass(workload, change, context)),
+  }))
+
 /** Does something with a time limit. */
 async function limited<Result>(
   context: OperationContext,
@@ -171,26 +188,21 @@ async function limited<Result>(
 const inStore = <Result>(context: OperationContext, work: (signal: AbortSignal) => Promise<Result>): Promise<Result> =>
   limited(context, { why: 'the store does not answer, as when the group has no majority' }, work)
 
-/** Gives what the class says, or else why it says nothing. */
-async function tryClass(
-  workload: WorkloadId,
-  change: EnvChange,
-  context: OperationContext,
-): Promise<RunningEnv | { readonly error: unknown }> {
-  const why = `${workload} does not answer`
-  const limit = context.context.group ? { why: `${why}, and gets its secrets when it does`, timeoutMs: GROUP_CLASS_TIMEOUT_MS } : { why }
-  return limited(context, limit, (signal) => tellClass(workload, change, { ...context, signal })).catch((error: unknown) =>
-    context.signal.aborted ? Promise.reject(error) : { error },
-  )
+function tryAll(name: string, change: EnvChange, context: OperationContext): Promise<readonly Answer[]> {
+  return forEachWorkload(meantBy(name, context), 'were not asked', (workload) => {
+    const why = `${workload} does not answer`
+    const limit = context.context.group ? { why: `${why}, and gets its secrets when it does`, timeoutMs: GROUP_CLASS_TIMEOUT_MS } : { why }
+    return limited(context, limit, (signal) => tellClass(workload, change, { ...context, signal })).then(
+      (running): Answer => ({ workload, ...running }),
+      (error: unknown) => (context.signal.aborted ? Promise.reject(error) : { workload, error }),
+    )
+  })
 }
 
-async function look(
-  workload: WorkloadId,
-  context: OperationContext,
-): Promise<{ running: RunningEnv | { error: unknown }; report: EnvReport }> {
+async function look(workload: WorkloadId, context: OperationContext): Promise<{ answers: readonly Answer[]; report: EnvReport }> {
   const stored = await inStore(context, (signal) => context.programs.secrets.shelf.read(workload, signal))
-  const running = await tryClass(workload, {}, context)
-  return { running, report: reportOf(workload, running, stored) }
+  const answers = await tryAll(workload, {}, context)
+  return { answers, report: reportOf(answers, stored) }
 }
 
 async function changeSecrets(
@@ -198,45 +210,58 @@ async function changeSecrets(
   values: Readonly<Record<string, string | null>>,
   context: OperationContext,
 ): Promise<EnvReport> {
-  const { clock, group } = context.context
+  const { clock, group, rules } = context.context
   const { secrets } = context.programs
   checkEnv('secrets', values, true)
   const before = await look(workload, context)
   const known = secretsIn(before.report)
   const absent = Object.keys(values).filter((name) => values[name] === null && !known.includes(name))
   const notes = absent.map((name) => `${workload} has no secret ${name}`)
-  const inHeap = 'error' in before.running ? {} : before.running.secrets
+  const lastSetMs = (name: string): number =>
+    Math.max(0, ...before.answers.map((one) => ('error' in one ? 0 : (one.secrets[name]?.setMs ?? 0))))
   const given = Object.entries(values)
     .filter(([name]) => !absent.includes(name))
-    .map(([name, value]) => [name, { value, setMs: Math.max(Math.floor(clock.nowMs()), (inHeap[name]?.setMs ?? 0) + 1) }] as const)
+    .map(([name, value]) => [name, { value, setMs: Math.max(Math.floor(clock.nowMs()), lastSetMs(name) + 1) }] as const)
   if (given.length === 0) return { ...before.report, notes }
   const stored = await inStore(context, (signal) => secrets.store(workload, Object.fromEntries(given), signal))
   if (stored.isKeyAlone) notes.push(`no other member has the key yet, so the secrets would be lost with ${context.node.id}`)
-  const running = await tryClass(workload, { secrets: stored.secrets }, context)
+  // Secrets are stored by name, so here the workload cannot be told from the spec.
+  if (rules.countedBy(workload) && !rules.workloadsOf(workload))
+    notes.push(`the workloads of the spec ${workload} share the secrets of this name`)
+  const answers = await tryAll(workload, { secrets: stored.secrets }, context)
   // In a group the owner also hears of the change from the store.
-  if (group === undefined && 'error' in running && isDwcpError(running.error, 'ERR_CORE_NO_ANSWER')) throw running.error
-  const report = reportOf(workload, running, await inStore(context, (signal) => secrets.shelf.read(workload, signal)))
+  for (const one of answers) if (group === undefined && 'error' in one && isDwcpError(one.error, 'ERR_CORE_NO_ANSWER')) throw one.error
+  const report = reportOf(answers, await inStore(context, (signal) => secrets.shelf.read(workload, signal)))
   return { names: report.names, notes: [...notes, ...report.notes] }
 }
 
-function reportOf(workload: WorkloadId, running: RunningEnv | { readonly error: unknown }, stored: SealedSecrets): EnvReport {
-  const { settings = [], declared = [], secrets = {} } = 'error' in running ? {} : running
+/** Has each name that any of the workloads has. */
+function reportOf(answers: readonly Answer[], stored: SealedSecrets): EnvReport {
+  const running = answers.flatMap((one) => ('error' in one ? [] : [one]))
   const times = [
-    ...Object.entries(secrets),
+    ...running.flatMap(({ secrets }) => Object.entries(secrets)),
     ...Object.entries(stored).map(([name, one]) => [name, { ...one, isDeleted: !one.sealed }] as const),
   ]
   const newest = new Map(times.toSorted(([, one], [, other]) => one.setMs - other.setMs))
   const entries: readonly EnvEntry[] = [
-    ...settings.map((name) => ({ name, source: 'setting' as const })),
-    ...declared.map((name) => ({ name, source: 'spec' as const })),
+    ...running.flatMap(({ settings }) => settings).map((name) => ({ name, source: 'setting' as const })),
+    ...running.flatMap(({ declared }) => declared).map((name) => ({ name, source: 'spec' as const })),
     ...[...newest].flatMap(([name, { isDeleted, setMs }]) => (isDeleted ? [] : [{ name, source: 'secret' as const, setMs }])),
   ]
   const names = [...new Map(entries.map((entry) => [entry.name, entry])).values()].sort((one, other) => (one.name < other.name ? -1 : 1))
-  if ('needsReboot' in running && running.needsReboot)
-    return { names, notes: [`its command sees the change after: dwcp reboot ${workload}`] }
-  if (!('error' in running)) return { names, notes: running.isImported ? [] : [`the class of ${workload} does not import env`] }
-  const isAbsent = isDwcpError(running.error, 'ERR_CORE_UNKNOWN_WORKLOAD')
-  return { names, notes: [isAbsent ? `${workload} does not run now, and gets its secrets when it does` : messageOf(running.error)] }
+  const notes = answers.flatMap((one) => noteOn(one) ?? [])
+  const more = notes.length > NOTES_MAX ? [`there are such notes on ${notes.length - NOTES_MAX} more workloads`] : []
+  return { names, notes: [...notes.slice(0, NOTES_MAX), ...more] }
+}
+
+function noteOn(answer: Answer): string | undefined {
+  const { workload } = answer
+  if ('error' in answer) {
+    const isAbsent = isDwcpError(answer.error, 'ERR_CORE_UNKNOWN_WORKLOAD')
+    return isAbsent ? `${workload} does not run now, and gets its secrets when it does` : messageOf(answer.error)
+  }
+  if (answer.needsReboot) return `its command sees the change after: dwcp reboot ${workload}`
+  return answer.isImported ? undefined : `the class of ${workload} does not import env`
 }
 
 const secretsIn = ({ names }: EnvReport): readonly string[] => names.flatMap(({ name, source }) => (source === 'secret' ? [name] : []))

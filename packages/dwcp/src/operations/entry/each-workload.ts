@@ -1,0 +1,27 @@
+// What the operations share that do the same to each workload of a name.
+import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+
+/** How many shards, or workloads of a `count`, get an order at the same time. */
+const AT_ONCE = 8
+
+/**
+ * Does `work` for each workload of a name, and gives the results in their order. One that fails does not hold up the others, so giving the
+ * order again completes it.
+ *
+ * @param failure - Follows "2 of the 3 workloads of NAME" in the error, which has the code of the first failure.
+ */
+export async function forEachWorkload<Result>(
+  { name, workloads }: { readonly name: string; readonly workloads: readonly WorkloadId[] },
+  failure: string,
+  work: (workload: WorkloadId) => Promise<Result>,
+): Promise<readonly Result[]> {
+  const results: PromiseSettledResult<Result>[] = []
+  while (results.length < workloads.length)
+    results.push(...(await Promise.allSettled(workloads.slice(results.length, results.length + AT_ONCE).map(work))))
+  const errors = results.flatMap((result): unknown[] => (result.status === 'rejected' ? [result.reason] : []))
+  const [cause] = errors
+  if (errors.length === 0) return results.flatMap((result) => (result.status === 'fulfilled' ? [result.value] : []))
+  if (!isDwcpError(cause) || errors.length === workloads.length) throw cause
+  const message = `${errors.length} of the ${workloads.length} workloads of ${name} ${failure}: ${cause.message}`
+  throw new DwcpError(cause.code, message, { cause, details: cause.details, retryable: cause.retryable })
+}

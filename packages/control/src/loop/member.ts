@@ -9,6 +9,7 @@ import { lostOf } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
+import { specThatLeft, workloadsOf } from './spec-names.js'
 
 const TICK_MS = 2000
 /** A use is written again when it differs by this factor, so that a steady load writes nothing. */
@@ -170,6 +171,7 @@ export function nodeRules(parts: Parts): NodeRules {
       const { spec } = contents.spec('workload', name) ?? {}
       return spec?.kind === 'workload' && spec.count !== undefined ? namesOf(spec) : undefined
     },
+    workloadsOf: (name) => workloadsOf(parts, name),
     sync: async (signal) => (store.closing.aborted ? undefined : store.sync(signal)),
     async *changes(signal) {
       using ending = new LinkedAbort(signal, store.closing)
@@ -203,8 +205,10 @@ export function nodeRules(parts: Parts): NodeRules {
         const { awayAt, guestOf, open } = contents.handOvers.get(workload) ?? {}
         // Another cluster has chosen this name, and must not get the secrets that were stored under it.
         const isGuest = guestOf !== undefined || (open?.step === 'arriving' && awayAt === undefined)
-        const own = spec?.count === undefined ? [] : [workload]
-        const declared = isGuest || spec ? { secretsOf: isGuest || !spec ? [] : [spec.name, ...own], settings } : undefined
+        const own = spec && spec.count === undefined ? [] : [workload]
+        const name = spec?.name ?? specThatLeft(parts, workload)
+        const declared =
+          isGuest || name ? { secretsOf: isGuest || !name ? [] : [name, ...own], settings } : undefined
         const former = last
         const now = JSON.stringify(declared ?? null)
         last = now

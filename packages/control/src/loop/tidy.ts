@@ -13,6 +13,7 @@ import { FormerPrograms } from './former-programs.js'
 import { lostWorkloads, noteLosses } from './lost-state.js'
 import type { Parts } from './parts.js'
 import { noteSettings } from './released-settings.js'
+import { LEFT_NOTES, noteLeftBehind } from './spec-names.js'
 
 /** A transaction has at most 128 steps. */
 const STEPS_MAX = 100
@@ -51,7 +52,9 @@ export class Tidier {
     const over = deleted.filter(({ spec }) => namesOf(spec).every((name) => this.#isOver(name) && !lost?.has(name)))
     const forget = (name: string): readonly TransactionStep[] =>
       forgetting(name, contents.handOvers.get(name), node.handOvers.holdKey(name))
-    const steps = over.flatMap(({ spec }) => [...namesOf(spec).map(forget), [deleteLive(specKey(spec))]]).filter(({ length }) => length > 0)
+    const steps = over
+      .flatMap(({ spec }) => [...namesOf(spec).map(forget), [deleteLive(specKey(spec)), deleteLive(LEFT_NOTES + spec.name)]])
+      .filter(({ length }) => length > 0)
     if (steps.length > 0) return this.#commit([], steps.slice(0, STEPS_MAX / 2).flat(), unchanged).then(() => NO_VERSION)
     const trusted = new Set<string>()
     for (const { isInDoubt, revision, spec } of deleted) {
@@ -73,9 +76,10 @@ export class Tidier {
     return version
   }
 
-  /** Notes which workloads have lost their state, and which settings the others have, also while the loop is paused. */
+  /** Notes which workloads have lost their state or were left behind, and which settings the others have, also while the loop is paused. */
   async takeNotes(): Promise<void> {
-    const steps = [...noteLosses(this.#parts), ...noteSettings(this.#parts, this.#isBusy)].slice(0, STEPS_MAX)
+    const left = noteLeftBehind(this.#parts, (name) => this.#isOver(name))
+    const steps = [...noteLosses(this.#parts), ...left, ...noteSettings(this.#parts, this.#isBusy)].slice(0, STEPS_MAX)
     if (steps.length > 0) await this.#commit([], steps, this.#parts.store.unchanged())
   }
 
@@ -91,6 +95,7 @@ export class Tidier {
         'bindings/workload/',
         (name, value) => this.#isOver(name) && isRecord(value) && (node.ownership.known(name)?.epoch ?? 0) > Number(value['epoch']),
       ),
+      ...keysUnder(LEFT_NOTES, (name) => store.get(`specs/workload/${name}`) === undefined),
       ...keysUnder('backups/spec/', (name) => store.get(`specs/backup/${name}`) === undefined),
       ...keysUnder(LAST_BACKUPS, (name) => !contents.declared.has(name) && this.#wasGivenUp(name)),
       ...keysUnder('usage/', (id) => ![...incoming, ...outgoing, ...learners].includes(id)),

@@ -87,11 +87,20 @@ export async function findOrderTaker(operation: string, workload: string, direct
     if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }
     // Only a member's control plane knows whether a workload without an owner has lost its state, and waits for this order.
     if (owner === undefined && (operation === 'end' || operation === 'revive') && (await isLost(member, workload, operation))) return member
+    if (owner === undefined && (await isCounted(member, workload))) return member
     member.caller.close()
     if (owner === undefined) throw error
     const message = `${workload} is on ${owner}, and ${self} runs an older version that cannot pass "${operation}" on: upgrade it, or type the command on the machine of ${owner}`
     throw cliError('ERR_CLI_CONTROL', message)
   }
+}
+
+/** Whether a name is that of a spec with `count`. Any member gives an order to its workloads, or lists them in its refusal. */
+function isCounted({ caller }: ReachedNode, name: string): Promise<boolean> {
+  return caller.call('spec.list', { kind: 'workload', name }).then(
+    (answer) => hasFields<{ specs: readonly { spec: object }[] }>(answer, 'specs') && answer.specs.some(({ spec }) => 'count' in spec),
+    () => false,
+  )
 }
 
 function isLost({ caller }: ReachedNode, workload: string, step: string): Promise<boolean> {

@@ -1,4 +1,5 @@
 import { DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { specNameError } from '../rulebook.js'
 import { handedOverError } from '../workloads/handed-over.js'
 import { encodeMessage, type Fate, type LocationReply } from '../workloads/request-messages.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'
@@ -177,6 +178,8 @@ export class WorkloadSearch {
     const away = silent.filter(({ failure }) => isDwcpError(failure) && failure.retryable)
     const isAgreed = fates.some((fate) => fate.isAgreed)
     if (!isAgreed && lastOwner !== undefined && away.includes(lastOwner)) return
+    const ofSpec = fates.find(({ state, reason }) => state === 'unknown' && reason)?.reason
+    if (ofSpec !== undefined) return this.#seeker.giveUp(specNameError(workload, ofSpec))
     const over = fates.find(({ state }) => state !== 'unknown')
     if (over !== undefined) return this.#seeker.giveUp(endError(workload, over))
     if (!isAgreed && away.some(({ isFromUser }) => isFromUser)) return

@@ -9,7 +9,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
 export function serveRequests(
-  { clock, closing, counter, group, network, own, rights, warnings }: NodeContext,
+  { clock, closing, counter, group, network, own, rights, rules, warnings }: NodeContext,
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
@@ -44,6 +44,7 @@ export function serveRequests(
         return there && isOutdated(workload, there.owner) ? undefined : there
       },
       search: locate,
+      whyNotOne: (name) => rules.whyNotOne(name),
       incoming: (workload) => migrator.arrival(workload),
       migratingTo: (workload) => migrator.destination(workload),
       address: (node) => peers.lookup(node)[0],

@@ -24,6 +24,8 @@ export interface WhereaboutsParts {
   /** The nodes that may take a workload over or know who has, best first. Undefined unless it is a durable workload of this node. */
   readonly standbys: (workload: WorkloadId) => readonly NodeId[] | undefined
   readonly ownership: Pick<Ownership, 'current'> & { known(workload: WorkloadId): Grant | undefined }
+  /** Why a name is no workload's, if it is that of a spec. */
+  readonly whyNotOne: (name: string) => string | undefined
   /** Whether a group decides about ownership. */
   readonly isAgreed: boolean
 }
@@ -91,6 +93,8 @@ export class Whereabouts {
     if (find(workload) !== undefined || incoming(workload) !== undefined || !isOver(ownership.known(workload))) return undefined
     // A member may not yet know all that its group has agreed on.
     const grant = await ownership.current(workload)
+    const reason = isOver(grant) ? this.#parts.whyNotOne(workload) : undefined
+    if (reason !== undefined) return { state: 'unknown', reason, isAgreed }
     if (grant === undefined) return { state: 'unknown', isAgreed }
     if (grant.ended === undefined) return undefined
     return { state: decodeEnding(grant.ended).cause === 'lost' ? 'lost' : 'ended', reason: grant.ended.slice(0, 4096), isAgreed }

@@ -38,6 +38,7 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
         summary: 'Lets a workload go on that was offered to a cluster which is lost for good. If that cluster runs it after all, both do.',
         right: 'administer',
         role: 'admin',
+        needsOneWorkload: true,
         args: v.object({ workload: v.string() }),
         result: v.object({ cluster: v.string() }),
         preview: async ({ workload }) => [

@@ -7,6 +7,7 @@ import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Election } from '../loop/election.js'
 import type { Parts } from '../loop/parts.js'
+import { subjectsOf } from '../loop/spec-names.js'
 import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
@@ -164,7 +165,8 @@ export class Backups {
             await using backup = await this.#place(await this.#from(args, signal), args, signal).open(args.at, askerOf(this.#parts))
             await using lone = await startLoneNode(backup.scratch)
             const log = await restoreStore(backup, lone, signal)
-            return { records: await log.list(limit, subject === undefined ? undefined : (record) => record.subject === subject, signal) }
+            const subjects = subject === undefined ? undefined : subjectsOf(this.#parts, subject)
+            return { records: await log.list(limit, subjects && ((record) => subjects.has(record.subject)), signal) }
           }),
       }),
 

@@ -74,10 +74,14 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   const grants = await store.use(signal, () => node.ownership.grants())
   const running = grants.flatMap((grant) => (grant.ended === undefined ? [grant.workload] : []))
   const saved = await readSaved(parts, backup, order, signal)
-  const ofSpec = [contents.spec('workload', workload ?? '')?.spec, ...saved.specs].flatMap((spec) => (spec ? namesOf(spec) : []))
+  const all = workloadsIn(backup.manifest)
+  // A workload of this very name comes before a spec with `count`.
+  const isExact = [...running, ...all.map((part) => part.workload)].includes(workload ?? '')
+  const ofSpec = isExact
+    ? []
+    : [contents.spec('workload', workload ?? '')?.spec, ...saved.specs].flatMap((spec) => (spec ? namesOf(spec) : []))
   const isMeant = (name: string): boolean =>
     workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, programOfShard(name)].includes(workload) || ofSpec.includes(name)
-  const all = workloadsIn(backup.manifest)
   const found = all.filter((part) => isMeant(part.workload))
   if (workload !== undefined && found.length === 0)
     throw backupError(`the backup ${id} has no workload ${workload}; it has ${some(all.map((part) => part.workload)) || 'none'}`)
@@ -97,7 +101,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   }
   const workloads = restored.map(({ subject }) => subject)
   // The spec may have had a higher count when the backup was taken.
-  const isSibling = (name: string): boolean => name.replace(/-\d+$/, '') === workload && !contents.declared.has(name)
+  const isSibling = (name: string): boolean => name.replace(/-\d+$/, '') === workload && !isExact && !contents.declared.has(name)
   const surplus = all.map((part) => part.workload).filter((name) => isSibling(name) && !isMeant(name))
   if (surplus.length > 0) stays.push(`what the spec does not declare now, and --workload restores by name: ${some(surplus)}`)
   const newer = running.filter((name) => isMeant(name) && !found.some((part) => part.workload === name))

@@ -5,7 +5,9 @@ import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import { lostWorkloads } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
+import { workloadsOf } from '../loop/spec-names.js'
 import { AuditLog } from '../store/audit-log.js'
+import { some } from '../store/leftovers.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
 import { LIMIT, openAuthority, openSecretKeys } from './authority.js'
@@ -126,6 +128,8 @@ export async function restoreWorkload(
   const all = workloadsIn(backup.manifest)
   const shards = all.filter((part) => part.workload === workload || programOfShard(part.workload) === workload)
   const names = all.slice(0, 10).map((part) => part.workload)
+  const counted = shards.length === 0 ? workloadsOf(parts, workload) : undefined
+  if (counted !== undefined) throw backupError(`${workload} is a spec: restore it with --in-place, or name one of ${some(counted)}`)
   if (shards.length === 0)
     throw backupError(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
   await store.sync(signal)

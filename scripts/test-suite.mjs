@@ -37,6 +37,7 @@ const LONG_SIZES = {
   DWCP_CORE_SWITCHES: '100000',
   DWCP_ACCESS_RUNS: '1000',
   DWCP_STORMS: '1000',
+  DWCP_NAME_STEPS: '1000',
 }
 
 /** The tests of what an engine can change, by the beginnings of their paths. */

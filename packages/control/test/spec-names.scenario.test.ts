@@ -60,7 +60,7 @@ test(`a name stands for the workloads that a model says, through random steps (D
   const program = await buildProgram(new URL('greeter.ts', import.meta.url))
   const random = new SeededRandom(SEED)
   const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
-  const call = (operation: string, args: object): Promise<unknown> => node.operations.call(operation, args)
+  const call = (operation: string, args: Record<string, unknown>): Promise<unknown> => node.operations.call(operation, args)
   const model = new Model()
   const { counts, workloads } = model
   const unknown = { code: 'ERR_CORE_UNKNOWN_WORKLOAD' }

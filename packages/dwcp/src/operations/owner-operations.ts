@@ -160,7 +160,7 @@ async function reviveFailed(
   const [first] = await forEachWorkload({ name, workloads }, `that have failed did not go on (revive ${name} again)`, (workload) =>
     node.operations.call('revive', { workload }, { signal, user: `node:${node.id}` }),
   )
-  if (v.is(Status, first)) return first
+  if (v.is(v.object({ id: Text }), first)) return first
   throw new DwcpError('ERR_WORKLOAD_STATE', `no workload of ${name} has a program that has failed`, { details: { workload: name } })
 }
 

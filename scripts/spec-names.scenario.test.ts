@@ -154,7 +154,8 @@ test('each operation does so too, and a tenant learns only of its own', LONG, as
     const more = Object.entries(needed).filter(([key]) => key in (args as { entries: object }).entries)
     const call = (who: string): Promise<unknown> => as(who).call(name, { workload: WEB, ...Object.fromEntries(more), ...takeAll[name] })
     for (const who of tenants ? ['admin', 'acme'] : ['admin'])
-      await (name in takeAll ? call(who) : expect(call(who), `${name} for ${who}`).rejects.toThrow(REFUSAL))
+      if (name in takeAll) await call(who)
+      else await expect(call(who), `${name} for ${who}`).rejects.toThrow(REFUSAL)
     if (tenants) await expect(call('other'), name).rejects.toThrow(new RegExp(`^there is no workload ${WEB}$`))
   }
   await expect(as('acme').invoke(WEB, 'read', [])).rejects.toThrow(REFUSAL)

@@ -84,7 +84,8 @@ test(`a name stands for the workloads that a model says, through random steps (D
   const order = (operation: 'stop' | 'start') => async (workload: string) => {
     const meant = model.meantBy(workload)
     const given = call(operation, { workload })
-    await (meant.length === 0 ? expect(given).rejects.toMatchObject(unknown) : given)
+    if (meant.length === 0) return expect(given).rejects.toMatchObject(unknown)
+    await given
     for (const one of meant) workloads.set(one, { ...workloads.get(one), isStopped: operation === 'stop' })
   }
   const runByHand = async (id: string): Promise<void> => {

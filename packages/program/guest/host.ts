@@ -4,6 +4,8 @@ interface Host {
   (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING): number
   /** Runs the jobs of promises until there are none. */
   (operation: typeof RUN_JOBS): void
+  /** Frees the garbage that refers to itself. */
+  (operation: typeof COLLECT): void
   /** The value of a promise that is fulfilled, or else undefined. */
   (operation: typeof RESULT_OF, promise: Promise<unknown>): unknown
   (operation: typeof WAKE | typeof BUSY, number: number): void
@@ -48,3 +50,4 @@ export const HOLD = 10
 export const RUN_JOBS = 11
 export const IS_ENTERING = 12
 export const RESULT_OF = 13
+export const COLLECT = 14

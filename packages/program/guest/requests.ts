@@ -1,4 +1,5 @@
 // Reads a request and carries it out. src/messages/frames.ts is the other side.
+
 import { BODY_METHOD, CLASS_REQUEST, SOCKETS_METHOD } from '@dwcp/interface'
 import { readValue, toJson, writeValue } from '../src/messages/values.js'
 import { textOf } from './bytes.js'
@@ -7,6 +8,7 @@ import { logError } from './console.js'
 import { mayHaveToWait, serveEnv, waitsForEnv } from './early-requests.js'
 import { waitForFeeds } from './feed-waits.js'
 import { dismissReader, readFeed } from './feeds.js'
+import { requireRoom } from './full-heap.js'
 import { HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
 import { callMethod, feedToRead, objectToCall } from './objects.js'
@@ -56,6 +58,7 @@ function serve(held: Held, head: string, body: Uint8Array | undefined): void {
     held.method = isHttp ? 'fetch' : String(list[1])
     held.route = isHttp ? `${String(list[1])} ${String(list[2]).split('?', 1).join()}` : held.method
     if (!isHttp && body !== undefined && body.length > 0) held.chainMs = Number(textOf(body)) || 0
+    requireRoom(held)
     if (ticket < 0) admit(held)
     if (kind === CLASS_REQUEST.http) serveHttp(held, list, body)
     else if (kind === CLASS_REQUEST.visit) serveVisitor(held, list, body)

@@ -1,4 +1,5 @@
 // The runtime that the builder evaluates in the engine before the user's code. It sets up the globals, and takes the glue's events.
+import { noteFilled } from './full-heap.js'
 import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'
@@ -85,6 +86,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   logRejections,
   orTrap(rewind),
   orTrap(split),
+  noteFilled,
 ]
 
 Object.assign(shared, {

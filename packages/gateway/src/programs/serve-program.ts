@@ -113,8 +113,9 @@ export async function serveProgram(
       const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER)$/.test(code)
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
-      const isFull = isDwcpError(thrown) && thrown.details['isShardFull'] === true
-      return { status, error: { code, message: isFull ? 'the shard of this object is full' : (STATUS_CODES[status] ?? '') } }
+      const { isHeapFull, isShardFull } = isDwcpError(thrown) ? thrown.details : {}
+      const limit = isShardFull ? 'the shard of this object is full' : isHeapFull ? 'the memory of this program is full' : undefined
+      return { status, error: { code, message: limit ?? STATUS_CODES[status] ?? '' } }
     }
 
     function upgradesTo(sockets: SocketRoutes): Upgrades {

@@ -38,6 +38,7 @@
 @external('env', 'qjs_set_gc_threshold') declare function collectAt(bytes: i32): void
 @external('env', 'qjs_run_gc') declare function collect(): void
 @external('env', 'qjs_set_max_stack_size') declare function limitStack(bytes: i32): void
+@external('env', 'qjs_get_runtime_ptr') declare function runtime(): usize
 @external('env', 'qjs_get_context_ptr') declare function context(): usize
 @external('env', 'JS_GetOwnPropertyNames') declare function listKeys(context: usize, listAt: usize, countAt: usize, value: i64, kinds: i32): i32
 @external('env', 'JS_FreePropertyEnum') declare function dropKeys(context: usize, list: usize, count: i32): void
@@ -61,6 +62,7 @@
 @inline const ARGUMENTS: usize = 1088
 @inline const IS_OWN_HEAP: usize = 1104
 @inline const FIRST_BLOCK: usize = 1108
+@inline const USED: usize = 1112
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
 
@@ -73,13 +75,15 @@
 @inline const STEPS_OF_JOB = 50
 /** The first bytes of the notice of a trap: `!["t`. */
 @inline const NOTICE_HEAD: u32 = 0x74225b21
+/** Where the engine counts the bytes that it has allocated: `malloc_state.malloc_size` of its `JSRuntime`. */
+@inline const MALLOC_SIZE_AT = 24
 @inline const PRIVATE_KEYS = 4
 @inline const FULFILLED = 1
 @inline const IS_IN_USE: u32 = 2
 
 // guest/host.ts has the same numbers.
-const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf }
+const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect }
 const enum Reason { Steps, Memory }
 
 /** The builder calls this before it runs the user's code. `firstBlock` is where the allocator's growing segment begins. */
@@ -125,9 +129,19 @@ function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0)
   store<f64>(STEPS, load<f64>(MAX_STEPS) * (isForAllObjects ? 20 : 1))
   tell(event, first, second, third)
   runJobs()
+  if (!load<i32>(IS_OWN_HEAP)) account(isForAllObjects)
   if (!load<i32>(HAS_REJECTIONS)) return
   store<i32>(HAS_REJECTIONS, 0)
   tell(Event.Settled)
+}
+
+/** Tells the runtime what a turn has kept, if the heap is past its limit or was so before. */
+function account(isForAllObjects: bool): void {
+  const former = <f64>load<u32>(USED)
+  store<u32>(USED, load<u32>(runtime() + MALLOC_SIZE_AT))
+  const used = <f64>load<u32>(USED)
+  const limit = <f64>load<i32>(MAX_PAGES) * 65536
+  if (!isForAllObjects && max(used, former) > limit) tell(Event.Filled, newNumber(used - former), newNumber(<i32>(used > limit)))
 }
 
 function runJobs(): void {
@@ -159,7 +173,9 @@ export function size(): i32 {
 export function grow(pages: i32): i32 {
   // There is no limit before `prepare`, and none while the program is being stopped.
   const former = size()
-  const isAllowed = !load<usize>(RESERVE) || former + pages <= load<i32>(MAX_PAGES)
+  // A shared heap gets a quarter more, for the allocator's gaps and so that it can still read and delete when it is full.
+  const maxPages = load<i32>(MAX_PAGES) + (load<i32>(IS_OWN_HEAP) ? 0 : load<i32>(MAX_PAGES) / 4)
+  const isAllowed = !load<usize>(RESERVE) || former + pages <= maxPages
   const missing = former + pages - memory.size()
   if (!isAllowed || (missing > 0 && memory.grow(missing) < 0)) {
     stop(Reason.Memory)
@@ -303,8 +319,9 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   if (operation == Operation.NextPart) return nextPart()
   if (operation == Operation.Hold) return newNumber(hold())
   if (operation == Operation.IsEntering) return newNumber(load<i32>(IS_ENTERING))
-  if (operation == Operation.RunJobs) {
-    runJobs()
+  if (operation == Operation.RunJobs || operation == Operation.Collect) {
+    if (operation == Operation.RunJobs) runJobs()
+    else collect()
     return newUndefined()
   }
   const value = load<usize>(values + 4)

@@ -1,9 +1,11 @@
 // Carries out what gateways ask for their sockets. class-protocol.ts of @dwcp/interface has the forms.
+
 import { CLASS_ANSWER, isLinkRequest, type SocketOrder, type SocketRequest } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
 import { readValue, writeValue } from '../../src/messages/values.js'
 import { answer, type Held, Refusal, refuse, turn, whenDone } from '../calls.js'
 import { oldestOf, onPush } from '../feeds.js'
+import { requireRoom } from '../full-heap.js'
 import { home } from '../home.js'
 import { host, RUN_JOBS } from '../host.js'
 import { Response } from '../http.js'
@@ -173,6 +175,7 @@ function call(session: Session, link: Link, order: SocketOrder & { 0: 'call' }):
   const held: Held = { ticket: undefined, method, route: method, isAnswered: false, onAnswer }
   beginCall(session, held)
   try {
+    requireRoom(held)
     const args = readValue(order[4])
     if (!Array.isArray(args)) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'the arguments of a call must be a list')
     if (method === 'closed') throw new Refusal('ERR_PROGRAM_NO_MEMBER', 'a client cannot call closed()')
@@ -192,6 +195,7 @@ function takeMessage(session: Session, data: string | Uint8Array): void {
   const held: Held = { ticket: undefined, method: 'message', route: 'message', isAnswered: false, onAnswer: () => review(session) }
   beginCall(session, held)
   try {
+    requireRoom(held)
     whenDone(held, callMethod(session.target, 'message', [data]), () => answer(held, 'J'))
   } catch (thrown) {
     refuse(held, thrown)

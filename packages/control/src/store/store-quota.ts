@@ -97,7 +97,9 @@ export class StoreQuota {
         else await collectProgram(parts, oldest)
         continue
       }
-      if (why !== undefined) throw controlError('ERR_CONTROL_QUOTA', `the tenant ${tenant} would pass ${why}`)
+      // A value that replaces a larger one is a way back under a lowered quota.
+      if (why !== undefined && storeBytes > (await this.#count(tenant, '')))
+        throw controlError('ERR_CONTROL_QUOTA', `the tenant ${tenant} would pass ${why}`)
       const isSame = isAtRevision(counter, entry?.revision)
       const step = { put: counter, value: JSON.stringify([since, storeBytes]) }
       if ((await this.#store.use(undefined, (kv, options) => kv.txn([step], { ...options, if: [isSame] }))).succeeded) return

@@ -1,4 +1,4 @@
-import { CLASS_REQUEST } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
 import { chainStartOf, inOldestChain } from '../module/call-chain.js'
 import { isRefusal, nodeRequest, type Objects, readMessage, refusalAnswer } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
@@ -21,6 +21,8 @@ const RETRY_MS = 30_000
 /** Half of the requests that a program can hold by default, so that the other objects keep their room. */
 const MAX_HELD = 2048
 const RELEASED = 0
+const PLAIN_CALL = CLASS_REQUEST.plainCall.charCodeAt(0)
+const BODY_READ = `","${BODY_METHOD}",`
 /** The requests that begin work. */
 const LETTERS = CLASS_REQUEST.jsonCall + CLASS_REQUEST.plainCall + CLASS_REQUEST.typedCall + CLASS_REQUEST.http + CLASS_REQUEST.visit
 
@@ -60,6 +62,8 @@ export class HeldCalls {
     const queue = this.#parts.store.state.held?.get(name)
     const sinceMs = this.#sinceMs
     if ((queue === undefined && sinceMs === undefined) || !LETTERS.includes(request.toString('latin1', 0, 1))) return false
+    // The next piece of a response belongs to work under way.
+    if (request[0] === PLAIN_CALL && request.includes(BODY_READ)) return false
     const chainMs = chainStartOf(request)
     const isAwaited = chainMs !== undefined && chainMs <= (sinceMs ?? 0)
     if (ticket >= 0 && !isAwaited) return this.#add(name, chainMs === undefined ? 'others' : 'ofClasses', [ticket], request)

@@ -1,5 +1,5 @@
 // Who may use the reserve of a full shard. Reading, deleting and finishing have to go on there, whatever the writers try meanwhile.
-import { CLASS_REQUEST } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
 import type { Outcome, Turn } from './heap.js'
 import type { ShardStore } from './shard-store.js'
 
@@ -34,7 +34,7 @@ export function admitToReserve(store: ShardStore, turn: Turn, { sent }: Outcome,
   const { reserveBytes, roomBytes, state } = store
   if (roomBytes >= 0) state.charges.clear()
   const wanted = purposeOf(turn)
-  const isBegun = wanted === TIMERS || wanted === RESULTS
+  const isBegun = wanted === TIMERS || wanted === RESULTS || wanted === `.${BODY_METHOD}`
   const purpose = isBegun || state.charges.has(wanted) || state.charges.size < MAX_PURPOSES ? wanted : ''
   const { depthRatio, shareRatio } = isBegun ? OF_BEGUN_WORK : OF_CALLS
   const bytesOf = (kind: string): number =>

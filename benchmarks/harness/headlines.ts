@@ -96,6 +96,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Puts over HTTP, 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
     { what: 'Puts over HTTP, one client', suite: 'programs', case: 'HTTP, one client', metric: 'answers' },
     { what: 'Puts by the typed client, 64 calls open', suite: 'programs', case: 'typed client, 64 calls open', metric: 'answers' },
+    {
+      what: 'The first piece of a streamed answer',
+      suite: 'programs',
+      case: 'the first piece of a streamed answer',
+      metric: 'first piece',
+    },
     { what: 'Pause of a move with 10,000 keys', suite: 'programs', case: 'move', metric: 'pause' },
     { what: 'Memory of a workload without libraries', suite: 'programs', case: 'a workload without libraries', metric: 'memory' },
     { what: "Each of 100,000 small objects takes of the workload's memory", ...OBJECTS, metric: "workload's memory for each" },
@@ -121,6 +127,13 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… first answer after a restart of all nodes', ...MILLION, metric: 'first answer after a restart' },
     { what: '… first answer after a take-over', ...MILLION, metric: 'first answer after a take-over' },
     { what: '… pause of an upgrade', ...MILLION, metric: 'pause of an upgrade' },
+    {
+      what: 'An export of 100,000 carts that sleep',
+      suite: 'sleepers',
+      case: 'an export of carts that sleep',
+      metric: 'time for all carts',
+    },
+    { what: '… in a shared heap', suite: 'sleepers', case: 'an export of carts in a shared heap', metric: 'time for all carts' },
   ],
   idle: [{ what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' }],
   dev: [
@@ -262,6 +275,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'The owner is cut off: a client waits for', suite: 'durable', case: 'take-over after a cut link', metric: 'longest silence' },
     { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
     { what: 'The same to a keeper', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
+    { what: 'An answer while copies of 1 GiB are checked, p99', suite: 'durable', case: 'checks of copies', metric: 'p99' },
   ],
   anywhere: [
     {
@@ -352,7 +366,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 const NO_PEER = /^(v1|v3)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(stop-and-copy|plain socket copy|tcp|node:http|node:http proxy|a call to each cart|without background checks|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {

@@ -100,6 +100,7 @@ const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/hde': [`${NATIVE}/pipe`],
   '@dwcp/core': [`${NATIVE}/pipe`],
   '@dwcp/control': ['@dwcp/core/machines'],
+  '@dwcp/gateway': ['@dwcp/core/testing'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }
 

@@ -10,6 +10,9 @@ const ROW = /^\|[ \t]*`(ERR_[A-Z0-9_]+)`[ \t]*\|[ \t]*[^\s|].*\|[ \t]*[^\s|].*\|
 /** Interfaces whose error codes start with the name of the interface, by the package that implements them. */
 const SEAMS: Readonly<Record<string, readonly string[]>> = { '@dwcp/migration': ['WORKLOAD', 'OWNERSHIP'] }
 
+/** Codes of Node.js that the source catches, and never throws. */
+const OF_NODE = ['ERR_SCRIPT_EXECUTION_TIMEOUT']
+
 const all = publishable()
 const declared = new Map(all.map(({ name, directory }) => [name, codesIn(join(directory, 'src'))]))
 
@@ -40,7 +43,7 @@ test('an application can import the codes of the facade and of migrations, every
   ]
   const listed = files.flatMap((file) => codesOf(join(root, 'packages', file)))
   const used = ['@dwcp/core', '@dwcp/migration'].flatMap((name) => [...(declared.get(name) ?? [])])
-  expect(used.filter((code) => !listed.includes(code))).toEqual([])
+  expect(used.filter((code) => !listed.includes(code) && !OF_NODE.includes(code))).toEqual([])
 })
 
 /** A code belongs to the package whose short name it carries. The codes of an interface belong to the package that implements it. */

@@ -166,12 +166,13 @@ test.skipIf(!hasChromium)('a tenant’s dashboard shows its workloads alone, and
 
 test('whatever happens to its files, a gateway serves the last pair that was whole, and says what is wrong', LONG, async () => {
   const pairs = [makePair('p0', 1), makePair('p1', 90), makePair('p2', 90)] as const
-  const [certPath, keyPath] = [join(home, 'cert.pem'), join(home, 'key.pem')]
+  const certPath = join(home, 'cert.pem')
+  const keyPath = join(home, 'key.pem')
   writeFileSync(certPath, pairs[0].cert)
   writeFileSync(keyPath, pairs[0].key)
   const read = async () => ({ cert: await readFile(certPath, 'utf8'), key: await readFile(keyPath, 'utf8') })
-  const { credentials, rotations } = await followCredentials([certPath, keyPath], read, { lookMs: 10 })
-  await using gateway = await serveApi(node, { tls: { ...credentials(), rotations } })
+  const files = await followCredentials([certPath, keyPath], read, { lookMs: 10 })
+  await using gateway = await serveApi(node, { tls: { ...files.credentials(), rotations: () => files.rotations() } })
   await expect.poll(() => problemsOf(node), WAIT).toMatch(/^a: the certificate of https:.* ends on .* renew it$/)
   const model = { served: 0, cert: 0, key: 0, isBroken: false }
   const CUT = -1

@@ -15,9 +15,9 @@ export type {
   LogShipping,
   UpgradeOptions,
 } from './programs/log/durable-types.js'
-export { type LoadedObjects, type LoadObjectsOptions, loadObjects } from './programs/log/load-objects.js'
 export type { StoredSnapshot, WorkloadLog, WriteAheadLog } from './programs/log/write-ahead-log.js'
 export { type DurableStoreOptions, openDurableStore } from './programs/primary/durable-store.js'
+export { type LoadedObjects, type LoadObjectsOptions, loadObjects } from './programs/primary/load-objects.js'
 export type { KeepersOptions } from './replication/context.js'
 export { CopyLanes } from './replication/copy-lanes.js'
 export { Gate } from './replication/gate.js'

@@ -116,8 +116,8 @@ async function followCertificate(certPath: string, keyPath: string): Promise<Gat
     cert: await readText(certPath, '--https-cert'),
     key: await readText(keyPath, '--https-key'),
   })
-  const { credentials, rotations } = await followCredentials([certPath, keyPath], read)
-  return { ...credentials(), rotations }
+  const files = await followCredentials([certPath, keyPath], read)
+  return { ...files.credentials(), rotations: () => files.rotations() }
 }
 
 const parsePort = (text: string, flag: string): Address => parseAddress(/^\d+$/.test(text) ? `127.0.0.1:${text}` : text, flag)

@@ -57,7 +57,7 @@ export async function followCredentials<Texts extends Pair>(
   }
   const follow = async (): Promise<never> => {
     let failedStamp: string | undefined
-    // It runs as long as the process, which its timer does not keep alive.
+    // Bounded by the life of the process, which its timer does not keep alive.
     for (;;) {
       await wait(lookMs, undefined, { ref: false })
       const stamp = await stampOf(paths)

@@ -27,7 +27,7 @@ export function tendCertificate(tls: GatewayCertificate, { clock, closing, logge
   let served = tls
   let problems: readonly ReportedProblem[] = []
   const look = (): void => {
-    const fault = chainFault(String(served.cert), clock.nowMs(), served !== tls)
+    const fault = chainFault(served.cert, clock.nowMs(), served !== tls)
     const message = `the certificate of ${url} ${fault} renew it`
     if (fault !== undefined && node?.reportProblems === undefined && problems[0]?.message !== message) logger.warn({}, message)
     problems = fault === undefined ? [] : [{ kind: 'certificate', message }]

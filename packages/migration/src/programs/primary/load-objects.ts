@@ -4,10 +4,10 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import type { WasmDriverOptions } from '../driver/wasm-options.js'
 import { WorkerThread } from '../driver/worker-thread.js'
 import { wasmError } from '../errors.js'
+import { wholeParts } from '../log/checkpoint-copies.js'
+import { MemoryDigest } from '../log/memory-digest.js'
 import { moduleTraits } from '../module/class-module.js'
 import { wasmLimits } from '../worker/worker-limits.js'
-import { wholeParts } from './checkpoint-copies.js'
-import { MemoryDigest } from './memory-digest.js'
 
 /** Options of {@link loadObjects}. */
 export interface LoadObjectsOptions extends Pick<WasmDriverOptions, 'workerFile'> {

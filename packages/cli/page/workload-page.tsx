@@ -47,7 +47,7 @@ function OneWorkload({ view, name }: PageProps): VNode {
   const [moving, setMoving] = useState<FleetWorkload | undefined>(undefined)
   const history = useHistory(view, listed?.name)
   const { hosted } = row ?? {}
-  const isUndeclared = row !== undefined && row.spec === undefined && (!hasGroup || explained.value?.state === 'not declared')
+  const isUndeclared = mayMove && row !== undefined && row.spec === undefined && (!hasGroup || explained.value?.state === 'not declared')
   // Shards stop together, so only one of a spec with count is stopped alone.
   const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
   const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders

@@ -83,6 +83,7 @@ test('no command writes past the output', () => {
     'group/kv-command.ts',
     'machines/console.ts',
     'node/client-commands.ts',
+    'node/objects-command.ts',
     'output.ts',
     'settings/env-commands.ts',
     'telemetry-command.ts',

@@ -68,3 +68,14 @@ test('settings with which calls fail reach one workload, and stay taken back thr
   await eventually(async () => expect(await stateOf(a, 'app')).toMatch(/^halted: .* was taken back/))
   expect(await call(a, 'app-0', 'read')).toBe('1 db1')
 })
+
+test('a rollback of a halted release that has raised the count reaches the workloads that it has added', LONG, async () => {
+  const members = new Members('a')
+  const a = await members.start('a')
+  const program = await build(members, 1)
+  await a.control.apply(specOf(program, 'db1', { ...CHECKED, count: 1 }), { wait: true })
+  await a.control.apply(specOf(program, 'bad', { ...CHECKED, count: 2 }))
+  await eventually(async () => expect((await a.control.history('app')).revisions.at(-1)?.halt).toBeDefined())
+  await a.control.rollback('app', { wait: true })
+  expect([await call(a, 'app-0', 'read'), await call(a, 'app-1', 'read')]).toEqual(['1 db1', '1 db1'])
+})

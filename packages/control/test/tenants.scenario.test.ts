@@ -81,10 +81,6 @@ test('compute: a quota is refused with its figure, and a demand is a limit', LON
   const small = { demand: { cpu: 0.6, memory: '2MiB' } }
   const raced = await Promise.allSettled(['shop/a', 'shop/b'].map((name) => shop.apply([workload(name, small)], { wait: true })))
   expect(raced.map(({ status }) => status).toSorted()).toEqual(['fulfilled', 'rejected'])
-  await a.control.apply([{ kind: 'tenant', name: 'shop', quota: { store: '1kB' } }])
-  await put('shop/b', 3000)
-  await fails(put('shop/b', 3001), 'ERR_CONTROL_QUOTA', 'its quota of 1kB')
-  await a.control.apply([{ kind: 'tenant', name: 'shop', quota: { store: '10kB' } }])
   const name = raced[0]?.status === 'fulfilled' ? 'shop/a' : 'shop/b'
   expect((await shop.get({ name: 'shop' })).specs[0]?.why).toBe('workloads: 1 of 3, cores: 0.6 of 1, memory: 2MiB of 200MiB')
   await fails(shop.apply([workload(name, { demand: { cpu: 0.6, memory: '1MiB' } })]), 'ERR_CONTROL_SPEC', 'can lower its memory')
@@ -130,6 +126,10 @@ test('storage: a tenant has one prefix, its own programs and a quota of bytes', 
   expect(await callAs(a, 'shop', 'kv.delete', { prefix: '' })).toEqual({ deleted: 1 })
   const raced = await Promise.allSettled([put('shop/b', 6000), put('shop/c', 6000)])
   expect(raced.map(({ status }) => status)).toEqual(['fulfilled', 'rejected'])
+  await a.control.apply([{ kind: 'tenant', name: 'shop', quota: { store: '1kB' } }])
+  await put('shop/b', 3000)
+  await fails(put('shop/b', 3001), 'ERR_CONTROL_QUOTA', 'its quota of 1kB')
+  await a.control.apply([{ kind: 'tenant', name: 'shop', quota: { store: '10kB' } }])
 
   // Writing one key again and again does not fill the store with its history, and the last quarter is not for tenants.
   const admin = await a.control.store

@@ -8,6 +8,8 @@ import type { Parts } from './parts.js'
 /** The time between two checks. It is short for a new program, and while it is not clear how a workload is. */
 const INTERVAL_MS = { well: 5000, failing: 500, unwell: 2000 }
 const NEW_MS = 10_000
+/** One late answer may have waited for a replica or a busy node. So many in a row show a method that is too slow. */
+const LATE_MAX = 3
 const WHY_LENGTH_MAX = 300
 
 /** Repeats the health check of one workload, for as long as its program, its settings and its epoch stay the same. */
@@ -23,6 +25,10 @@ export class HealthCheck {
   #answeredMs = Number.NEGATIVE_INFINITY
   /** How many checks in a row were never answered. Each may wait in the program for ever, so they become rarer. */
   #unanswered = 0
+  /** How many checks in a row have had no answer in time. */
+  #late = 0
+  /** Whether the open check is known to wait for its own method. It is `asking` while that is found out. */
+  #isOwnFault: boolean | 'asking' = false
 
   constructor(parts: Parts, subject: string) {
     this.subject = subject
@@ -36,7 +42,9 @@ export class HealthCheck {
     const { check, timeoutMs } = healthRulesOf(workload.spec)
     const nowMs = this.#parts.store.clock.monotonicMs()
     if (this.#askedMs !== undefined) {
-      if (nowMs - this.#askedMs >= timeoutMs) this.#fail(workload, `${check} has not answered within ${timeoutMs / 1000} s`)
+      if (nowMs - this.#askedMs < timeoutMs) return
+      if (this.#isToBlame()) this.#fail(workload, `${check} has not answered within ${timeoutMs / 1000} s`)
+      else if (this.#isOwnFault === false) void this.#findFault(workload)
       return
     }
     const status = nowMs - this.#beganMs < NEW_MS ? 'failing' : (this.result?.status ?? 'failing')
@@ -55,6 +63,7 @@ export class HealthCheck {
     const patienceMs = workload.spec.health?.port === undefined ? timeoutMs * 2 ** Math.min(this.#unanswered + 2, 16) : timeoutMs
     using late = new LinkedAbort(this.#stop.signal).abortAfter(clock, Math.min(patienceMs, 86_400_000), () => undefined)
     this.#askedMs = clock.monotonicMs()
+    this.#isOwnFault = workload.spec.health?.method === undefined
     try {
       const fault = await this.#ask(workload, late.signal)
       if (fault !== undefined) this.#fail(workload, `${check} ${fault}`)
@@ -64,11 +73,26 @@ export class HealthCheck {
       }
     } catch (error) {
       const why = late.signal.aborted ? `has not answered within ${timeoutMs / 1000} s` : `has failed: ${messageOf(error)}`
-      if (late.signal.aborted || !isPassing(error)) this.#fail(workload, `${check} ${why}`, codeOf(error) === 'ERR_PROGRAM_NO_MEMBER')
+      if (late.signal.aborted ? this.#isToBlame() : !isPassing(error))
+        this.#fail(workload, `${check} ${why}`, codeOf(error) === 'ERR_PROGRAM_NO_MEMBER')
     }
     this.#unanswered = late.signal.aborted ? this.#unanswered + 1 : 0
+    this.#late = clock.monotonicMs() - this.#askedMs < timeoutMs ? 0 : this.#late + 1
     this.#askedMs = undefined
     this.#answeredMs = clock.monotonicMs()
+  }
+
+  #isToBlame(): boolean {
+    return this.#isOwnFault === true || this.#late >= LATE_MAX
+  }
+
+  /** An empty request runs no method, and its answer takes the same way. If that overtakes the check, the way is free. */
+  async #findFault({ name, spec }: Declared): Promise<void> {
+    const askedMs = this.#askedMs
+    this.#isOwnFault = 'asking'
+    const options = { signal: this.#stop.signal, timeoutMs: healthRulesOf(spec).timeoutMs }
+    const isAnswered = await this.#parts.node.request(name, new Uint8Array(0), options).then(Boolean, () => false)
+    if (this.#askedMs === askedMs) this.#isOwnFault = isAnswered
   }
 
   /** @returns what is wrong with the answer. */

@@ -79,7 +79,14 @@ export async function rollBack(
   }
   if (target.isProgramGone)
     throw refusal([`${name}: the program of revision ${target.number} is no longer stored: apply a file that has that program`])
-  const spec = { ...releaseOf(target.spec), ...('stopped' in stored.spec && { stopped: stored.spec.stopped }) }
+  // Workloads that a lower count left behind would keep the bad release, and a tenant may not lower it at all.
+  const count = 'count' in stored.spec ? stored.spec.count : undefined
+  const keepsCount = Number(count) > Number(target.spec['count']) && (call.tenant !== undefined || revisions.at(-1)?.halt !== undefined)
+  const spec = {
+    ...releaseOf(target.spec),
+    ...(keepsCount && { count }),
+    ...('stopped' in stored.spec && { stopped: stored.spec.stopped }),
+  }
   const rollback = { to: target.number, from: stored }
   const change = programChange(parts, stored.spec, target)
   const { changes, plan } = await writeSpecs(parts, { specs: [spec], dryRun, rollback }, call)

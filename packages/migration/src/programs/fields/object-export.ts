@@ -4,6 +4,7 @@ import { wasmError } from '../errors.js'
 import { moduleTraits } from '../module/class-module.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
 import { applyDiff, imageOf, pagesOf } from '../shard/heap-diff.js'
+import { LaterRules } from '../shard/later-rules.js'
 import { BLOCK_BYTES, PagedMemory } from '../shard/paged-memory.js'
 import { PRESENCE, Records } from '../shard/records.js'
 import { ShardStore } from '../shard/shard-store.js'
@@ -75,7 +76,7 @@ function* sharedObjects(memory: PagedMemory, isWanted: (name: string) => boolean
 }
 
 function* sleepingObjects(memory: PagedMemory, isWanted: (name: string) => boolean, module: Uint8Array): Generator<ExportedObject> {
-  const store = new ShardStore(memory)
+  const store = new ShardStore(memory, new LaterRules())
   const records = new Records(store)
   const versions = new Versions(store, loadCode(module, MAX_BYTES), () => MAX_BYTES)
   const workspaces = new WeakMap<Ground, Workspace>()

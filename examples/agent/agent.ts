@@ -46,8 +46,8 @@ export default class Agent {
   }
 
   /** An upgrade carries no work, so an answer that was under way does not go on. */
-  upgraded() {
-    for (const turn of this.turns) if (turn.state === 'answering') turn.state = 'cut off'
+  upgraded(former: { turns: Turn[] }) {
+    for (const turn of former.turns) if (turn.state === 'answering') turn.state = 'cut off'
   }
 
   _ask(question: string) {

@@ -97,9 +97,13 @@ export function withoutOff(options: NodeOptions): NodeOptions {
   return { ...others, ...(tls && { tls }), ...(trust && { trust }) }
 }
 
-export const checkRunOptions = (options: RunOptions): void => checkEach(options, RUN_OPTIONS)
+export function checkRunOptions(options: RunOptions): void {
+  refuseDryRun(options)
+  checkEach(options, RUN_OPTIONS)
+}
 
 export function checkDrainOptions(options: DrainOptions): void {
+  refuseDryRun(options)
   checkEach(options, { toUntrusted: checkBoolean, timeoutMs: amount, onProgress: checkFunction })
   checkSignal(options.signal)
   if (!['durable', 'copies'].includes(options.only ?? 'durable'))
@@ -123,6 +127,13 @@ export function checkListening(options: { readonly signal?: AbortSignal } = {}):
 function checkName(name: string, value: unknown): void {
   checkString(name, value)
   if (value === '') throw new RangeError(`${name} must not be empty`)
+}
+
+/** This one unknown option cannot be ignored, since the caller counts on nothing being changed. */
+export function refuseDryRun(options: object): void {
+  checkObject('options', options)
+  if (Reflect.get(options, 'dryRun'))
+    throw new TypeError('this method has no "dryRun": only some operations have, through node.operations.call')
 }
 
 function checkEach(options: object, checks: Readonly<Record<string, Check | undefined>>): void {

@@ -17,7 +17,7 @@ import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import { fleetOrders } from './fleet-orders.js'
-import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget } from './node-arguments.js'
+import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget, refuseDryRun } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeGroup } from './node-group.js'
 import type { DwcpNode, Movable, NodeWorkload } from './node-options.js'
@@ -81,6 +81,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     checkString('workload', workload)
     checkTarget(to)
     checkMigrateOptions(options)
+    refuseDryRun(options)
     return whileOpen(() => mover.migrate(workload, to, options))
   }
   function workloadOf(workload: WorkloadId, kind: string): (HostedWorkload & Movable) | undefined
@@ -159,6 +160,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       checkString('workload', workload)
       checkTarget(to)
       checkMigrateOptions(options)
+      refuseDryRun(options)
       return whileOpen(() => mover.prefetch(workload, to, options))
     },
     async end(workload, reason = 'ended by its operator') {
@@ -183,7 +185,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     async upgrade(workload, module, options = {}) {
       const bytes = isAnyArrayBuffer(module) ? new Uint8Array(module) : module
       checkBytes('module', bytes)
-      checkObject('options', options)
+      refuseDryRun(options)
       const { isDeclared = false } = options
       checkBoolean('isDeclared', isDeclared)
       closing.throwIfAborted()

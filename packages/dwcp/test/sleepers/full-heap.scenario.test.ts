@@ -17,7 +17,8 @@ const SOURCE = `export default class {
 test('a full shared heap refuses its writer, and goes on reading and deleting, also after a restart', { timeout: 180_000 }, async () => {
   const stage = openStage()
   let node = await stage.node('a')
-  await node.run(await buildSource(SOURCE), { id: 'notes', durable: true })
+  const module = await buildSource(SOURCE)
+  await node.run(module, { id: 'notes', durable: true })
   const call = (method: string, ...args: readonly number[]) =>
     node.programs.call({ workload: 'notes' }, method, args, { timeoutMs: 20_000 })
   let count = 0
@@ -32,6 +33,7 @@ test('a full shared heap refuses its writer, and goes on reading and deleting, a
     node = await stage.node('a')
   }
   expect(node.workloads()[0]?.durable?.lastTrap).toBeUndefined()
+  await expect(node.upgrade('notes', module, Object({ dryRun: true }))).rejects.toThrow('has no "dryRun"')
   await call('drop', 3000)
   await expect.poll(put, { timeout: 30_000 }).toBe('taken')
   expect(await call('read', count - 1)).toEqual([count - 3000, 50_000])

@@ -114,7 +114,11 @@ export async function serveProgram(
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
       const { isHeapFull, isShardFull } = isDwcpError(thrown) ? thrown.details : {}
-      const limit = isShardFull ? 'the shard of this object is full' : isHeapFull ? 'the memory of this program is full' : undefined
+      const limit = isShardFull
+        ? 'the shard of this object is full'
+        : isHeapFull
+          ? 'the memory of this program is full (maxHeapBytes)'
+          : undefined
       return { status, error: { code, message: limit ?? STATUS_CODES[status] ?? '' } }
     }
 

@@ -47,6 +47,7 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   const context = createContext()
   // It ends when any object may take the new code. One that is listed already, or that is only slow, says nothing against that code.
   let isInDoubt = true
+  let busy = 0
   for (let id = objects.records.idAfter(0), left = limits.objects; id !== undefined && left > 0; id = objects.records.idAfter(id)) {
     const spentMs = performance.now() - startMs
     if (isInDoubt && failures.length >= DECIDING_OBJECTS) break
@@ -55,6 +56,7 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
     const record = id === main?.id ? undefined : objects.byId(id)
     if (record?.presence !== PRESENCE.kept) continue
     left--
+    if (record.isBusy) busy++
     const outcome = record.isBusy ? undefined : attempt(record, runWithin(objectMs, context))
     if (typeof outcome === 'string') failures.push(`${nameOf(record)} cannot be carried: ${outcome.split('\n')[0]}`)
     else if (outcome !== undefined) reports.push(outcome)
@@ -64,7 +66,10 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
     throw new Error(`none of the ${failures.length} named objects that were tried has taken the new code; ${failures[0]}`)
   if (ofMain !== undefined) reports.unshift(ofMain)
   const counts = { objects: store.state.objects, tried: reports.length + failures.length, notCarried: failures.length }
-  return { ...counts, ...joinReports(reports, [...failures.slice(0, MAX_WARNED_OBJECTS), ...(trial.isOrdered ? [] : [OLDER_KEEPER])]) }
+  const warnings = failures.slice(0, MAX_WARNED_OBJECTS)
+  if (busy > 0) warnings.push(`${busy} of the objects that were looked at have work under way, and keep their code until that has ended`)
+  if (!trial.isOrdered) warnings.push(OLDER_KEEPER)
+  return { ...counts, ...joinReports(reports, warnings) }
 }
 
 /** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */

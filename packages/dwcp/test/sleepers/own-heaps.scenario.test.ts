@@ -116,7 +116,7 @@ test('an upgrade reaches each object when it is quiet, version by version, and o
     notCarried: 1,
     changed: ['items'],
     keptSchedules: [{ method: 'add', count: 1 }],
-    warnings: [expect.stringMatching(/"bob" cannot be carried.*a function/)],
+    warnings: [expect.stringMatching(/"bob" cannot be carried.*a function/), expect.stringMatching(/^1 of .* have work under way/)],
   })
   expect([await bob.version(), await cem.version()]).toEqual([1, 1])
   await rooms.upgrade(third)

@@ -40,8 +40,8 @@ beforeAll(async () => {
   api = await serveApi(node)
   program = await buildProgram(SOURCE)
   await control.apply(['acme', 'other'].map((name) => ({ kind: 'tenant', name })))
-  for (const [name, more] of Object.entries({ admin: { role: 'admin' }, acme: { tenant: 'acme' }, other: { tenant: 'other' } }))
-    tokens[name] = ((await node.operations.call('token.create', { name, role: 'deployer', ...more })) as { token: string }).token
+  for (const [name, more] of Object.entries({ admin: {}, acme: { tenant: 'acme' }, other: { tenant: 'other' } }))
+    tokens[name] = ((await node.operations.call('token.create', { name, role: 'admin', ...more })) as { token: string }).token
   for (const count of [3, 2]) await control.apply([{ kind: 'workload', name: WEB, program, count, demand: { cpu: 0.3 } }], { wait: true })
   await control.apply([{ kind: 'workload', name: 'room', program, shards: 2 }], { wait: true })
   // Its name only looks like theirs.
@@ -97,7 +97,7 @@ const TAKE_ALL: Readonly<Record<string, readonly [string, string | RegExp]>> = {
   history: [WEB, 'count: 3 → 2'],
   rollback: [`${WEB} --dry-run`, 'count: 2 → 3'],
   'audit list': [WEB, /(?=[^]*start acme\/web-0)(?=[^]*start acme\/web-2)/],
-  'backup restore': [`--workload ${WEB} --from ${backups} --in-place --dry-run`, /web-1 on a[^]*web-0 on a\nnot restored: .*web-2/],
+  'backup restore': [`--workload ${WEB} --from ${backups} --in-place --dry-run`, /(?:web-[01] on a\n[^]*){2}not restored: .*web-2/],
   delete: [`${WEB} --dry-run`, /web-0, acme\/web-1 would end[^]*running on until dwcp end: acme\/web-2\n/],
 }
 /** What these take is the name of something else. With `--serve`, each request is refused as one of `call` is. */

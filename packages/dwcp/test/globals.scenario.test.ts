@@ -37,7 +37,7 @@ const INSTANCES: Readonly<Record<string, string>> = {
 }
 
 /** The engine has these too. They are insides of the runtime, or in no standard, or inherited and of no use. */
-const UNTYPED = /^(InternalError|Re(quest|sponse)\.(pairsOf|isEmpty|read|copyOf)|CustomEvent\.[A-Z_]+|DOMException#stack|\w+#abortReason)$/
+const UNTYPED = /^(InternalError|Re(quest|sponse)\.(pairsOf|isEmpty|take|copyOf)|CustomEvent\.[A-Z_]+|DOMException#stack|\w+#abortReason)$/
 
 const probeOf = (names: readonly string[]): string => `
   const keysOf = (value) => value === null || value === Object.prototype || value === Function.prototype || value === Error.prototype

@@ -112,7 +112,9 @@ test('each command that takes the name of a workload has a case', () => {
     options.some(({ flags }) => /workload/.test(flags))
   const found = (command: Command, path: readonly string[]): readonly string[] =>
     command.commands.flatMap((one) => [...(takesName(one) ? [[...path, one.name()].join(' ')] : []), ...found(one, [...path, one.name()])])
-  expect(found(createProgram('0'), []).toSorted()).toEqual([...Object.keys(NEED_ONE), ...Object.keys(TAKE_ALL), ...OTHERS].toSorted())
+  expect(found(createProgram('0') as never, []).toSorted()).toEqual(
+    [...Object.keys(NEED_ONE), ...Object.keys(TAKE_ALL), ...OTHERS].toSorted(),
+  )
 })
 
 test('each command takes all workloads of a spec, or lists them and refuses, also through the API', LONG, async () => {

@@ -207,8 +207,7 @@ export function nodeRules(parts: Parts): NodeRules {
         const isGuest = guestOf !== undefined || (open?.step === 'arriving' && awayAt === undefined)
         const own = spec && spec.count === undefined ? [] : [workload]
         const name = spec?.name ?? specThatLeft(parts, workload)
-        const declared =
-          isGuest || name ? { secretsOf: isGuest || !name ? [] : [name, ...own], settings } : undefined
+        const declared = isGuest || name ? { secretsOf: isGuest || !name ? [] : [name, ...own], settings } : undefined
         const former = last
         const now = JSON.stringify(declared ?? null)
         last = now

@@ -5,9 +5,9 @@ import type { ShardStore } from './shard-store.js'
 
 /** What a turn would add. Both numbers are negative if it frees memory. */
 export interface Growth {
-  /** To the record of its object. Even a read adds a little, since it rearranges the heap. */
+  /** What it adds to the record of its object. Even a read adds a little, since it rearranges the heap. */
   readonly storedBytes: number
-  /** To the memory that the heap has allocated. A read adds only what the engine makes at its first use. */
+  /** What it adds to the memory that the heap has allocated. A read adds only what the engine makes at its first use. */
   readonly keptBytes: number
 }
 

@@ -1,11 +1,12 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type WorkloadId } from '@dwcp/interface'
-import { decodeResult, type Effect } from '@dwcp/program/wire'
+import type { Effect } from '@dwcp/program/wire'
 import { isUnavailable } from '../../../client/refusals.js'
 import type { WorkloadRequestOptions } from '../../../client/requester.js'
 import { callAsTenant, type Rulebook } from '../../../rulebook.js'
 import type { OwnedProgram } from '../../../workloads/owned-programs.js'
 import { programOfShard } from '../../../workloads/shard-count.js'
+import { isPutOff } from './put-off-results.js'
 import type { ShardRouter } from './shard-router.js'
 
 export interface CallParts {
@@ -21,7 +22,6 @@ export interface CallParts {
 const FULL_PAUSE_MS = 1000
 /** How often the log says that the calls of a program wait. */
 const WARNING_MS = 60_000
-const ERROR_ANSWER = 'E'.charCodeAt(0)
 const IS_OVER = /^ERR_CORE_(HANDED_OVER|WORKLOAD_ENDED|WORKLOAD_LOST)$/
 
 /** Makes the calls of one class to other workloads. They have no deadline, so each waits until its true outcome is known. */
@@ -48,7 +48,7 @@ export class OutgoingCalls {
     const request = effect.request.includes(0) ? effect.request : Buffer.concat([effect.request, Buffer.from('\x000')])
     const answer = await callAsTenant(rules.tenantOf(workload)?.name, effect.workload, () => router.send(effect, request, options))
     // The class repeats such a call as soon as it has the refusal.
-    if (saysFull(answer)) await sleepUntilAborted(clock, FULL_PAUSE_MS, signal)
+    if (isPutOff(answer)) await sleepUntilAborted(clock, FULL_PAUSE_MS, signal)
     return answer
   }
 
@@ -81,14 +81,5 @@ export class OutgoingCalls {
     if (clock.monotonicMs() < this.#quietUntilMs) return
     this.#quietUntilMs = clock.monotonicMs() + WARNING_MS
     logger.warn({ workload: this.#program.id, callee }, `its calls to ${callee} wait: ${reason}`)
-  }
-}
-
-function saysFull(answer: Uint8Array): boolean {
-  try {
-    if (answer[0] === ERROR_ANSWER) decodeResult(answer)
-    return false
-  } catch (error) {
-    return isDwcpError(error) && error.details['isFull'] === true
   }
 }

@@ -8,6 +8,18 @@ const requireLazily = {
   },
 }
 
+/**
+ * V8 keeps the text of each loaded file, with two bytes for every character if a single one is beyond Latin-1. esbuild escapes those in
+ * strings, but not in the comments that it keeps.
+ */
+const oneByteComments = {
+  name: 'one-byte-comments',
+  renderChunk(code: string): { code: string } {
+    const escaped = (character: string): string => `\\u{${character.codePointAt(0)?.toString(16)}}`
+    return { code: code.replaceAll(/^ *(?:\/\*|\*|\/\/).*/gm, (comment) => comment.replaceAll(/[\u{100}-\u{10ffff}]/gu, escaped)) }
+  },
+}
+
 /** Before version 24, Node adds these symbols to its main realm alone, so that the sandbox of Jest lacks them. They are Node's own. */
 const DISPOSE_SYMBOLS = "Symbol.dispose ??= Symbol.for('nodejs.dispose'); Symbol.asyncDispose ??= Symbol.for('nodejs.asyncDispose');"
 
@@ -30,7 +42,7 @@ export function library(
     // The directive counts only as the first statement.
     banner: ({ format }: { format: string }) => ({ js: `${format === 'cjs' ? '"use strict"; ' : ''}${DISPOSE_SYMBOLS}` }),
     footer: ({ format }: { format: string }) => (format === 'cjs' ? { js: PLAIN_EXPORTS } : {}),
-    plugins: [requireLazily, ...plugins],
+    plugins: [requireLazily, ...plugins, oneByteComments],
     ...options,
   }
 }

@@ -58,7 +58,7 @@ export { type ReadLimit, readFileLimited, readInto, readStartSync, readStreamLim
 export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'
 export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
-export { every, sleep, sleepUntilAborted } from './sleep.js'
+export { every, everyWhile, type Repetition, sleep, sleepUntilAborted } from './sleep.js'
 export {
   faultOfName,
   foldName,
@@ -69,7 +69,7 @@ export {
   whyNoFileName,
   withSlashes,
 } from './system/file-names.js'
-export { isFileBusy, linkCommand, linkDirectory, renameOver, syncDirectory } from './system/files.js'
+export { BUSY_CODES, isFileBusy, linkCommand, linkDirectory, RENAME_PAUSES_MS, renameOver, syncDirectory } from './system/files.js'
 export { connectPrivately, controlPath } from './system/private-socket.js'
 export { endProcessTree } from './system/process-tree.js'
 export { isMarkAlive, markProcess, processorMsOf } from './system/processes.js'

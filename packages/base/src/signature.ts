@@ -33,7 +33,7 @@ const CURVES: Readonly<Record<string, Curve>> = {
   },
 }
 
-/** Exporting a key costs more than a verification. */
+/** A key is exported once, and as JWK: in DER that costs more than a verification. */
 const weakKeys = new WeakMap<KeyObject, boolean>()
 
 /** `verify` of `node:crypto`, with the same verdict on every version of Node. */
@@ -54,7 +54,7 @@ export function isWeakSignature(key: KeyObject, signature: Uint8Array): boolean 
   if (curve === undefined) return false
   // A key that comes from a private one has the order of the base point.
   if (key.type === 'public' && !weakKeys.has(key))
-    weakKeys.set(key, hasSmallOrder(curve, key.export({ type: 'spki', format: 'der' }).subarray(-curve.pointBytes)))
+    weakKeys.set(key, hasSmallOrder(curve, Buffer.from(key.export({ format: 'jwk' }).x ?? '', 'base64url')))
   return weakKeys.get(key) === true || hasSmallOrder(curve, signature.subarray(0, curve.pointBytes))
 }
 

@@ -31,3 +31,30 @@ export function every(clock: Clock, intervalMs: number, task: () => void): Dispo
   let timer = clock.after(intervalMs, run)
   return disposable(() => timer[Symbol.dispose]())
 }
+
+/** A repeated task that sleeps while it has nothing to do. */
+export interface Repetition extends Disposable {
+  /** Has the task run again after one interval, unless it is due anyway. */
+  wake(): void
+}
+
+/** Like {@link every}, but sleeps once `task` returns false, so that an idle process is not woken. */
+export function everyWhile(clock: Clock, intervalMs: number, task: () => boolean): Repetition {
+  let timer: Disposable | undefined
+  let isDisposed = false
+  const wake = (): void => {
+    if (!isDisposed) timer ??= clock.after(intervalMs, run)
+  }
+  const run = (): void => {
+    timer = undefined
+    if (task()) wake()
+  }
+  wake()
+  return {
+    wake,
+    [Symbol.dispose]() {
+      isDisposed = true
+      timer?.[Symbol.dispose]()
+    },
+  }
+}

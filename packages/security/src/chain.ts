@@ -32,7 +32,7 @@ const PEM_CERTIFICATE = /-----BEGIN CERTIFICATE-----[^-]+-----END CERTIFICATE---
  * @throws `ERR_SECURITY_CERTIFICATE`, `ERR_SECURITY_EXPIRED`, `ERR_SECURITY_UNTRUSTED`, `ERR_SECURITY_CLUSTER`, `ERR_SECURITY_KEY`.
  */
 export function verifyChain(chain: readonly Uint8Array[], { cluster, authorities, nowMs }: ChainRules): ProvenNode {
-  const [leaf, intermediate] = readChain(chain, nowMs)
+  const [leaf, intermediate] = readChain(chain, nowMs, authorities)
   if (leaf.ca) throw securityError('ERR_SECURITY_CERTIFICATE', "an authority's certificate was shown in place of a node's")
   const vouches = (above: X509Certificate): boolean => leaf.checkIssued(above) && leaf.verify(above.publicKey)
   let issuer = authorities.find(vouches)
@@ -81,19 +81,28 @@ export const derFromPem = (pem: string): Uint8Array => read(pem).raw
 export const isValidAt = (certificate: X509Certificate, nowMs: number): boolean =>
   nowMs >= Date.parse(certificate.validFrom) && nowMs <= Date.parse(certificate.validTo)
 
-function readChain(chain: readonly Uint8Array[], nowMs: number): readonly [X509Certificate, X509Certificate | undefined] {
+function readChain(
+  chain: readonly Uint8Array[],
+  nowMs: number,
+  known: readonly X509Certificate[] = [],
+): readonly [X509Certificate, X509Certificate | undefined] {
   checkArray('chain', chain)
   checkNumber('nowMs', nowMs, { min: 0, max: DATE_MS_MAX })
-  const [leaf, issuer] = chain.slice(0, CHAIN_MAX).map(readDer)
+  const [leaf, issuer] = chain.slice(0, CHAIN_MAX).map((der) => readDer(der, known))
   if (leaf === undefined) throw securityError('ERR_SECURITY_CERTIFICATE', 'no certificate was shown')
   return [leaf, issuer]
 }
 
-function readDer(der: Uint8Array): X509Certificate {
+/** Parsing a certificate costs more than verifying it, and a handshake is checked twice with the same bytes. */
+const parsed = new WeakMap<Uint8Array, X509Certificate>()
+
+function readDer(der: Uint8Array, known: readonly X509Certificate[]): X509Certificate {
   checkBytes('a certificate', der)
   if (der.byteLength > CERTIFICATE_BYTES_MAX)
     throw securityError('ERR_SECURITY_CERTIFICATE', `a certificate of ${der.byteLength} bytes is past ${CERTIFICATE_BYTES_MAX}`)
-  return read(der)
+  const certificate = [parsed.get(der), ...known].find((one) => one?.raw.equals(der)) ?? read(der)
+  parsed.set(der, certificate)
+  return certificate
 }
 
 function read(certificate: string | Uint8Array): X509Certificate {

@@ -154,7 +154,7 @@ class DirectoryIdentity implements NodeIdentity {
     this.#place = place
     this.#key = key
     this.#clock = clock
-    this.#credentialStreams = new ChangeStreams(clock, POLL_MS, () => this.#poll())
+    this.#credentialStreams = new ChangeStreams({ directory: place.directory, clock, pollMs: POLL_MS, poll: () => this.#poll() })
     this.certificate()
   }
 

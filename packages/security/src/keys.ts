@@ -39,7 +39,7 @@ export const publicKeyDer = (key: KeyObject): Buffer =>
 /** The raw 32 bytes of an Ed25519 public key. */
 export const rawPublicKey = (key: KeyObject): Buffer => publicKeyDer(key).subarray(SPKI_HEAD.byteLength)
 
-/** OpenSSL takes seven times as long for DER, and a trust store reads the keys of all members at each change. */
+/** OpenSSL takes seven times as long for DER. */
 export const publicKeyOf = (raw: Uint8Array): KeyObject =>
   createPublicKey({ key: { kty: 'OKP', crv: 'Ed25519', x: Buffer.from(raw).toString('base64url') }, format: 'jwk' })
 

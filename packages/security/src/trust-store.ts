@@ -78,6 +78,8 @@ class DirectoryTrust implements NodeTrust {
   readonly #statementStreams: ChangeStreams<readonly string[]>
   /** Changes of this process take turns here. Otherwise they would poll for the lock, and some would give up. */
   readonly #updates = new SerialQueue()
+  /** The keys that have been used, by their text. Reading those of all members at each change would cost more than the rest of it. */
+  readonly #keys = new Map<string, KeyObject>()
   #snapshot: TrustSnapshot
   #lastReadError = ''
 
@@ -87,8 +89,9 @@ class DirectoryTrust implements NodeTrust {
     this.#clock = clock
     this.#logger = logger
     this.#snapshot = readSnapshot(place)
-    this.#changeStreams = new ChangeStreams(clock, POLL_MS, () => this.#poll())
-    this.#statementStreams = new ChangeStreams(clock, POLL_MS, () => this.#poll())
+    const source = { directory: place.directory, clock, pollMs: POLL_MS, poll: () => this.#poll() }
+    this.#changeStreams = new ChangeStreams(source)
+    this.#statementStreams = new ChangeStreams(source)
   }
 
   get cluster(): ClusterId {
@@ -111,14 +114,14 @@ class DirectoryTrust implements NodeTrust {
 
   async verify(items: readonly SignedItem[]): Promise<readonly boolean[]> {
     checkArray('items', items)
-    const { keys } = this.#refresh()
+    const { names } = this.#refresh()
     const results: boolean[] = []
     for (let first = 0; first < items.length; first += BATCH) {
       const batch = items.slice(first, first + BATCH).map(async ({ signer, domain, message, signature }) => {
         checkBytes('message', message)
         checkBytes('signature', signature)
-        const key = keys.get(signer)
-        return key !== undefined && isDomain(domain) && (await verifyFor(domain, message, key, signature))
+        const member = names.get(signer)
+        return member !== undefined && isDomain(domain) && (await verifyFor(domain, message, this.#keyOf(member), signature))
       })
       results.push(...(await Promise.all(batch)))
     }
@@ -185,17 +188,21 @@ class DirectoryTrust implements NodeTrust {
   async accept(statements: readonly string[]): Promise<readonly SecurityError[]> {
     checkStatements(statements)
     // Each peer of a fleet that forms sends the same statements.
-    const known = new Set(this.statements())
-    if (statements.every((text) => known.has(text))) return []
+    const areKnown = (): boolean => {
+      const { known } = this.#refresh()
+      return statements.every((text) => known.has(text))
+    }
+    if (areKnown()) return []
     const nowMs = this.#clock.nowMs()
-    return this.#update(async (state) => {
+    const apply = async (state: TrustState): Promise<readonly [TrustState, readonly SecurityError[]]> => {
       const { next, skipped } = applyStatements(state, this.#snapshot.authorities, statements, nowMs)
       return [next, skipped]
-    })
+    }
+    return this.#updates.run(async () => (areKnown() ? [] : this.#updateNow(apply)))
   }
 
   statements(): readonly string[] {
-    return statementsOf(this.#refresh().state)
+    return [...this.#refresh().statements]
   }
 
   statementChanges(): AsyncIterable<readonly string[]> {
@@ -214,27 +221,36 @@ class DirectoryTrust implements NodeTrust {
 
   /** Changes the file under the lock. Every process then sees the new state. */
   #update<T>(change: (state: TrustState) => Promise<readonly [TrustState, T]>): Promise<T> {
-    return this.#updates.run(() =>
-      withLock(this.#place, async () => {
-        const { state } = this.#refresh()
-        const [next, result] = await change(state)
-        if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
-        this.#refresh()
-        return result
-      }),
-    )
+    return this.#updates.run(() => this.#updateNow(change))
+  }
+
+  #updateNow<T>(change: (state: TrustState) => Promise<readonly [TrustState, T]>): Promise<T> {
+    return withLock(this.#place, async () => {
+      const { state } = this.#refresh()
+      const [next, result] = await change(state)
+      if (next !== state) await writeRecord(this.#place, TRUST_RECORD, next)
+      this.#refresh()
+      return result
+    })
   }
 
   /** Gives the present content of the file. An older one is never used. */
   #refresh(): TrustSnapshot {
     const before = this.#snapshot
     if (revisionOf(this.#place, TRUST_RECORD) === before.revision) return before
-    this.#snapshot = readSnapshot(this.#place)
+    this.#snapshot = readSnapshot(this.#place, before)
     for (const change of changesBetween(before.state, this.#snapshot.state))
       this.#changeStreams.send(`${change.kind} ${'keyId' in change ? change.keyId : change.nodeId}`, change)
-    const statements = statementsOf(this.#snapshot.state)
-    if (!isDeepStrictEqual(statements, statementsOf(before.state))) this.#statementStreams.send('', statements)
+    if (this.#keys.size > 2 * this.#snapshot.members.size) this.#keys.clear()
+    const { statements } = this.#snapshot
+    if (!isDeepStrictEqual(statements, before.statements)) this.#statementStreams.send('', statements)
     return this.#snapshot
+  }
+
+  #keyOf({ publicKey }: MemberEntry): KeyObject {
+    const key = this.#keys.get(publicKey) ?? publicKeyOf(Buffer.from(publicKey, 'base64url'))
+    this.#keys.set(publicKey, key)
+    return key
   }
 
   #poll(): void {
@@ -257,25 +273,31 @@ interface TrustSnapshot {
   readonly state: TrustState
   readonly authorities: readonly X509Certificate[]
   readonly members: ReadonlyMap<KeyId, MemberEntry>
-  readonly keys: ReadonlyMap<NodeId, KeyObject>
+  readonly names: ReadonlyMap<NodeId, MemberEntry>
+  readonly statements: readonly string[]
+  readonly known: ReadonlySet<string>
   /** The ids of revoked keys and, for single certificates, the key's id with the serial number. */
   readonly revoked: ReadonlySet<string>
 }
 
 /** Reads the trust store. @throws `ERR_SECURITY_MISSING`, and the errors of `readRecord`. */
-function readSnapshot(place: RecordDirectory): TrustSnapshot {
+function readSnapshot(place: RecordDirectory, former?: TrustSnapshot): TrustSnapshot {
   const { directory } = place
   // The revision is taken before the file is read. A change in between is then read twice, but never missed.
   const revision = revisionOf(place, TRUST_RECORD)
   const state = readRecord(place, TRUST_RECORD)
   if (state === undefined) throw securityError('ERR_SECURITY_MISSING', `${directory} has no trust store: make one with "dwcp trust init"`)
+  const statements = statementsOf(state)
+  const hasSameAuthorities = former?.state.cluster === state.cluster && isDeepStrictEqual(former.state.authorities, state.authorities)
   return {
     revision,
     state,
-    authorities: state.authorities.map((pem) => readAuthority(pem, state.cluster)),
+    authorities: hasSameAuthorities ? former.authorities : state.authorities.map((pem) => readAuthority(pem, state.cluster)),
     members: new Map(state.members.map((member) => [member.keyId, member])),
     revoked: new Set(state.revoked.map(({ keyId, serial }) => (serial === undefined ? keyId : `${keyId} ${serial}`))),
-    keys: new Map(state.members.map(({ nodeId, publicKey }) => [nodeId, publicKeyOf(Buffer.from(publicKey, 'base64url'))])),
+    names: new Map(state.members.map((member) => [member.nodeId, member])),
+    statements,
+    known: new Set(statements),
   }
 }
 

@@ -1,7 +1,7 @@
 import * as http from 'node:http'
 import * as https from 'node:https'
 import { checkArray, checkObject, checkPositive, checkString, sleepUntilAborted, TIMER_MS_MAX } from '@dwcp/base'
-import { type Clock, isDwcpError } from '@dwcp/interface'
+import { type Clock, type CredentialSource, isDwcpError } from '@dwcp/interface'
 import { KvError } from '../kv/kv-error.js'
 import { integerIn, type Message, messageIn, parseMessage, textIn } from './message.js'
 import { refusal, unanswered } from './refusal.js'
@@ -12,8 +12,13 @@ export interface EtcdOptions {
   readonly endpoints: readonly string[]
   /** A prefix for all keys, including those of locks and elections, so that several applications can share an etcd. @defaultValue none */
   readonly prefix?: string
-  /** For `https`, in PEM: the trusted authorities, and this client's certificate. @defaultValue the authorities that Node.js trusts */
-  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string }
+  /**
+   * For `https`, in PEM: the trusted authorities, and this client's certificate. A source is asked before each new connection, so that
+   * certificates can be renewed.
+   *
+   * @defaultValue the authorities that Node.js trusts
+   */
+  readonly tls?: { readonly ca?: string; readonly cert?: string; readonly key?: string } | Pick<CredentialSource, 'credentials'>
   /** The user and password, if the etcd requires them. */
   readonly user?: { readonly name: string; readonly password: string }
   /** How long to wait for an endpoint before the next one is asked, and how long to repeat a request. @defaultValue 10,000 */
@@ -49,9 +54,7 @@ export class Endpoints {
     if (user !== undefined) for (const part of ['name', 'password'] as const) checkString(`etcd.user.${part}`, user?.[part])
     if (endpoints.length === 0) throw new RangeError('etcd.endpoints is empty: name one member at least')
     this.#urls = endpoints.map((endpoint) => new URL(endpoint))
-    // This overrides NODE_TLS_REJECT_UNAUTHORIZED=0 in the environment, with which any server would be accepted.
-    const checked = { keepAlive: true, ...tls, rejectUnauthorized: true }
-    this.#agents = { http: new http.Agent({ keepAlive: true }), https: new https.Agent(checked) }
+    this.#agents = { http: new http.Agent({ keepAlive: true }), https: secureAgent(tls) }
     this.#user = user
     this.#timeoutMs = timeoutMs
     this.#clock = clock
@@ -186,6 +189,20 @@ export class Endpoints {
       asked.end(body)
     })
   }
+}
+
+function secureAgent(tls: EtcdOptions['tls'] = {}): https.Agent {
+  // This overrides NODE_TLS_REJECT_UNAUTHORIZED=0 in the environment, with which any server would be accepted.
+  const checked = { keepAlive: true, rejectUnauthorized: true }
+  if (!('credentials' in tls)) return new https.Agent({ ...tls, ...checked })
+  // A resumed session would go on with the former certificate.
+  const agent = new https.Agent({ ...checked, maxCachedSessions: 0 })
+  const connect = Reflect.get(agent, 'createConnection')
+  const createConnection = (options: object, ...rest: unknown[]): unknown => {
+    const { ca, cert, key } = tls.credentials()
+    return Reflect.apply(connect, agent, [{ ...options, ca, cert, key }, ...rest])
+  }
+  return Object.assign(agent, { createConnection })
 }
 
 const AUTHENTICATE = '/v3/auth/authenticate'

@@ -14,7 +14,7 @@ import { Snapshots } from './snapshots.js'
 import { groupError } from './state/group-errors.js'
 import type { StoredSnapshot } from './state/member-log.js'
 import { StateMachines } from './state/state-machines.js'
-import { tickBy } from './ticks.js'
+import { PACED_TICK_MS, TICK_MS, tickBy } from './ticks.js'
 
 /** Runs the protocol of one epoch: it writes, sends and applies what its core returns, and reports the results back. */
 export class EpochDriver {
@@ -39,6 +39,7 @@ export class EpochDriver {
   /** Set while the disk has no space for the log. This member does not take part until then. */
   #halted: Error | undefined
   #timer: Disposable | undefined
+  #tickMs: number | undefined
   readonly #changed = new Notifier()
   #lastState: readonly unknown[] = []
   /** Whether this member has caught up with the group at least once since it joined. */
@@ -86,8 +87,8 @@ export class EpochDriver {
 
   /** Starts to take part in the group. Entries are applied only after the state machines have been restored from the last snapshot. */
   async start(): Promise<void> {
-    const { clock, storedSnapshot } = this.#host
-    this.#timer = tickBy(clock, (nowMs) => this.#tick(nowMs))
+    const { storedSnapshot } = this.#host
+    this.#startTicks()
     scheduleTurn(this.#turn)
     try {
       if (storedSnapshot) await this.#applier.whileIdle(() => this.#machines.restore(storedSnapshot.state))
@@ -121,13 +122,14 @@ export class EpochDriver {
     // Mounting waits its turn, so that a snapshot which arrives meanwhile reaches this machine, too.
     const isMounted = this.#applier.whileIdle(async () => {
       // By now the machine may have the later state of another epoch.
-      if (this.#isRetired) throw groupError('ERR_ACP_SEALED', 'the machine goes on in another epoch')
+      if (this.#isRetired) throw groupError('ERR_ACP_SEALED', 'the machine continues in another epoch')
       await this.#machines.mount(name, machine)
     })
     isMounted.catch((error: unknown) => {
       if (isDwcpError(error, 'ERR_ACP_VERSION')) this.#fail(error)
     })
     const machines = this.#machines
+    const { protocol } = this
     let isReady = false
     const ready = async (signal: AbortSignal | undefined): Promise<void> => {
       await isMounted
@@ -141,6 +143,9 @@ export class EpochDriver {
     return {
       get version() {
         return machines.agreed(name)
+      },
+      get isPaced() {
+        return protocol.isPaced === true
       },
       commandBytesMax: this.#host.commandBytes,
       propose: (command, options) => (isReady ? submit(command, options) : ready(options.signal).then(() => submit(command, options))),
@@ -197,6 +202,14 @@ export class EpochDriver {
     scheduleTurn(this.#turn)
   }
 
+  #startTicks(): void {
+    const tickMs = this.protocol.isPaced ? PACED_TICK_MS : TICK_MS
+    if (tickMs === this.#tickMs || this.#failure) return
+    this.#tickMs = tickMs
+    this.#timer?.[Symbol.dispose]()
+    this.#timer = tickBy(this.#host.clock, tickMs, (nowMs) => this.#tick(nowMs))
+  }
+
   #tick(nowMs: number): void {
     if (this.#halted) return
     if (this.protocol.core.tick(nowMs)) scheduleTurn(this.#turn)
@@ -225,6 +238,7 @@ export class EpochDriver {
     const state = protocol.observed()
     if (state.every((value, at) => value === this.#lastState[at])) return
     this.#lastState = state
+    if (this.#timer) this.#startTicks()
     this.#changed.notify()
   }
 

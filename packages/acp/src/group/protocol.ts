@@ -49,6 +49,8 @@ export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown
   readonly snapshots?: { applied(entry: Entry): void }
   /** Whether this member has lost stored data in this epoch. */
   readonly isNewcomer: boolean
+  /** Whether this member is a learner of a large group, which gets the log in batches. */
+  readonly isPaced?: boolean
   /** Whether a quorum is known to have the state with which this epoch begins. */
   readonly isBegun: boolean
   /** Whether the epoch goes on without the one before, whoever lags behind or lies. */

@@ -3,16 +3,24 @@ import type { Clock } from '@dwcp/interface'
 
 type Tick = (nowMs: number) => void
 
-const TICK_MS = 10
+interface Ticker {
+  readonly ticks: Set<Tick>
+  timer?: Disposable | undefined
+}
 
-const tickers = new WeakMap<Clock, { readonly ticks: Set<Tick>; timer?: Disposable | undefined }>()
+export const TICK_MS = 10
+/** A learner of a large group has no election to time, so it wakes rarely. */
+export const PACED_TICK_MS = 250
 
-/** Calls `tick` every 10 ms. All groups on one clock tick together, so that their heartbeats share messages. */
-export function tickBy(clock: Clock, tick: Tick): Disposable {
-  const ticker = tickers.get(clock) ?? { ticks: new Set() }
-  tickers.set(clock, ticker)
+const tickers = new WeakMap<Clock, Map<number, Ticker>>()
+
+/** Calls `tick` at an interval. All groups with that clock and interval tick together, so that their heartbeats share messages. */
+export function tickBy(clock: Clock, intervalMs: number, tick: Tick): Disposable {
+  const byInterval = tickers.get(clock) ?? new Map<number, Ticker>()
+  const ticker = byInterval.get(intervalMs) ?? { ticks: new Set() }
+  tickers.set(clock, byInterval.set(intervalMs, ticker))
   ticker.ticks.add(tick)
-  ticker.timer ??= every(clock, TICK_MS, () => {
+  ticker.timer ??= every(clock, intervalMs, () => {
     const nowMs = clock.monotonicMs()
     for (const each of ticker.ticks) each(nowMs)
   })

@@ -43,8 +43,8 @@ export class LogEngine extends Engine {
     this.#expiry = new Expiry(
       () => store.state,
       clock,
-      // Without a leader this fails, and is tried again.
-      () => void this.submit({ kind: 'tick' }, []).catch(() => {}),
+      // Without a leader this fails, and is tried again. A paced member hears of renewals late, so it leaves this to the others.
+      () => this.#partition.isPaced || void this.submit({ kind: 'tick' }, []).catch(() => {}),
     )
     this.#partition = log.mount(name, store)
   }

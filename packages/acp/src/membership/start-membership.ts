@@ -42,7 +42,7 @@ const PROBLEM_PAUSE_MS = 60_000
 const EXPIRY_MS = 5000
 /** How many messages may wait for their signatures to be verified. */
 const VERIFYING_MAX = 8192
-const SIGNATURE_CHECK_TICKS = 5 * TICKS_PER_INTERVAL
+const SIGNATURE_CHECK_INTERVALS = 5
 
 /**
  * Makes this node a member of a fleet. It is alone until it joins a peer or a peer joins it. The caller puts the addresses that
@@ -77,7 +77,10 @@ class SwimMembership implements Membership {
   readonly #reports = new Budgets(1, PROBLEM_PAUSE_MS)
   readonly #closed = new AbortController()
   readonly #receiver: Disposable
+  readonly #probeIntervalMs: number
   #timer: Disposable | undefined
+  #isResting = false
+  #checkedAtMs: number
   #list: readonly Member[] | undefined
   #profile: MemberProfile
   #verifyingCount = 0
@@ -98,7 +101,9 @@ class SwimMembership implements Membership {
     const incarnation = Math.floor(this.#clock.nowMs())
     this.#swim = new Swim(transport.self, { profile: this.#profile, incarnation, seed: randomInt(2 ** 32), tuning })
     this.#receiver = transport.receive(MEMBERSHIP_CHANNEL, ({ nodeId }, payload) => this.#receive(nodeId, payload))
-    this.#tick(tuning.probeIntervalMs / TICKS_PER_INTERVAL, 1)
+    this.#probeIntervalMs = tuning.probeIntervalMs
+    this.#checkedAtMs = this.#clock.monotonicMs()
+    this.#tick(this.#checkedAtMs)
     this.#inBackground(this.#followLinks())
   }
 
@@ -109,6 +114,10 @@ class SwimMembership implements Membership {
 
   neighbours(): readonly NodeId[] {
     return this.#swim.neighbours
+  }
+
+  isStrained(): boolean {
+    return this.#swim.isStrained
   }
 
   member(id: NodeId): Member | undefined {
@@ -151,10 +160,25 @@ class SwimMembership implements Membership {
     return this.close()
   }
 
-  #tick(tickMs: number, count: number): void {
-    this.#timer = this.#clock.after(tickMs, () => this.#tick(tickMs, count + 1))
-    this.#step(() => this.#swim.tick(this.#clock.monotonicMs()))
-    if (count % SIGNATURE_CHECK_TICKS === 0) this.#inBackground(this.#renewStaleClaim())
+  #tick(dueMs: number): void {
+    const nowMs = this.#clock.monotonicMs()
+    this.#timer = undefined
+    this.#step(() => this.#swim.tick(nowMs, nowMs - dueMs))
+    if (nowMs - this.#checkedAtMs < SIGNATURE_CHECK_INTERVALS * this.#probeIntervalMs) return
+    this.#checkedAtMs = nowMs
+    this.#inBackground(this.#renewStaleClaim())
+  }
+
+  /** A member at rest wakes only for its next probe. */
+  #scheduleTick(): void {
+    const restMs = this.#swim.rest()
+    if (this.#closed.signal.aborted || (this.#timer !== undefined && this.#isResting === (restMs !== undefined))) return
+    this.#isResting = restMs !== undefined
+    this.#timer?.[Symbol.dispose]()
+    // Node's timers may fire a millisecond early, which would cost another one.
+    const delayMs = restMs === undefined ? this.#probeIntervalMs / TICKS_PER_INTERVAL : Math.ceil(restMs) + 1
+    const dueMs = this.#clock.monotonicMs() + delayMs
+    this.#timer = this.#clock.after(delayMs, () => this.#tick(dueMs))
   }
 
   /** New members could not verify the claim that the others keep of this one, once its signature has stopped holding. */
@@ -210,12 +234,14 @@ class SwimMembership implements Membership {
   /** Calls the protocol and carries out what follows. If a listener calls back, its outputs wait for the earlier ones. */
   #step(call: () => void): void {
     if (this.#closed.signal.aborted) return
+    this.#swim.advance(this.#clock.monotonicMs())
     call()
     if (this.#isCarryingOut) return
     this.#isCarryingOut = true
     for (let outputs = this.#swim.drain(); outputs.length > 0; outputs = this.#swim.drain())
       for (const output of outputs) this.#guarded(() => this.#carryOut(output))
     this.#isCarryingOut = false
+    this.#scheduleTick()
   }
 
   #carryOut(output: SwimOutput): void {

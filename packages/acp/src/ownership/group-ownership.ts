@@ -4,6 +4,7 @@ import {
   checkPositive,
   checkString,
   disposable,
+  every,
   KeyedSerialQueue,
   Notifier,
   onAbort,
@@ -31,7 +32,7 @@ import type { LocalRecords } from './local-records.js'
 import { OwnershipMachine } from './machine.js'
 import { ownershipClient } from './ownership-client.js'
 import { type Answer, TEXT_CHARACTERS } from './ownership-command.js'
-import type { CommandOptions, OwnershipStore, StoreCommand } from './ownership-store.js'
+import { type CommandOptions, deadlineIn, type OwnershipStore, type StoreCommand } from './ownership-store.js'
 import { describe, grantOf, MAX_KEEPERS, type OwnershipRecord } from './record.js'
 
 /** How long a node waits for its group, and what it does when it is cut off. */
@@ -108,6 +109,9 @@ export interface GroupOwnership extends DurableOwnership {
 
 const TIMEOUT_MS = 10_000
 const FAILURE_TIMEOUT_MS = 10_000
+/** How often a paced member asks for news while it waits for a grant. The workload is paused meanwhile. */
+const GRANT_POLL_MS = 10
+const ignore = (): void => undefined
 
 /**
  * Lets the members of a group agree on which node may run a workload. Nodes without a group can use a key-value store that all of them
@@ -155,11 +159,14 @@ class AgreedOwnership implements GroupOwnership {
   /** The calls for one workload run one after the other. */
   readonly #queues = new KeyedSerialQueue<WorkloadId>()
   readonly #awaited = new Set<WorkloadId>()
+  readonly #clock: Clock
+  #isCatchingUp = false
 
   constructor(self: NodeId, records: LocalRecords, storeOf: (node: NodeId) => OwnershipStore, options: GroupOwnershipOptions) {
     const { clock = systemClock, silenceMs = FAILURE_TIMEOUT_MS, failureTimeoutMs = silenceMs } = options
     const { whenCutOff = 'go on', onPartition = whenCutOff } = options
     this.#self = self
+    this.#clock = clock
     this.#records = records
     this.#store = storeOf(self)
     this.#storeOf = storeOf
@@ -184,8 +191,21 @@ class AgreedOwnership implements GroupOwnership {
     return record && grantOf(record)
   }
 
-  allKnown(): readonly Grant[] {
-    return this.#records.records().map(grantOf)
+  allKnown(owner?: NodeId): readonly Grant[] {
+    const records = this.#records.records()
+    return (owner === undefined ? records : records.filter((record) => record.owner === owner)).map(grantOf)
+  }
+
+  catchUp(): void {
+    if (this.#isCatchingUp || !this.#store.isPaced?.()) return
+    this.#isCatchingUp = true
+    const ask = async (): Promise<void> => {
+      using deadline = deadlineIn(this.#clock, this.#failureTimeoutMs)
+      // If this fails, the next batch brings the news.
+      await this.#store.ping(deadline.signal).catch(ignore)
+      this.#isCatchingUp = false
+    }
+    void ask()
   }
 
   create(workload: WorkloadId, { durable = false }: { readonly durable?: boolean } = {}): Promise<Grant> {
@@ -227,7 +247,8 @@ class AgreedOwnership implements GroupOwnership {
     return this.#submit('transfer', workload, { epoch: expectEpoch, object: to, signal })
   }
 
-  async awaitGrant(workload: WorkloadId, { afterEpoch, from, signal }: Parameters<GroupOwnership['awaitGrant']>[1]): Promise<Grant> {
+  async awaitGrant(workload: WorkloadId, expected: Parameters<GroupOwnership['awaitGrant']>[1]): Promise<Grant> {
+    const { afterEpoch, consent, from, signal } = expected
     // Two callers that wait for the same grant would both start the workload.
     if (this.#awaited.has(workload))
       throw new DwcpError('ERR_OWNERSHIP_EPOCH', `workload ${workload} is already being awaited on this node`)
@@ -245,7 +266,11 @@ class AgreedOwnership implements GroupOwnership {
         this.#awaited.delete(workload)
       })
     }
-    return firstResult(findGrant, [watch], signal)
+    // The grant can come only once the state has arrived, which may take hours.
+    let isDue = false
+    if (this.#store.isPaced?.()) consent().then((isGiven) => (isDue = isGiven), ignore)
+    using _polling = this.#store.isPaced?.() ? every(this.#clock, GRANT_POLL_MS, () => isDue && this.catchUp()) : undefined
+    return await firstResult(findGrant, [watch], signal)
   }
 
   activate({ epoch, workload }: Grant): Promise<Grant> {

@@ -96,6 +96,7 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
       await read('')
       return local.records()
     },
+    isPaced: () => log.isPaced === true,
     ping: (signal) => log.read(encodeQuery(''), { signal }),
   }
 }

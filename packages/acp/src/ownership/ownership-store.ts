@@ -23,6 +23,8 @@ export interface OwnershipStore {
   read(workload: WorkloadId): Promise<OwnershipRecord | undefined>
   /** All current records. @throws `ERR_OWNERSHIP_OUTCOME_UNKNOWN` */
   list(): Promise<readonly OwnershipRecord[]>
+  /** Whether the local records follow the group only in batches, or after a `ping`. */
+  isPaced?(): boolean
   /** Resolves when the group or store answers. */
   ping(signal: AbortSignal): Promise<unknown>
 }

@@ -3,6 +3,7 @@ import type { ElectionTimer } from './election-timer.js'
 import type { MemberState } from './member-state.js'
 import type { Message } from './message.js'
 import type { RaftOptions } from './options.js'
+import { FIRST_CONTACTS_MAX, isLarge, isPaced } from './pace.js'
 import { Progress } from './progress.js'
 import { committedIndex, countVotes, type Index, type MemberId } from './quorum.js'
 import type { Read } from './ready-builder.js'
@@ -46,7 +47,6 @@ export class Leader {
   updateMembers(): void {
     const { id, log } = this.#state
     const members = membersOf(log.configuration).filter((member) => member !== id)
-    for (const member of this.#others.keys()) if (!members.includes(member)) this.#others.delete(member)
     const before = new Map(this.#others)
     this.#others.clear()
     // The order is fixed, so that a simulation with the same seed sends the same messages.
@@ -57,6 +57,22 @@ export class Leader {
   beginRound(): void {
     this.#round += 1
     this.#proving ??= { round: this.#round, beganMs: this.#timer.nowMs }
+  }
+
+  /** Finds the paced learners whose heartbeat is due. Call it once in each heartbeat interval. */
+  paceLearners(): void {
+    const { configuration } = this.#state.log
+    if (!isLarge(configuration)) return
+    let contacts = 0
+    for (const [member, { matchIndex, pace }] of this.#others)
+      if (configuration.learners.has(member) && (pace.hasBegun || matchIndex > 0 || contacts++ < FIRST_CONTACTS_MAX))
+        pace.tick(this.#timer.nowMs, this.#limits)
+  }
+
+  /** Notes that a request of the member waits until it has applied `index`. */
+  expedite(member: MemberId, index: Index): void {
+    const pace = this.#others.get(member)?.pace
+    if (pace) pace.awaitedIndex = Math.max(pace.awaitedIndex, index)
   }
 
   /** @returns whether a majority was heard since the last call. */
@@ -74,7 +90,12 @@ export class Leader {
   /** Sends each member the entries and heartbeats it lacks, within the limits of what may be in flight. */
   send(commitIndex: Index, hasCommittedThisTerm: boolean): void {
     if (hasCommittedThisTerm) this.#startReads(commitIndex)
+    const { configuration } = this.#state.log
     for (const [member, progress] of this.#others) {
+      if (isPaced(configuration, member)) {
+        this.#sendPaced(member, progress, commitIndex)
+        continue
+      }
       if (progress.sentRound < this.#round) {
         progress.sentRound = this.#round
         this.#sendHeartbeat(member, progress, this.#round, commitIndex)
@@ -91,9 +112,12 @@ export class Leader {
   get newcomers(): readonly MemberId[] {
     const { bootstrapId, log } = this.#state
     const { learners } = log.configuration
-    const isNew = ({ matchIndex, admissionNumber }: Progress, member: MemberId): boolean =>
-      !countsAsVote(admissionNumber, bootstrapId) || (matchIndex === 0 && learners.has(member))
-    return [...this.#others].filter(([member, progress]) => isNew(progress, member)).map(([member]) => member)
+    const newcomers: MemberId[] = []
+    // This runs in each turn, so it copies nothing.
+    this.#others.forEach(({ matchIndex, admissionNumber }, member) => {
+      if (!countsAsVote(admissionNumber, bootstrapId) || (matchIndex === 0 && learners.has(member))) newcomers.push(member)
+    })
+    return newcomers
   }
 
   /** Whether the member was heard in this term and its votes count. Undefined if it is no member. */
@@ -126,6 +150,7 @@ export class Leader {
     const known = this.#others.get(from)
     if (!known || message.kind !== 'append-reply' || message.admissionNumber === known.admissionNumber) return known
     const progress = new Progress(message.index + 1, this.#limits, message.admissionNumber)
+    progress.pace = known.pace
     // The first entry of the log admits all members that began the group.
     if (countsAsVote(message.admissionNumber, this.#state.bootstrapId)) progress.admissionIndex = 1
     this.#others.set(from, progress)
@@ -200,6 +225,23 @@ export class Leader {
     const isLeased = !this.#isLeaseVoid && this.#timer.nowMs < this.#leaseEndMs
     if (!isLeased) this.beginRound()
     for (const read of fresh) read.confirmation = { index: commitIndex, round: isLeased ? 0 : this.#round }
+  }
+
+  #sendPaced(member: MemberId, progress: Progress, commitIndex: Index): void {
+    const { matchIndex, nextIndex, pace } = progress
+    const { due } = pace
+    const isAwaiting = pace.awaitedIndex > 0
+    pace.due = 'nothing'
+    if (due === 'batch' || isAwaiting || (progress.isAppendDue && pace.hasBegun))
+      while (this.#append(member, progress, commitIndex)) continue
+    // An answer to a heartbeat has lost appends repeated. A learner that has acknowledged all need not give one.
+    const isInDoubt =
+      progress.state !== 'replicate' || progress.admissionNumber !== undefined || (due === 'batch' && matchIndex < nextIndex - 1)
+    const hasEntries = progress.nextIndex > nextIndex
+    if (due !== 'nothing' && isInDoubt) this.#sendHeartbeat(member, progress, this.#round, commitIndex)
+    else if ((due !== 'nothing' && !hasEntries) || (isAwaiting && progress.sentCommitIndex < Math.min(commitIndex, matchIndex)))
+      this.#sendHeartbeat(member, progress, NO_ROUND, commitIndex)
+    if (progress.sentCommitIndex >= pace.awaitedIndex) pace.awaitedIndex = 0
   }
 
   #sendHeartbeat(member: MemberId, progress: Progress, round: number, commitIndex: Index): void {

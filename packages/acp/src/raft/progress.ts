@@ -1,4 +1,5 @@
 import type { RaftOptions } from './options.js'
+import { Pace } from './pace.js'
 import type { Index } from './quorum.js'
 
 /**
@@ -25,6 +26,8 @@ export class Progress {
   /** The number that a member sends until it is admitted, and the index of the entry that admits it. 0: there is no such entry yet. */
   readonly admissionNumber: number | undefined
   admissionIndex: Index = 0
+  /** It counts only while the member is a learner of a large group. */
+  pace: Pace = new Pace()
   readonly #limits: RaftOptions
   /** The last index of each unacknowledged append. */
   #inFlight: Index[] = []

@@ -237,6 +237,11 @@ export class Raft {
     return this.#leader?.matchIndexOf(member) ?? 0
   }
 
+  /** Reports that a request of another member waits until that has applied `index`, so that a paced learner gets it at once. */
+  expedite(member: MemberId, index: Index): void {
+    this.#leader?.expedite(member, index)
+  }
+
   /** Reports that the state which belongs to a `snapshot` message did not reach the member. */
   snapshotFailed(member: MemberId): void {
     this.#leader?.snapshotFailed(member)
@@ -277,6 +282,7 @@ export class Raft {
     if (nowMs < this.#heartbeatMs) return isOver
     this.#heartbeatMs = nowMs + this.#options.heartbeatMs
     this.#leader.beginRound()
+    this.#leader.paceLearners()
     return true
   }
 

@@ -58,10 +58,13 @@ export class MemberTable {
       if (oldest === undefined) return false
       this.remove(oldest)
     }
+    // A new claim of a live member moves nobody on the rings.
+    const neighbours = this.isLive(claim.id) && !claim.hasLeft && !this.#bypassed.has(claim.id) ? this.#neighbours : undefined
     if (former) this.#enter(former, 'gone')
     const entry: Entry = { claim, place: placeOf(claim.id), state: 'gone' }
     this.#entries.set(claim.id, entry)
     this.setState(entry, claim.hasLeft ? 'gone' : 'alive')
+    this.#neighbours = neighbours
     return true
   }
 

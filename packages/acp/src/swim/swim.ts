@@ -8,12 +8,14 @@ import { Budgets } from './budgets.js'
 import { Contacts } from './contacts.js'
 import type { SwimContext, SwimOutput } from './context.js'
 import { digestsOf, rumoursFor, versionsFor } from './exchange.js'
+import { ExchangePace } from './exchange-pace.js'
 import { MemberTable } from './member-table.js'
 import { type Accusation, type Claim, COUNT_MAX, NO_BYTES, type Rumour, type SwimMessage } from './messages.js'
 import { OwnClaim, type Profile } from './own-claim.js'
 import { Probes } from './probes.js'
+import { Strain } from './strain.js'
 import { Suspicions } from './suspicions.js'
-import { type SwimTuning, TICKS_PER_INTERVAL } from './tuning.js'
+import { SMALL_FLEET, type SwimTuning, TICKS_PER_INTERVAL } from './tuning.js'
 
 export interface SwimOptions {
   readonly profile: Profile
@@ -24,6 +26,11 @@ export interface SwimOptions {
   readonly tuning: SwimTuning
 }
 
+const HELD_MAX = 4096
+/** In a large fleet, the claims of members that join or change are passed on at most so often in an interval, so that they share messages. */
+const PLAIN_SPREADS_PER_INTERVAL = 2
+const heldBy = (peer: NodeId, { id, incarnation, instance }: Claim): string => `${incarnation} ${instance} ${peer.length} ${peer}${id}`
+
 /** A driver passes each message through `admit`, drops the rumours whose signatures fail, and gives the rest to `receive`. */
 export class Swim {
   readonly #context: SwimContext
@@ -32,9 +39,13 @@ export class Swim {
   readonly #probes: Probes
   readonly #suspicions: Suspicions
   readonly #contacts: Contacts
+  readonly #strain: Strain
+  readonly #exchanges: ExchangePace
   readonly #excluded = new Set<NodeId>()
   /** The rumours to pass on, each with the peer that it came from. */
   readonly #fresh = new Map<Rumour, NodeId>()
+  /** The claims that peers have sent in this interval, and so need not get back. Each neighbour passes a claim on at about the same time. */
+  readonly #held = new Set<string>()
   /** The peers that have sent a rumour against this member, and get its refutation even if they are no neighbours. */
   readonly #doubters = new Set<NodeId>()
   /** Each peer has one budget for probes, and one for the rumours that it makes this member verify or send. */
@@ -42,7 +53,12 @@ export class Swim {
   readonly #rumourBudgets: Budgets
   #clockMs: number | undefined
   #nextIntervalMs = 0
+  /** How much of the pause that `rest` has allowed is left. */
+  #restMs = 0
   #maySpread = true
+  #spreadAtMs = -Infinity
+  /** Whether a fresh rumour bears on the question if a member lives. */
+  #isPressing = false
 
   constructor(self: NodeId, { profile, incarnation, seed, tuning }: SwimOptions) {
     const outputs: SwimOutput[] = []
@@ -59,8 +75,10 @@ export class Swim {
       signature: NO_BYTES,
     })
     this.#table = new MemberTable(context)
-    this.#probes = new Probes(context, this.#table, () => this.#table.digest(this.claim))
-    this.#suspicions = new Suspicions(context, this.#table)
+    this.#strain = new Strain(context, this.#table)
+    this.#exchanges = new ExchangePace(context, this.#table)
+    this.#probes = new Probes(context, this.#table, this.#strain, () => this.#table.digest(this.claim))
+    this.#suspicions = new Suspicions(context, this.#table, this.#strain)
     this.#contacts = new Contacts(context, this.#table)
     this.#probeBudgets = new Budgets(256, tuning.probeIntervalMs / 32)
     this.#rumourBudgets = new Budgets(4096, tuning.probeIntervalMs / 512)
@@ -72,6 +90,10 @@ export class Swim {
 
   get neighbours(): readonly NodeId[] {
     return this.#table.neighbours()
+  }
+
+  get isStrained(): boolean {
+    return this.#strain.patience > 1
   }
 
   /** Returns what has to be carried out since the last call. */
@@ -110,13 +132,23 @@ export class Swim {
     else if (this.#table.get(peer)) this.#probes.ping(peer, true)
   }
 
-  tick(clockMs: number): void {
-    this.#advance(clockMs)
+  /** Lets the driver leave out ticks while nothing is awaited. @returns how long the next one can wait, or undefined if it is needed. */
+  rest(): number | undefined {
+    const isBusy = !this.#maySpread || this.#fresh.size > 0 || this.#own.isRenewing || this.#probes.isWaiting || this.#suspicions.isWaiting
+    this.#restMs = isBusy ? 0 : Math.max(0, this.#nextIntervalMs - this.#context.nowMs)
+    return isBusy ? undefined : this.#restMs
+  }
+
+  /** @param lateMs - How long after its time the driver's timer has fired. */
+  tick(clockMs: number, lateMs = 0): void {
+    this.#strain.timerFired(lateMs)
+    this.advance(clockMs)
     this.#maySpread = true
     for (const claim of this.#probes.tick()) this.#accuse(claim, true)
     this.#suspicions.tick(() => this.#probes.roundTripMs)
     if (this.#context.nowMs < this.#nextIntervalMs) return
     this.#nextIntervalMs += this.#context.tuning.probeIntervalMs
+    this.#held.clear()
     this.#probes.probeNext()
     this.#contacts.unlistGone()
     for (const peer of this.#contacts.due()) this.#probes.ping(peer, true)
@@ -125,6 +157,8 @@ export class Swim {
   /** Charges a message to its sender's budget, and removes the rumours that are known. @returns undefined if it is to be dropped. */
   admit(from: NodeId, message: SwimMessage): SwimMessage | undefined {
     if (this.#excluded.has(from)) return undefined
+    if (message.kind === 'rumours' && this.#held.size < HELD_MAX)
+      for (const rumour of message.rumours) if (rumour.kind === 'claim') this.#held.add(heldBy(from, rumour))
     const rumours = message.kind === 'rumours' ? this.newsIn(message.rumours) : undefined
     if (rumours?.length === 0) return undefined
     const budgets = rumours ? this.#rumourBudgets : this.#probeBudgets
@@ -139,7 +173,7 @@ export class Swim {
   }
 
   receive(from: NodeId, message: SwimMessage, clockMs: number): void {
-    this.#advance(clockMs)
+    this.advance(clockMs)
     const { send, random, nowMs } = this.#context
     switch (message.kind) {
       case 'ping':
@@ -148,7 +182,7 @@ export class Swim {
         const digest = this.#table.digest(this.claim)
         if (message.kind === 'ping') send(from, { ...message, kind: 'ack', digest })
         else this.#probes.acknowledged(from, message.sequence)
-        if (digest !== message.digest) send(from, digestsOf(this.#table, this.claim))
+        if (digest !== message.digest && this.#exchanges.begin(from, message.isReliable)) send(from, digestsOf(this.#table, this.claim))
         return
       }
       case 'ping-request':
@@ -161,6 +195,7 @@ export class Swim {
       case 'digests':
         return send(from, versionsFor(this.#table, this.claim, message.digests, random()))
       case 'versions': {
+        this.#exchanges.answered(from)
         const rumours = rumoursFor(this.#table, this.claim, message)
         // The key differs from that of `admit`, so that a peer which has fetched a long list is still heard.
         if (this.#rumourBudgets.take(`\0${from}`, nowMs, rumours.length)) this.#tell(from, rumours)
@@ -174,12 +209,15 @@ export class Swim {
     }
   }
 
-  #advance(clockMs: number): void {
+  /** Tells the time. A driver that lets this member rest calls it before anything else. Time in which the process stalled does not count. */
+  advance(clockMs: number): void {
     const { probeIntervalMs } = this.#context.tuning
     const elapsedMs = Math.max(0, clockMs - (this.#clockMs ?? clockMs))
     this.#clockMs = clockMs
-    if (elapsedMs > probeIntervalMs / 2) this.#probes.doubtSelf()
-    this.#context.nowMs += Math.min(elapsedMs, (2 * probeIntervalMs) / TICKS_PER_INTERVAL)
+    const restedMs = Math.min(elapsedMs, this.#restMs)
+    this.#restMs -= restedMs
+    if (elapsedMs - restedMs > probeIntervalMs / 2) this.#probes.doubtSelf()
+    this.#context.nowMs += restedMs + Math.min(elapsedMs - restedMs, (2 * probeIntervalMs) / TICKS_PER_INTERVAL)
   }
 
   #mayBeNews(rumour: Rumour): boolean {
@@ -197,10 +235,11 @@ export class Swim {
       this.#own.refute(rumour)
       this.#doubters.add(from)
     } else if (rumour.kind === 'claim') {
+      const isPressing = rumour.hasLeft || this.#suspicions.isAccused(rumour.id)
       this.#suspicions.refute(rumour)
-      if (this.#table.put(rumour)) this.#fresh.set(rumour, from)
+      if (this.#table.put(rumour)) this.#passOn(rumour, from, isPressing)
     } else if (this.#suspicions.add(rumour)) {
-      this.#fresh.set(rumour, from)
+      this.#passOn(rumour, from, true)
       this.#probes.probe(rumour.id)
     }
   }
@@ -209,27 +248,38 @@ export class Swim {
     if (this.#table.get(id)?.claim.incarnation !== incarnation) return
     const { self } = this.#context
     const accusation: Accusation = { kind: 'accusation', id, incarnation, accuser: self, isWitness, signature: NO_BYTES }
-    if (this.#suspicions.add(accusation)) this.#fresh.set(accusation, self)
+    if (this.#suspicions.add(accusation)) this.#passOn(accusation, self, true)
     if (isWitness) this.#table.bypass(id)
     this.#tell(id, [accusation])
+  }
+
+  #passOn(rumour: Rumour, from: NodeId, isPressing: boolean): void {
+    this.#fresh.set(rumour, from)
+    this.#isPressing ||= isPressing
   }
 
   /** Passes fresh rumours on to the neighbours, at most once between two ticks. The full exchange repairs what gets lost. */
   #spread(): void {
     if (!this.#maySpread) return
-    if (this.#own.renew()) this.#fresh.set(this.claim, this.#context.self)
+    if (this.#own.renew()) this.#passOn(this.claim, this.#context.self, true)
     if (!this.#own.isRenewing && this.#doubters.size > 0) {
       for (const peer of this.#doubters) this.#tell(peer, [this.claim])
       this.#doubters.clear()
     }
-    if (this.#fresh.size === 0) return
-    this.#maySpread = false
+    const { nowMs, tuning } = this.#context
+    const mayWait = !this.#isPressing && this.#table.liveCount > SMALL_FLEET
+    if (this.#fresh.size === 0 || (mayWait && nowMs - this.#spreadAtMs < tuning.probeIntervalMs / PLAIN_SPREADS_PER_INTERVAL)) return
+    this.#maySpread = this.#isPressing = false
+    this.#spreadAtMs = nowMs
+    this.#exchanges.rumoursSpread()
     // Only a member's latest claim goes on, so that its flood of claims does not use up the budgets of those who relay them.
     const current = [...this.#fresh.keys()].filter(
       (rumour) => rumour === this.claim || rumour.incarnation === this.#table.get(rumour.id)?.claim.incarnation,
     )
     for (const peer of this.#probes.audience()) {
-      const rumours = current.filter((rumour) => this.#fresh.get(rumour) !== peer)
+      const rumours = current.filter(
+        (rumour) => this.#fresh.get(rumour) !== peer && !(rumour.kind === 'claim' && this.#held.has(heldBy(peer, rumour))),
+      )
       this.#tell(peer, rumours)
     }
     this.#fresh.clear()

@@ -15,3 +15,6 @@ export const SWIM_DEFAULTS: SwimTuning = { probeIntervalMs: 1000, suspicionInter
 
 /** How often the driver calls `tick` in a probe interval. */
 export const TICKS_PER_INTERVAL = 10
+
+/** Up to so many members, a rumour or an exchange costs too little to be worth any delay. */
+export const SMALL_FLEET = 32

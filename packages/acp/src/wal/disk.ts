@@ -1,6 +1,6 @@
 import { isArrayBuffer } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { asError, Deferred, isSystemError, system } from '@dwcp/base'
+import { asError, BUSY_CODES, Deferred, isSystemError, RENAME_PAUSES_MS, system } from '@dwcp/base'
 import type { SyncWriter } from '@dwcp/native-rdma/file'
 
 /**
@@ -41,17 +41,29 @@ const THREAD = `
 const fs = require('node:fs')
 const { isArrayBuffer } = require('node:util/types')
 const { parentPort, workerData } = require('node:worker_threads')
+// On Windows a virus scanner may hold a file for a moment. This waits for it as renameOver does.
+function whenFree(act) {
+  for (const pauseMs of workerData.replacesOpenFiles ? [] : ${JSON.stringify(RENAME_PAUSES_MS)}) {
+    try {
+      return act()
+    } catch (error) {
+      if (!${JSON.stringify(BUSY_CODES)}.includes(error.code)) throw error
+    }
+    Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, pauseMs)
+  }
+  return act()
+}
 const steps = {
   create: (path) => fs.openSync(path, 'w+', 0o600),
-  open: (path) => fs.openSync(path, 'r+'),
+  open: (path) => whenFree(() => fs.openSync(path, 'r+')),
   write(file, bytes, at) {
     for (let done = 0; done < bytes.length; ) done += fs.writeSync(file, bytes, done, bytes.length - done, at + done)
   },
   sync: (file) => fs.fdatasyncSync(file),
   truncate: (file, length) => fs.ftruncateSync(file, length),
   close: (file) => fs.closeSync(file),
-  rename: (from, to) => fs.renameSync(from, to),
-  remove: (path) => fs.rmSync(path, { force: true }),
+  rename: (from, to) => whenFree(() => fs.renameSync(from, to)),
+  remove: (path) => whenFree(() => fs.rmSync(path, { force: true })),
   syncDirectory(path) {
     if (!workerData.syncsDirectories) return
     const directory = fs.openSync(path, 'r')

@@ -55,6 +55,13 @@ describe.skipIf(!isInstalled)('an etcd that lets in whom it knows', () => {
     await expect(openKv({ etcd: { endpoints: etcd.endpoints, tls: { ca }, timeoutMs: 100 } })).rejects.toMatchObject({
       code: 'ERR_LOG_REFUSED',
     })
+    // Each new connection takes the certificate that the source has then. etcd does not know the issuer of the first one.
+    openssl('req', '-x509', ...keyTo('former.key'), '-out', at('former.pem'), '-subj', '/CN=client')
+    const former = { ca, cert: await readFile(at('former.pem'), 'utf8'), key: await readFile(at('former.key'), 'utf8') }
+    let asked = 0
+    const credentials = () => (asked++ === 0 ? former : { ca, cert, key })
+    await using renewed = await openKv({ etcd: { endpoints: etcd.endpoints, tls: { credentials } } })
+    expect([(await renewed.put('b', '')).succeeded, asked > 1]).toEqual([true, true])
     // Without its authority, the server's certificate must be refused, whatever the environment says.
     vi.stubEnv('NODE_TLS_REJECT_UNAUTHORIZED', '0')
     const unknown = openKv({ etcd: { endpoints: etcd.endpoints, tls: { cert, key }, timeoutMs: 100 } })

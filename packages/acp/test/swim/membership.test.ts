@@ -1,6 +1,7 @@
 import { generateKeyPairSync, type KeyPairKeyObjectResult, sign, verify } from 'node:crypto'
 import { createMemoryNetwork } from '@dwcp/compliance'
 import type { Signer } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, it, onTestFinished, vi } from 'vitest'
 import { RumourSignatures } from '../../src/membership/rumour-signatures.js'
 import { type Claim, encodeMessage, NO_BYTES, type Rumour } from '../../src/swim/messages.js'
@@ -174,4 +175,13 @@ it.each([-1e10, 1e10])('takes a member back whose clock has moved by %i ms acros
   using _clock = vi.spyOn(Date, 'now').mockReturnValue(Date.now() + offsetMs)
   start('b', 'new')
   await eventually(() => expect(a.member('b')).toMatchObject({ state: 'alive', address: 'new' }))
+})
+
+it('wakes only once in an interval while nothing is awaited', () => {
+  const clock = new ManualClock()
+  setUp().start('a', { clock, tuning: {} })
+  const endMs = clock.nowMs() + 10_500
+  let wakes = 0
+  while (clock.next(endMs)) wakes++
+  expect(wakes).toBe(10)
 })

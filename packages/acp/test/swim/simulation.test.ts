@@ -50,6 +50,23 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     expect(fleet.msUntil(undefined, ['n5'])).toBe(0)
   })
 
+  it('of 40 passes on a stream of changes in few messages, and a notice at once', () => {
+    const fleet = formed(40, { seed })
+    const sentAtMs = new Set<number>()
+    fleet.onOutput = (at, output) =>
+      void (at === 'n0' && output.kind === 'send' && output.message.kind === 'rumours' && sentAtMs.add(fleet.world.nowMs))
+    for (const id of fleet.without('n0').slice(0, 30)) {
+      fleet.at(id).swim.update({ region: 'new' })
+      fleet.run(100)
+    }
+    expect(sentAtMs.size).toBeLessThanOrEqual(8)
+    const { swim, flush, node } = fleet.at('n35')
+    swim.leave([])
+    flush()
+    node.crash()
+    expect(fleet.msUntil('gone', ['n35'])).toBeLessThan(500)
+  })
+
   it('needs few sessions even if all members start together', () => {
     const fleet = formed(32, { seed })
     expect(fleet.ids.reduce((sum, id) => sum + fleet.at(id).sentTo.size, 0) / 32).toBeLessThan(10)
@@ -175,6 +192,25 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     fleet.run(100)
     expect([...fleet.at('n0').view.keys()]).toEqual(['n1', 'second'])
   })
+})
+
+it.runIf(IS_WHOLE)('waits longer for a refutation for a minute after many false accusations', () => {
+  const fleet = formed(128)
+  const accuseByThree = (id: string): void => {
+    for (const accuser of ['n1', 'n2', 'n3']) accuse(fleet, accuser, id, fleet.without(id, accuser))
+  }
+  for (let count = 4; count < 16; count++) accuse(fleet, `n${count}`, `n${count + 12}`, fleet.without(`n${count}`))
+  fleet.run(2000)
+  const deaths = fleet.sightings('gone')
+  fleet.at('n30').node.pause()
+  accuseByThree('n30')
+  fleet.run(5000)
+  fleet.at('n30').node.resume()
+  fleet.run(62_000)
+  expect(deaths).toEqual([])
+  fleet.at('n31').node.pause()
+  accuseByThree('n31')
+  expect(fleet.msUntil('gone', ['n31'])).toBeLessThan(4000)
 })
 
 const LARGE = IS_WHOLE ? 1000 : 60

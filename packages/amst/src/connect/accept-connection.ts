@@ -9,7 +9,9 @@ import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { readHello } from '../protocol/read-handshake.js'
 import type { Stream } from '../streams/stream.js'
 import { answerEnrollments } from './enrollment.js'
+import { inHandshakeTurn } from './handshake-turns.js'
 import type { JoinableSessions } from './joinable-sessions.js'
+import { patientClock } from './patient-clock.js'
 import type { ListenOptions } from './server-types.js'
 
 export interface AcceptorEnvironment {
@@ -74,7 +76,7 @@ export class ConnectionAcceptor {
     if (this.#isClosed || this.#unauthenticated.size >= limits.unauthenticatedConnections) return void socket.destroy()
     this.#unauthenticated.set(key, socket)
     if (relay !== undefined) this.#relays.set(key, relay)
-    const timer = clock.after(limits.handshakeTimeoutMs, () => {
+    const timer = patientClock(clock).after(limits.handshakeTimeoutMs, () => {
       if (this.#unauthenticated.get(key) === socket) socket.destroy()
     })
     socket.once('close', () => {
@@ -115,7 +117,8 @@ export class ConnectionAcceptor {
       socket.pause()
       if (first[0] === TLS_HANDSHAKE_RECORD) {
         socket.unshift(first)
-        tlsServer.emit('connection', socket)
+        const turn = inHandshakeTurn(() => void (socket.destroyed || tlsServer.emit('connection', socket)))
+        socket.once('close', () => turn[Symbol.dispose]())
       } else if (first[0] === 'A'.charCodeAt(0)) {
         socket.unshift(first)
         void this.#receiveWithoutTls(socket)

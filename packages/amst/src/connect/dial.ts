@@ -14,6 +14,7 @@ import {
 } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
+import { patientClock } from './patient-clock.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
 export interface DialSecurity extends Pick<SecurityOptions, 'trust'> {
@@ -31,7 +32,7 @@ export const answerLimit = (
   timeoutMs: number,
   outer: AbortSignal | undefined,
 ): Pick<AbortController, 'signal'> & Disposable =>
-  new LinkedAbort(outer).abortAfter(clock, timeoutMs, () =>
+  new LinkedAbort(outer).abortAfter(patientClock(clock), timeoutMs, () =>
     amstError('ERR_AMST_TIMEOUT', `${writeAddress(address)} did not answer within ${timeoutMs} ms`, { retryable: true }),
   )
 

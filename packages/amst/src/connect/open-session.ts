@@ -15,6 +15,7 @@ import { TcpSession } from '../session/session.js'
 import { CarrierNegotiation } from './carrier-negotiation.js'
 import type { ConnectOptions } from './connect-options.js'
 import { answerLimit, checkExpected, connectedOne, dial } from './dial.js'
+import { handshakeTurn } from './handshake-turns.js'
 import { exchangeHellos } from './join-stream.js'
 import { dialDatagrams } from './open-datagrams.js'
 import type { RelayPath } from './routes.js'
@@ -124,6 +125,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
       streamDied: (index) => pool.died(index),
       modeChanged: () => {
         wanted.mode = session.mode
+        wanted.wake()
         pool.adjust()
       },
       freshStreams: (index) => void pool.replace(index),
@@ -159,7 +161,7 @@ export async function openSession(address: Address, options: ConnectOptions, hoo
     session.streams.add(0, { socket, rest })
     void carriers.call(answer.carriers ?? [])
     session.setMode(options.mode ?? 'auto')
-    wanted.follow(session, clock, () => pool.adjust())
+    wanted.follow(session, { clock, mayRest: limits.restMs > 0 }, () => pool.adjust())
     closeUnused(dialled)
     const opened = { session, instance: Buffer.from(answer.instance).toString('hex'), tag }
     hooks.opened?.(opened)
@@ -189,7 +191,9 @@ async function callListener(
   connected: (socket: Socket) => void,
 ): Promise<Called> {
   const call = async (there?: Socket): Promise<Called> => {
-    const socket = await dial(address, options, signal, { there: there ?? (await relay?.connect(signal)), connected })
+    const open = there ?? (await relay?.connect(signal))
+    if (options.tls) await handshakeTurn(signal)
+    const socket = await dial(address, options, signal, { there: open, connected })
     try {
       await beforeHello?.()
       const { hello: answer, rest } = await exchangeHellos(socket, { address, security: options }, hello, signal)

@@ -1,9 +1,11 @@
 // The staggered start of connections follows RFC 8305 ("Happy Eyeballs").
+
 import { setMaxListeners } from 'node:events'
 import { asError, codeOf, Deferred, LinkedAbort, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { BROKEN_OFF } from './open-session.js'
+import { patientClock } from './patient-clock.js'
 import type { Route, RouteConnection } from './routes.js'
 
 export interface RaceOptions<T> {
@@ -66,7 +68,7 @@ async function connectFirst(
   failures: Map<Route, Error>,
   { clock, signal, timeoutMs }: RaceOptions<unknown>,
 ): Promise<Winner | undefined> {
-  using over = new LinkedAbort(signal).abortAfter(clock, timeoutMs, () => undefined)
+  using over = new LinkedAbort(signal).abortAfter(patientClock(clock), timeoutMs, () => undefined)
   setMaxListeners(0, over.signal)
   let winner: Winner | undefined
   const run = async (route: Route, failed: () => void): Promise<void> => {

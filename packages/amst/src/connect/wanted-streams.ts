@@ -11,6 +11,8 @@ const STREAMS_AUTO = { near: 4, wideArea: 17 } as const
 const RTT_GROWTH_MIN = 1.5
 /** How often the wanted number of streams is determined again. */
 const ADJUST_MS = 1000
+/** A session of one stream that may rest, as those of gossip do, should not wake its node. Setting its mode ends this wait. */
+const RESTING_ADJUST_MS = 10_000
 
 /** Decides how many streams a session should have: as the application says, or as many as deliver most. */
 export class WantedStreams {
@@ -20,6 +22,7 @@ export class WantedStreams {
   readonly #near: StreamCountTuner
   readonly #wideArea: StreamCountTuner
   #isFar = false
+  #stepIfResting: (() => void) | undefined
 
   /** @param most - How many streams this end allows. */
   constructor({ mode = 'auto', streams = 'auto' }: ConnectOptions, most: number) {
@@ -46,20 +49,31 @@ export class WantedStreams {
   }
 
   /** Calls `adjust` now, and again each second if the number can change, until the session is over. */
-  follow(session: TcpSession, clock: Clock, adjust: () => void): void {
+  follow(session: TcpSession, { clock, mayRest }: { readonly clock: Clock; readonly mayRest: boolean }, adjust: () => void): void {
     if (typeof this.#streams === 'number') return adjust()
-    const delivered = deliveryMeter(session, clock)
+    let delivered: (() => number | undefined) | undefined
     const step = (): void => {
       if (session.isOver) return
-      this.#observe(session, delivered())
+      delivered = countOf(this.#streams) === 'auto' ? (delivered ?? deliveryMeter(session, clock)) : undefined
+      if (delivered) this.#observe(session, delivered())
       adjust()
-      clock.after(ADJUST_MS, step)
+      const rests = mayRest && countOf(this.#streams) === 1
+      const timer = clock.after(rests ? RESTING_ADJUST_MS : ADJUST_MS, step)
+      const stepNow = (): void => {
+        timer[Symbol.dispose]()
+        step()
+      }
+      this.#stepIfResting = rests ? stepNow : undefined
     }
     step()
   }
 
+  /** Determines the number now, if that is otherwise done only rarely. */
+  wake(): void {
+    this.#stepIfResting?.()
+  }
+
   #observe(session: TcpSession, bytesPerSecond: number | undefined): void {
-    if (countOf(this.#streams) !== 'auto') return
     if (!this.#isWideArea) this.#near.observe(bytesPerSecond)
     // Without BBR, random loss limits the rate of each stream, and only more streams help.
     else if (isWithoutBbr(session)) this.#wideArea.observe(bytesPerSecond)

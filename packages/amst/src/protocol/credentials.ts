@@ -56,7 +56,7 @@ export function securityFor(options: SecurityOptions, host: string): Security {
   if (options.tls) {
     keyExchangeOptions(options.postQuantum)
     if (options.plaintext) throw new TypeError('"tls" and "plaintext" exclude each other: give one')
-    const names = commonNames(new X509Certificate(credentialsOf(options.tls).cert))
+    const names = ownNames(options.tls)
     const isQualified = options.trust !== undefined && options.nodeId.endsWith(`.${names[0]}`)
     if (names.length !== 1 || (names[0] !== options.nodeId && !isQualified)) {
       throw amstError(
@@ -73,6 +73,18 @@ export function securityFor(options: SecurityOptions, host: string): Security {
       ? `plaintext: true holds for loopback only and "${host}" is not: give "tls", or plaintext: 'trusted-network' where everyone who can reach this network is trusted`
       : 'no "tls" was given: give { key, cert, ca }, or plaintext: true for loopback',
   )
+}
+
+const cachedNames = new WeakMap<object, { readonly cert: string; readonly names: readonly string[] }>()
+
+/** Each dial checks the names, and parsing a certificate costs more than verifying one. */
+function ownNames(tls: TlsCredentials | CredentialSource): readonly string[] {
+  const { cert } = credentialsOf(tls)
+  const known = cachedNames.get(tls)
+  if (known?.cert === cert) return known.names
+  const names = commonNames(new X509Certificate(cert))
+  cachedNames.set(tls, { cert, names })
+  return names
 }
 
 export const TLS_VERSIONS = { minVersion: 'TLSv1.3', maxVersion: 'TLSv1.3' } as const

@@ -1,11 +1,13 @@
 // The exchange is OpenSSL's: X25519 together with ML-KEM-768 (draft-ietf-tls-ecdhe-mlkem). Sealed streams and datagrams take their keys
 // from the TLS connection, so it protects them too.
 import type { Socket } from 'node:net'
-import { TLSSocket } from 'node:tls'
+import { createSecureContext, TLSSocket } from 'node:tls'
 import { checkOneOf } from '@dwcp/base'
 import { amstError } from '../errors.js'
 
 export const POST_QUANTUM_GROUP = 'X25519MLKEM768'
+
+let hasGroup: boolean | undefined
 
 /**
  * Gives the options of `node:tls` that allow only the post-quantum key exchange, or none if it is not required.
@@ -15,12 +17,22 @@ export const POST_QUANTUM_GROUP = 'X25519MLKEM768'
 export function keyExchangeOptions(postQuantum: 'require' | undefined): { readonly ecdhCurve?: string } {
   if (postQuantum === undefined || postQuantum === null) return {}
   checkOneOf('postQuantum', postQuantum, ['require'])
-  // A failed trial would leave its error in OpenSSL's queue, and Node 20 would then refuse the next private key that it reads.
+  if ((hasGroup ??= tryGroup())) return { ecdhCurve: POST_QUANTUM_GROUP }
   const { node, openssl } = process.versions
-  const [major = 0, minor = 0] = openssl.split('.').map(Number)
-  if (major > 3 || (major === 3 && minor >= 5)) return { ecdhCurve: POST_QUANTUM_GROUP }
   const text = `Node ${node} with OpenSSL ${openssl} lacks the post-quantum key exchange ${POST_QUANTUM_GROUP}: use a Node with OpenSSL 3.5, such as the latest 22 or 24`
   throw amstError('ERR_AMST_TLS', text)
+}
+
+/** The version does not tell, since a build or the configuration of OpenSSL may leave the group out. */
+function tryGroup(): boolean {
+  try {
+    createSecureContext({ ecdhCurve: POST_QUANTUM_GROUP })
+    return true
+  } catch {
+    // The error stays in OpenSSL's queue, and Node 20 would refuse the next private key that it reads. Making a context clears the queue.
+    createSecureContext()
+    return false
+  }
 }
 
 /** Names the group of a connection's key exchange. Node tells it only to the caller, and the post-quantum one only from version 24 on. */

@@ -179,7 +179,7 @@ export class TcpSession implements Session {
 
   setMode(mode: SessionMode): void {
     const body = this.#mode.setLocal(mode)
-    if (body === undefined) return
+    if (body === undefined) return this.#environment.modeChanged?.()
     this.sender.sendControl(FRAME.mode, 0, body)
     this.#applyMode()
   }
@@ -339,7 +339,10 @@ export class TcpSession implements Session {
     // A peer that closes the session may end this stream before its close frame is read.
     if (this.#outgoing.open + this.#incoming.open > 0 && stream.stats().receivedBytes > 0) {
       this.#streamsLost += 1
-      this.#environment.logger.warn({ peer: this.peer.nodeId, reason: reason.message }, 'a direct stream was lost; objects go on over TCP')
+      this.#environment.logger.warn(
+        { peer: this.peer.nodeId, reason: reason.message },
+        'a direct stream was lost; objects continue over TCP',
+      )
     }
     this.sender.streamAdded()
   }

@@ -35,6 +35,7 @@ import { checkMessage, checkName, checkOptions } from '../check-options.js'
 import type { SessionOptions } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { type DialHooks, type OpenedSession, openSession } from '../connect/open-session.js'
+import { patientClock } from '../connect/patient-clock.js'
 import type { RouteConnection } from '../connect/routes.js'
 import { LANES_MAX } from '../connect/session-lanes.js'
 import { type TurnLimits, Turns } from '../connect/turns.js'
@@ -132,7 +133,7 @@ class SessionTransport implements AmstTransport {
     this.maxDatagramBytes = datagrams ? Math.min(DATAGRAM_PAYLOAD_MAX, this.maxMessageBytes) : 0
     this.#rate = new RateLimit(clock, options.rateBytesPerSecond)
     this.#advice = options.advisor && new LinkAdvice(options.advisor, clock)
-    this.#turns = tls ? new Turns(clock, HANDSHAKES) : undefined
+    this.#turns = tls ? new Turns(patientClock(clock), HANDSHAKES) : undefined
     this.#relaying = new Relaying(options, {
       clock,
       sessionWith: (peer) => this.#links.get(peer)?.session,

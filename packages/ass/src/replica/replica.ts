@@ -190,7 +190,11 @@ export class Replica {
 
   /** The share of this node's quota that is taken by deleted and overwritten values, and by deletion marks. */
   get deadRatio(): number {
-    return this.#table.ownDeadBytes / this.#limits.maxNodeBytes
+    return this.deadBytes / this.#limits.maxNodeBytes
+  }
+
+  get deadBytes(): number {
+    return this.#table.ownDeadBytes
   }
 
   /** Returns the message that the node has to sign in `ENDORSEMENT_DOMAIN` before anything can be sealed, if there is one. */

@@ -148,7 +148,7 @@ export class RecordLog {
       await this.#closeFile()
       const isFull = isSystemError(cause, 'ENOSPC', 'EDQUOT')
       const reason = isFull ? 'the disk is full' : messageOf(cause)
-      const message = `${this.#path} cannot be written: ${reason}; changes stay in this node's memory until that is mended`
+      const message = `${this.#path} cannot be written: ${reason}; changes stay in this node's memory until that is fixed`
       if (this.#failure === undefined) logger.error({ fleet, path: this.#path }, message)
       this.#failure = message
       throw stateError(isFull ? 'ERR_ASS_DISK_FULL' : 'ERR_ASS_STORAGE', message, { cause, retryable: true })

@@ -116,7 +116,7 @@ export async function openState(options: StateOptions): Promise<OpenedState> {
     flush: async (flushOptions) =>
       await store.wait(
         signalOf(flushOptions),
-        'too few nodes have confirmed the writes, which this node keeps and goes on sending',
+        'too few nodes have confirmed the writes, which this node keeps and continues to send',
         async (waiting) => {
           await maps.member?.flush(waiting)
           return { copies: await (await sync.load()).flush({ signal: waiting, copies: flushOptions?.copies }) }

@@ -10,6 +10,7 @@ const MAX_RUMORS = 8192
 const MAX_WANTS_PER_PEER = 2048
 /** How often a record is asked for. */
 export const WANT_ATTEMPTS = 8
+const DOUBLINGS_MAX = 3
 /** How many holders a repeated attempt asks. One at a time would leave some nodes of a large, lossy fleet waiting for long. */
 export const HOLDERS_PER_RETRY = 3
 /** The first answer may be late because the link is full, so a repeated attempt gets only small answers. The peer pulls the rest. */
@@ -83,7 +84,7 @@ export class Gossip {
 
   /** Each attempt asks the next holders, so a peer that names records and withholds them only delays them. */
   #ask(first: NodeId, shortIds: readonly number[], attempt: number): void {
-    const { host, index, links, tuning } = this.#context
+    const { host, index, links, tuning, view } = this.#context
     const missing: number[] = []
     const byHolder = new Map<NodeId, number[]>()
     for (const shortId of shortIds) {
@@ -102,7 +103,9 @@ export class Gossip {
       }
     }
     for (const [holder, wanted] of byHolder) links.send(holder, { kind: attempt === 0 ? 'want' : 'want-again', shortIds: wanted })
-    if (byHolder.size > 0) host.after(tuning.retryMs, () => this.#ask(first, missing, attempt + 1))
+    // A late answer in a large fleet means busy holders more often than a lost message, and each repetition makes them busier.
+    const waitMs = tuning.retryMs * (view.isLarge ? 2 ** Math.min(attempt + 1, DOUBLINGS_MAX) : 1)
+    if (byHolder.size > 0) host.after(waitMs, () => this.#ask(first, missing, attempt + 1))
   }
 
   #countWants(peer: NodeId, change: number): void {

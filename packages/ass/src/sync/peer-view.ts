@@ -1,10 +1,10 @@
 import type { NodeId, Random, RosterEntry } from '@dwcp/interface'
-import { viewSize } from './tuning.js'
+import { SMALL_FLEET, viewSize } from './tuning.js'
 
 /** How many peers a node draws besides its neighbours. Liars can choose names that make them neighbours, but cannot choose these. */
 const DRAWN_BESIDES_NEIGHBOURS = 2
 /** One in this many comparisons is with any member, at the price of a connection. */
-const DIALLING_ROUNDS = 24
+const DIALLING_ROUNDS = { small: 24, large: 120 }
 
 /**
  * The members, and the few of them that this node gossips with. The first half of those stay for as long as they are members, so that a
@@ -17,7 +17,7 @@ export class PeerView {
   #members = new Map<NodeId, RosterEntry>()
   #present: NodeId[] = []
   #peers: NodeId[] = []
-  #lots = new Map<NodeId, number>()
+  readonly #lots = new Map<NodeId, number>()
 
   constructor(random: Random, neighbours: () => readonly NodeId[] | undefined = () => undefined) {
     this.#random = random
@@ -29,16 +29,22 @@ export class PeerView {
     return this.#present
   }
 
+  /** Whether this node is one of many, and has sessions with only a few neighbours. */
+  get isLarge(): boolean {
+    return this.#present.length > SMALL_FLEET && this.#neighbours() !== undefined
+  }
+
   get peers(): readonly NodeId[] {
     const neighbours = this.#neighbours()?.filter((id) => this.isPresent(id))
     return neighbours === undefined ? this.#peers : [...new Set([...neighbours, ...this.#peers])]
   }
 
-  /** The peer with which to compare in this round. */
-  partner(round: number): NodeId | undefined {
+  /** The peer with which to compare in this round, if the node compares in one of `stride` rounds. */
+  partner(round: number, stride = 1): NodeId | undefined {
     const neighbours = this.#neighbours()?.filter((id) => this.isPresent(id))
     if (neighbours === undefined) return this.#peers[round % this.#peers.length]
-    return neighbours.length === 0 || round % DIALLING_ROUNDS === 0 ? this.#draw() : neighbours[round % neighbours.length]
+    const dials = neighbours.length === 0 || round % DIALLING_ROUNDS[this.isLarge ? 'large' : 'small'] === 0
+    return dials ? this.#draw() : neighbours[Math.floor(round / stride) % neighbours.length]
   }
 
   member(id: NodeId): RosterEntry | undefined {
@@ -77,12 +83,16 @@ export class PeerView {
 
   /** Each member keeps its lot. Keeping the first peers instead would put the node that everybody has joined into every view. */
   #drawLots(): void {
-    const lots = this.#present.map((id) => [id, this.#lots.get(id) ?? this.#random.uint32()] as const)
-    this.#lots = new Map(lots)
-    this.#peers = lots
-      .sort(([, one], [, other]) => one - other)
-      .slice(0, DRAWN_BESIDES_NEIGHBOURS)
-      .map(([id]) => id)
+    for (const id of this.#lots.keys()) if (!this.isPresent(id)) this.#lots.delete(id)
+    const least: (readonly [NodeId, number])[] = []
+    for (const id of this.#present) {
+      const lot = this.#lots.get(id) ?? this.#random.uint32()
+      this.#lots.set(id, lot)
+      if (lot >= (least[DRAWN_BESIDES_NEIGHBOURS - 1]?.[1] ?? Infinity)) continue
+      least.push([id, lot])
+      least.sort(([, one], [, other]) => one - other).splice(DRAWN_BESIDES_NEIGHBOURS)
+    }
+    this.#peers = least.map(([id]) => id)
   }
 
   #draw(): NodeId | undefined {

@@ -26,7 +26,7 @@ import type { Replica } from '../replica/replica.js'
 import { SyncChannel } from './sync-channel.js'
 import { SyncCore } from './sync-core.js'
 import type { Endorsement, SyncHost } from './sync-host.js'
-import { SYNC_DEFAULTS, type SyncTuning } from './tuning.js'
+import { SMALL_FLEET, SYNC_DEFAULTS, type SyncTuning } from './tuning.js'
 
 export interface StateSyncOptions {
   readonly transport: MessageTransport
@@ -53,6 +53,7 @@ interface WaitOptions {
 
 /** Once this share of the quota has become free to reclaim, a compaction does not wait for its turn. */
 const DEAD_RATIO_WORTH_COMPACTING = 1 / 4
+const DEAD_BYTES_WORTH_A_LARGE_CUT = 2 ** 16
 
 /** Runs the core on a real transport, clock and disk, and signs the replica's writes. */
 export class StateSync {
@@ -98,7 +99,7 @@ export class StateSync {
     )
     this.#repeat(
       () => this.#compactionIntervalMs(),
-      () => this.#compact(),
+      async () => (this.#isWorthCompacting() ? this.#compact() : undefined),
     )
   }
 
@@ -271,6 +272,11 @@ export class StateSync {
   /** A stable cut takes an exchange with every member, so large fleets make one less often. */
   #compactionIntervalMs(): number {
     return Math.max(this.#tuning.compactMs, this.#options.roster.members().length * this.#tuning.antiEntropyMs)
+  }
+
+  /** Each member removes its own marks, so if all did that for a few bytes, each would connect to every other. */
+  #isWorthCompacting(): boolean {
+    return this.#options.roster.members().length <= SMALL_FLEET || this.#replica.deadBytes >= DEAD_BYTES_WORTH_A_LARGE_CUT
   }
 
   readonly #postponed = (error: unknown): void => this.#logger.debug({ error: messageOf(error) }, 'A checkpoint of the state is postponed')

@@ -23,6 +23,13 @@ export interface SyncCoreOptions {
 
 /** After this many rounds of anti-entropy, records whose endorsement failed are tried again. */
 const RECONSIDER_ROUNDS = 60
+/** So many members are all among a node's neighbours and drawn peers. */
+const ALL_IN_VIEW = 8
+/**
+ * In a large fleet, a node whose records have stayed the same compares less often. If it has missed one, its neighbours are not quiet,
+ * and each of them compares with it within so many rounds.
+ */
+const QUIET = { afterRounds: 8, stride: 6 }
 
 /** The protocol by which replicas become equal (docs/wire/state-sync.md). Time, randomness, the network and the disk come from the host. */
 export class SyncCore implements Disposable {
@@ -43,8 +50,11 @@ export class SyncCore implements Disposable {
   /** Callers that wait for the same batches at the same peer share a request. */
   readonly #confirmations = new Map<string, ((isStored: boolean) => void)[]>()
   #isSigning = false
+  /** In a large fleet a node pulls once at its start, and leaves later members to the rounds. */
+  #hasMet = false
   #members: readonly RosterEntry[] = []
   #rounds = 0
+  #changedAtRound = 0
 
   constructor(replica: SyncedReplica, host: SyncHost, { self, fleet, region, tuning }: SyncCoreOptions) {
     this.#self = self
@@ -60,7 +70,8 @@ export class SyncCore implements Disposable {
       replica.onRecord((record, isHeld) => {
         if (this.#isSigning) return void this.#unsaved.add({ record, isHeld })
         this.#offer(record, isHeld)
-        if (isHeld) this.#gossip.spread(record)
+        // What a newcomer fetches first is no news to anybody.
+        if (isHeld && (this.#rounds > 0 || !this.#context.view.isLarge)) this.#gossip.spread(record)
       }),
       replica.onExcluded(() => this.setMembers(this.#members)),
     ]
@@ -68,16 +79,19 @@ export class SyncCore implements Disposable {
   }
 
   setMembers(members: readonly RosterEntry[]): void {
-    const { host, links, view } = this.#context
+    const { host, links, tuning, view } = this.#context
     this.#members = members
     const excluded = this.#replica.excluded()
     const appeared = view.update(members.filter(({ id }) => id !== this.#self && !excluded.has(id)))
     if (appeared.length > 0) this.#inbox.reconsider()
     links.askAgain(appeared)
-    for (const peer of view.peers.filter((id) => appeared.includes(id)).slice(0, this.#context.tuning.fanout)) {
-      if (host.pushesEverything()) this.#antiEntropy.pushEverything(peer)
-      else this.#antiEntropy.pullSoon(peer)
-    }
+    if (!view.peers.some((id) => appeared.includes(id))) return
+    this.#changedAtRound = this.#rounds
+    // A node learns of a fleet in pieces, and each piece gives it other peers. Only those that last are worth a connection.
+    if (host.neighbours() === undefined || view.present.length <= ALL_IN_VIEW) return this.#meet(view.peers, appeared)
+    if (view.isLarge && this.#hasMet) return
+    this.#hasMet = view.isLarge
+    host.after(tuning.retryMs, () => (view.isLarge ? this.#meet(view.peers.slice(0, 1), view.peers) : this.#meet(view.peers, appeared)))
   }
 
   /** A member that is gone is still heard, because its last batches may arrive after its notice. */
@@ -151,7 +165,16 @@ export class SyncCore implements Disposable {
     for (const subscription of this.#subscriptions) subscription[Symbol.dispose]()
   }
 
+  #meet(peers: readonly NodeId[], appeared: readonly NodeId[]): void {
+    const { host, tuning } = this.#context
+    for (const peer of peers.filter((id) => appeared.includes(id)).slice(0, tuning.fanout)) {
+      if (host.pushesEverything()) this.#antiEntropy.pushEverything(peer)
+      else this.#antiEntropy.pullSoon(peer)
+    }
+  }
+
   #offer(record: HeldRecord, isHeld: boolean): void {
+    this.#changedAtRound = this.#rounds
     if (isHeld) this.#context.index.add(record)
     else this.#context.index.drop(record.id)
     if (isHeld && record.node === this.#self) this.#heads.set(record.author, record.id)
@@ -233,7 +256,8 @@ export class SyncCore implements Disposable {
     if (++this.#rounds % RECONSIDER_ROUNDS === 0) this.#inbox.reconsider()
     this.heartbeats.round()
     view.rotate()
-    const peer = view.partner(this.#rounds)
+    const stride = view.isLarge && this.#rounds - this.#changedAtRound > QUIET.afterRounds && !host.pushesEverything() ? QUIET.stride : 1
+    const peer = this.#rounds % stride === 0 ? view.partner(this.#rounds, stride) : undefined
     if (peer === undefined) return
     if (host.pushesEverything()) this.#antiEntropy.pushEverything(peer)
     else this.#antiEntropy.pull(peer)

@@ -29,6 +29,9 @@ export const SYNC_DEFAULTS: SyncTuning = {
   authorBytesPerSecond: 4 * 2 ** 20,
 }
 
+/** Up to so many members, a connection to each of them costs little. */
+export const SMALL_FLEET = 24
+
 export const MAX_HEARTBEAT_BYTES = 512
 
 /** How many peers a node tells its news. With 3 ln N, gossip nearly always reaches everybody even if half of it is lost. */

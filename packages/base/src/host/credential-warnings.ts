@@ -13,6 +13,11 @@ interface CredentialWarning {
   readonly message: string
 }
 
+interface Parsed extends Pick<TlsCredentials, 'cert' | 'ca'> {
+  readonly certificate: X509Certificate
+  readonly authorities: readonly X509Certificate[]
+}
+
 const DAY_MS = 86_400_000
 /** Renewal begins when a third of the lifetime is left, so a warning at a quarter means that it has failed. */
 const WARNING_SHARE = 0.25
@@ -22,14 +27,26 @@ const AUTHORITY_WARNING_MS = 90 * DAY_MS
 /** The credentials that hold now. An identity has new ones after each renewal. */
 export const credentialsOf = (tls: TlsCredentials | CredentialSource): TlsCredentials => ('credentials' in tls ? tls.credentials() : tls)
 
+const parsedCredentials = new WeakMap<object, Parsed>()
+
+/** A node looks at its certificates every few seconds, and parsing them would be much of what it does at rest. */
+function parsedOf(tls: TlsCredentials | CredentialSource): Parsed {
+  const { cert, ca } = credentialsOf(tls)
+  const known = parsedCredentials.get(tls)
+  if (known?.cert === cert && known.ca === ca) return known
+  const parsed = { cert, ca, certificate: new X509Certificate(cert), authorities: certificatesIn(Buffer.from(ca).toString()) }
+  parsedCredentials.set(tls, parsed)
+  return parsed
+}
+
 /** Says which certificates end soon or are out of date. With a `membership`, the remedies are those of a cluster's own authority. */
 export function credentialWarnings({ tls, membership }: Credentials, nowMs: number): readonly CredentialWarning[] {
   if (tls === undefined) return []
   const renew = membership === undefined ? 'replace it' : 'start a node that holds the authority, which renews it'
   try {
-    const { cert, ca } = credentialsOf(tls)
-    const own = faultOf(new X509Certificate(cert), nowMs, CERTIFICATE_WARNING_MS)
-    const ofAuthority = authorityFault(Buffer.from(ca).toString(), nowMs)
+    const { certificate, authorities } = parsedOf(tls)
+    const own = faultOf(certificate, nowMs, CERTIFICATE_WARNING_MS)
+    const ofAuthority = faultOfAll(authorities, nowMs)
     const rotate = membership === undefined ? 'replace it' : 'run "dwcp trust rotate" before it ends'
     const warnings: CredentialWarning[] = []
     if (own !== undefined) warnings.push({ kind: 'certificate', message: `the certificate of this node ${own} ${renew}` })
@@ -42,8 +59,10 @@ export function credentialWarnings({ tls, membership }: Credentials, nowMs: numb
 }
 
 /** Says why none of these authorities (PEM) will do for long. The remedy can follow the text. */
-export function authorityFault(pem: string, nowMs: number): string | undefined {
-  const faults = certificatesIn(pem).map((one) => faultOf(one, nowMs, AUTHORITY_WARNING_MS))
+export const authorityFault = (pem: string, nowMs: number): string | undefined => faultOfAll(certificatesIn(pem), nowMs)
+
+function faultOfAll(authorities: readonly X509Certificate[], nowMs: number): string | undefined {
+  const faults = authorities.map((one) => faultOf(one, nowMs, AUTHORITY_WARNING_MS))
   return faults.includes(undefined) ? undefined : faults[0]
 }
 

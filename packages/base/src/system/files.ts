@@ -4,7 +4,9 @@ import { isSystemError } from '../error-text.js'
 import { system } from './system.js'
 
 /** The pauses between the attempts of a rename, about 1.3 s in all. Virus scanners and indexers hold a new file for less. */
-const RENAME_PAUSES_MS = [10, 20, 40, 80, 160, 320, 640]
+export const RENAME_PAUSES_MS: readonly number[] = [10, 20, 40, 80, 160, 320, 640]
+/** The codes with which Windows refuses a file that somebody has open. */
+export const BUSY_CODES: readonly string[] = ['EPERM', 'EACCES', 'EBUSY']
 
 /** Puts the names in a directory on stable storage. Only then does a new or renamed file survive a power failure under its name. */
 export async function syncDirectory(path: string): Promise<void> {
@@ -19,7 +21,7 @@ export async function syncDirectory(path: string): Promise<void> {
 
 /** Whether an error may only mean that somebody has the file open, or is deleting it. Windows reports both as a lack of permission. */
 export function isFileBusy(error: unknown): boolean {
-  return !system().replacesOpenFiles && isSystemError(error, 'EPERM', 'EACCES', 'EBUSY')
+  return !system().replacesOpenFiles && isSystemError(error, ...BUSY_CODES)
 }
 
 /** Renames a file or a directory, and on Windows waits a moment for other processes to close it. The caller must have closed `to`. */

@@ -246,6 +246,9 @@ export class VirtualLog implements Group {
       get version() {
         return partition()?.version ?? 1
       },
+      get isPaced() {
+        return partition()?.isPaced === true
+      },
       get commandBytesMax() {
         return partition()?.commandBytesMax ?? Number.POSITIVE_INFINITY
       },
@@ -308,7 +311,7 @@ export class VirtualLog implements Group {
     checkSignal(signal)
     const before = this.#current
     if (this.logEnd() === undefined)
-      throw groupError('ERR_ACP_PROTOCOL', `"${this.id}" has no complete log of Raft to go on from: use \`recoverFromCluster\``)
+      throw groupError('ERR_ACP_PROTOCOL', `"${this.id}" has no complete log of Raft to resume from: use \`recoverFromCluster\``)
     await before.group.protocol.admin.sealAlone?.(survivors, signal)
     await this.#waitForEpochAfter(before, signal)
   }

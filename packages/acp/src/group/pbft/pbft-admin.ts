@@ -30,7 +30,7 @@ export class PbftAdmin implements Administration {
   async reconfigure(changes: MemberChanges, options: ReconfigureOptions): Promise<boolean> {
     const present = this.#host.signatures.configuration.members
     const members = changedMembers(present, changes)
-    if (changes.protocol === 'raft') await this.#order(await this.#raftEpoch(members, options), 'an operator has ordered Raft', options)
+    if (changes.protocol === 'raft') await this.#order(await this.#raftEpoch(members, options), 'an operator has requested Raft', options)
     else if (members.join('\0') === present.join('\0')) return false
     else await this.seal(members, 'the members change', options)
     return true
@@ -86,10 +86,10 @@ export class PbftAdmin implements Administration {
     if (signatures.configuration.operators.length === 0)
       throw groupError(
         'ERR_ACP_ORDER_NEEDED',
-        'only an operator can order Raft, and this group was begun without the key of one ("operators")',
+        'only an operator can switch to Raft, and this group was begun without the key of one ("operators")',
       )
     if (!sign)
-      throw groupError('ERR_ACP_ORDER_NEEDED', 'under Raft one member that lies can break the group, so an operator must sign this order')
+      throw groupError('ERR_ACP_ORDER_NEEDED', 'under Raft one member that lies can break the group, so an operator must sign this command')
     const added = members.filter((member) => !signatures.configuration.members.includes(member))
     if (members.length === 0 || added.length > 0)
       throw groupError('ERR_ACP_PROTOCOL', 'Raft must begin with members that have the state: switch first, and add others then')
@@ -106,7 +106,7 @@ export class PbftAdmin implements Administration {
     const core = this.#core
     const signature = sign ? await sign(orderBytes(signatures.epochId, next)) : NO_SIGNATURE
     if (sign && !signatures.isOrdered(next, signature))
-      throw groupError('ERR_ACP_ORDER_NEEDED', 'the order is not signed with the key of one of the operators of this group')
+      throw groupError('ERR_ACP_ORDER_NEEDED', 'the command is not signed with the key of one of the operators of this group')
     if (core.isSealed) throw groupError('ERR_ACP_SEALED', 'the epoch is about to end: try again in the next one')
     if (!core.submit({ kind: 'order', next, reason, signature }))
       throw groupError('ERR_ACP_CHANGE_UNDER_WAY', `"${core.id}" has no vote yet: try again later, or ask another member`)

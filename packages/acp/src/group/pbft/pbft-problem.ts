@@ -26,7 +26,7 @@ export function problemOf(core: Pbft): string | undefined {
     return `the epoch cannot begin: ${quorum} of its ${size} members must have the same history, and these differ: ${groups}. Choose the member whose data you trust, and begin another cluster from it with "recoverFromCluster"`
   }
   if (!hasQuorum(core))
-    return `there is no quorum: ${quorum} of the ${size} members must take part, and "${core.id}" does not hear ${core.silent.join(', ')}. Start them, or mend their links`
+    return `there is no quorum: ${quorum} of the ${size} members must take part, and "${core.id}" does not hear ${core.silent.join(', ')}. Start them, or fix their links`
   if (!core.isBegun) return `the epoch begins when ${quorum} of its ${size} members have confirmed its first state`
   return core.hasKey
     ? undefined

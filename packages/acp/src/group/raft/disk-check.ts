@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import type { NodeId } from '@dwcp/interface'
 import { membersOf } from '../../raft/configuration.js'
 import type { Message } from '../../raft/message.js'
+import { isLarge } from '../../raft/pace.js'
 import { votersOf } from '../../raft/quorum.js'
 import type { Raft } from '../../raft/raft.js'
 import { type DiskMarks, type DiskReport, isBefore, laterOf, NOWHERE, type Position } from './disk-marks.js'
@@ -13,6 +14,8 @@ const ASK_TIMEOUTS = 0.25
 const HEARD_TIMEOUTS = 2
 /** The member with the longest log may not reach a majority. After this time the others elect one of themselves. */
 const YIELD_TIMEOUTS = 10
+/** The learners of a large group get the marks once in this time, since storing them takes a sync. */
+const PACED_TIMEOUTS = 60
 
 /**
  * Keeps a disk that has come back from a snapshot or a backup from electing a leader that lacks committed entries. Until a member has caught
@@ -61,7 +64,7 @@ export class DiskCheck implements Disposable {
       const lost = message.entries.find(({ index, term }) => index <= this.#committedIndex && (this.#raft.termAt(index) ?? term) !== term)
       if (lost !== undefined)
         throw new Error(
-          `entry ${lost.index} is committed, and ${message.from} leads without it: they are of different groups, or the others have gone on from an old copy of a disk. Save what this member has, and start it with an empty directory`,
+          `entry ${lost.index} is committed, and ${message.from} leads without it: they are of different groups, or the others have resumed from an old copy of a disk. Save what this member has, and start it with an empty directory`,
         )
     }
     return this.#allows(message)
@@ -96,7 +99,10 @@ export class DiskCheck implements Disposable {
     const round = Math.floor(nowMs / electionTimeoutMs)
     if (round === this.#round || !isLeading) return
     this.#round = round
-    if (this.#keep(this.#leaderMarks())) for (const member of this.#others()) this.#report(member, false)
+    if (!this.#keep(this.#leaderMarks())) return
+    const { configuration } = this.#raft
+    const learners = isLarge(configuration) ? [...configuration.learners].filter((_, at) => (at + round) % PACED_TIMEOUTS === 0) : []
+    for (const member of [...this.#others(), ...learners]) this.#report(member, false)
   }
 
   [Symbol.dispose](): void {
@@ -143,8 +149,14 @@ export class DiskCheck implements Disposable {
     return votersOf(this.#raft.configuration.voters).filter((voter) => voter !== this.#raft.id && this.#recent(voter) === undefined)
   }
 
+  /** The members whose disks all members remember. With the learners of a large group, the marks would grow with its square. */
+  #marked(): readonly NodeId[] {
+    const { configuration } = this.#raft
+    return isLarge(configuration) ? votersOf(configuration.voters) : membersOf(configuration)
+  }
+
   #others(): readonly NodeId[] {
-    return membersOf(this.#raft.configuration).filter((member) => member !== this.#raft.id)
+    return this.#marked().filter((member) => member !== this.#raft.id)
   }
 
   #report(to: NodeId, isAsking: boolean): void {
@@ -156,7 +168,7 @@ export class DiskCheck implements Disposable {
     const raft = this.#raft
     const isInLog = ({ index, term }: Position): boolean => index <= raft.commitIndex && (raft.termAt(index) ?? term) === term
     return new Map(
-      membersOf(raft.configuration).map((member) => {
+      this.#marked().map((member) => {
         const former = this.#marks.get(member) ?? NOWHERE
         const present = this.#positionAt(Math.min(raft.commitIndex, raft.matchIndexOf(member)))
         return [member, laterOf(isInLog(former) ? former : NOWHERE, present)]

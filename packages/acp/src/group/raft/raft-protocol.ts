@@ -1,6 +1,7 @@
 import type { NodeId } from '@dwcp/interface'
-import { membersOf, stateOf } from '../../raft/configuration.js'
+import { type Configuration, type ConfigurationState, membersOf, stateOf } from '../../raft/configuration.js'
 import type { Message } from '../../raft/message.js'
+import { isLarge, isPaced } from '../../raft/pace.js'
 import { countVotes, isVoter } from '../../raft/quorum.js'
 import type { Raft } from '../../raft/raft.js'
 import type { Read, Write } from '../../raft/ready-builder.js'
@@ -28,6 +29,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
   /** Voters whose last message was refused because they are not trusted. */
   readonly #untrusted = new Set<NodeId>()
   #newcomers: readonly NodeId[] = []
+  #listed: { readonly configuration: Configuration; readonly members: ConfigurationState } | undefined
 
   constructor(raft: Raft, host: RaftHost) {
     this.core = raft
@@ -55,6 +57,10 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   get isNewcomer(): boolean {
     return this.core.isNewcomer
+  }
+
+  get isPaced(): boolean {
+    return isPaced(this.core.configuration, this.core.id)
   }
 
   get isBegun(): boolean {
@@ -113,7 +119,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   status(): ProtocolStatus {
     const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
-    const members = stateOf(configuration)
+    const members = this.#membersOf(configuration)
     const { problem } = this.#disk
     return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members, newcomers, problem }
   }
@@ -129,6 +135,16 @@ export class RaftProtocol implements Protocol<Write, Message> {
   [Symbol.dispose](): void {
     this.#disk[Symbol.dispose]()
     this.#messenger[Symbol.dispose]()
+  }
+
+  /** The status is read many times a second, so the lists of a large group are made once. All readers share them. */
+  #membersOf(configuration: Configuration): ConfigurationState {
+    if (this.#listed?.configuration === configuration) return this.#listed.members
+    const members = stateOf(configuration)
+    if (!isLarge(configuration)) return members
+    for (const list of Object.values(members)) Object.freeze(list)
+    this.#listed = { configuration, members: Object.freeze(members) }
+    return members
   }
 
   /** Refuses a message of an untrusted node. If the trusted voters can never be a majority, waiting requests fail with that reason. */

@@ -1,4 +1,5 @@
 import type { NodeId, Principal } from '@dwcp/interface'
+import { isPaced } from '../../raft/pace.js'
 import type { Raft } from '../../raft/raft.js'
 import type { Read } from '../../raft/ready-builder.js'
 import type { ProtocolHost } from '../protocol.js'
@@ -42,7 +43,7 @@ export class RequestRouter {
     else if (request.kind === 'read') this.#readIndex(from.nodeId, request.id)
     else if (request.kind === 'versions') this.#versionTracker.report(from.nodeId, request.versions, this.#host.clock.monotonicMs())
     // A command without a partition sets a version, which only the leader may do.
-    else if (partitionOf(request.proposal) !== '') this.forward(request.proposal)
+    else if (partitionOf(request.proposal) !== '' && this.forward(request.proposal)) this.#raft.expedite(from.nodeId, this.#raft.lastIndex)
   }
 
   /** Repeats unanswered requests, at once to a new leader and otherwise from time to time. @returns whether it was time for that. */
@@ -70,6 +71,9 @@ export class RequestRouter {
       if (!asked || index === undefined) continue
       if (asked.from === this.#raft.id) this.#host.requests.setReadIndex(asked.id, index)
       else this.#messenger.sendRequest(asked.from, { kind: 'index', id: asked.id, index })
+      if (!isPaced(this.#raft.configuration, asked.from)) continue
+      this.#raft.expedite(asked.from, index)
+      this.#host.scheduleTurn()
     }
   }
 

@@ -1,6 +1,6 @@
 import { library } from '../../tsup.shared.ts'
 
-export default library(['src/index.ts', 'src/durable.ts', 'src/qemu.ts'], {
+export default library(['src/index.ts', 'src/durable.ts', 'src/host.ts', 'src/qemu.ts'], {
   // The programs and the worker have build steps of their own, which skip what is up to date.
   clean: ['!workloads', '!workloads/**', '!wasm-worker*'],
 })

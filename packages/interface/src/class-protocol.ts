@@ -73,7 +73,7 @@ const MAX_ID_LENGTH = 64
 
 /** What the node asks of a class. The body of `result` is the outcome of the effect, and that of `trapped` is the class's last note. */
 type NodeRequest =
-  | readonly [kind: 'effects', after: number]
+  | readonly [kind: 'effects', after: number, maxMemoryBytes?: number]
   | readonly [kind: 'result', effect: number]
   | readonly [kind: 'env', change?: object]
   | readonly [kind: 'drain', stage: number]

@@ -30,6 +30,9 @@ export interface WorkloadSpec {
   readonly [field: string]: unknown
 }
 
+/** What a driver says of its host, such as the features of its processor. Only drivers of the same kind know what it means. */
+export type HostTraits = Readonly<Record<string, string>>
+
 /** What a node may do with the workloads of one kind. */
 export interface DriverCapabilities {
   /** Whether they answer the requests of clients. */
@@ -60,6 +63,8 @@ export interface HostingDriver extends WorkloadDriver {
    * run it, for example for lack of its definition, this throws the reason and `auto` goes on to the next node.
    */
   inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
+  /** The node calls it once, and tells the fleet the result. It never rejects. */
+  describeHost?(): Promise<HostTraits>
   /** Present with the capability `durable`. The node chooses the keepers, fences a former owner, and resumes the workloads. */
   readonly durability?: Durability
   /** Present if its workloads exist while they are off. The fleet then starts one only where its newest disks are. */

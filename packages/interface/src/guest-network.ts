@@ -23,8 +23,11 @@ export interface PlacedGuest extends GuestPorts {
   readonly isGone: boolean
 }
 
-/** What one node does for the network of one workload, wherever that runs. */
-export interface DoorStatus {
+/** The ports that one node publishes for one workload. @deprecated since 3.2 — use {@link PublishedPortStatus}. */
+export interface DoorStatus extends PublishedPortStatus {}
+
+/** The ports that one node publishes for one workload, wherever that runs. */
+export interface PublishedPortStatus {
   readonly workload: WorkloadId
   /** The ports that lead to the workload. With a `problem`, the node could not listen there, and tries again. */
   readonly ports: readonly {
@@ -60,5 +63,5 @@ export interface GuestNetworkSite {
 export interface GuestNetwork extends Disposable {
   /** Called when `guests` or `nodes` of the site may have changed. */
   refresh(): void
-  doors(): readonly DoorStatus[]
+  doors(): readonly PublishedPortStatus[]
 }

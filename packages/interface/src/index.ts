@@ -51,6 +51,7 @@ export type {
   DurableStart,
   HostingDriver,
   HostingTarget,
+  HostTraits,
   ReplicaStore,
   WorkloadImage,
   WorkloadSpec,
@@ -86,7 +87,7 @@ export type {
   Topology,
 } from './fleet.js'
 export { POOL_LABEL, SPOT_LABEL } from './fleet.js'
-export type { DoorStatus, GuestNetwork, GuestNetworkSite, GuestPorts, PlacedGuest } from './guest-network.js'
+export type { DoorStatus, GuestNetwork, GuestNetworkSite, GuestPorts, PlacedGuest, PublishedPortStatus } from './guest-network.js'
 export type {
   Action,
   ClusterId,
@@ -108,6 +109,7 @@ export type {
   TrustDomain,
   TrustStore,
 } from './identity.js'
+export type { ImageStatus } from './image-status.js'
 export type { CommandId, LogPartition, LogStatus, ReplicatedLog, StateMachine } from './log.js'
 export { type Logger, silentLogger } from './logger.js'
 export type { MachineOrder, MachineProvider, RentedMachine } from './machine-provider.js'

@@ -49,6 +49,8 @@ export interface LogPartition {
   readonly version: number
   /** The longest command, in bytes. @defaultValue any number */
   readonly commandBytesMax?: number
+  /** Whether this member gets the commands of others in batches, seconds apart. A `read` still brings all of them at once. @defaultValue false */
+  readonly isPaced?: boolean
   /**
    * Proposes a command. Rejects with `ERR_LOG_REFUSED` if it was certainly not applied, for example because some member may not know
    * its `version`. Rejects with `ERR_LOG_OUTCOME_UNKNOWN` if it may have been applied: propose it again with the same id, unless the

@@ -68,8 +68,8 @@ export interface Ownership {
 export interface OwnershipLedger extends Ownership {
   /** Returns the grant that this node knows. While the outcome of a transfer is unknown, that is the one of the former owner. */
   known(workload: WorkloadId): Grant | undefined
-  /** Returns all grants that this node knows. */
-  allKnown(): readonly Grant[]
+  /** Returns all grants that this node knows, or only those of one owner. */
+  allKnown(owner?: NodeId): readonly Grant[]
 }
 
 /** An {@link OwnershipLedger} that also records who keeps copies of a durable workload, so that one of these nodes can take it over. */
@@ -89,6 +89,8 @@ export interface DurableOwnership extends OwnershipLedger {
    * its outcome is known, this node must acknowledge nothing to the former owner.
    */
   succeed(workload: WorkloadId, expectEpoch: number): Promise<Grant>
+  /** Asks the group for its latest decisions, if this node would otherwise hear of them only with the next batch. It does not wait. */
+  catchUp?(): void
   /** Calls `watcher` when this node learns of a change to a durable workload. */
   watchDurable(watcher: (workload: WorkloadId) => void): Disposable
 }

@@ -3,6 +3,7 @@ import type { PrimaryReplica, StoppedBy } from './durability.js'
 import type { DwcpError } from './errors.js'
 import type { GuestPorts } from './guest-network.js'
 import type { Digest } from './identity.js'
+import type { ImageStatus } from './image-status.js'
 import type { Grant, WorkloadId } from './ownership.js'
 import type { LeftMemory, PagePipe, PageSink } from './page-pipe.js'
 
@@ -253,10 +254,18 @@ export interface HostedWorkload extends Workload {
    * sentence that begins with the workload's name.
    */
   readonly condition?: { readonly name: string; readonly problem?: string } | undefined
+  /** Present if its driver starts its command again when that ends: how often it has. `onCondition` tells of a change. */
+  readonly restarts?: number | undefined
+  /** The fields of a spec that would start it again, if its driver keeps disks. */
+  readonly fields?: Readonly<Record<string, unknown>> | undefined
+  /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
+  readonly whyEmulated?: string | undefined
   /** Whether its host keeps it from going on, as a process that hangs or a disk that fails does. A keeper then takes a durable one over. */
   readonly isStuck?: boolean
   /** Takes the one function that is called whenever `condition` has changed. */
   onCondition?(listener: () => void): void
+  /** Present for the machine of a container image, a moment after it is on. A change is told as one of `condition` is. */
+  readonly image?: ImageStatus | undefined
   /** Present if its network ends in its node. The fleet is told this. */
   readonly network?: GuestPorts | undefined
   /** Gives `sink` an archive of its disks for a backup, while it runs on. Present if its driver has `archives`. */

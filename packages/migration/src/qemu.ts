@@ -16,3 +16,4 @@ export {
   type LibvirtSockets,
 } from './machines/libvirt/libvirt-relay.js'
 export { machineDirectory } from './machines/machine-files.js'
+export { type ImageReach, imageReach, readOffer } from './machines/processor-offers.js'

@@ -88,7 +88,10 @@ lock()
 if (isUpToDate()) process.exit(0)
 const prefix = resolve(process.execPath, '../..')
 const hasHeaders = existsSync(join(prefix, 'include/node/node_api.h'))
-const env = hasHeaders ? { ...process.env, npm_config_nodedir: prefix } : process.env
+const env = { ...process.env, ...(hasHeaders && { npm_config_nodedir: prefix }) }
+// A Node that shares its libuv, as that of conda-forge does, does not have uv.h among its own headers.
+if (hasHeaders && !existsSync(join(prefix, 'include/node/uv.h')))
+  env.CXXFLAGS = `${env.CXXFLAGS ?? ''} -idirafter ${JSON.stringify(join(prefix, 'include'))}`
 const command = [locateGyp(), 'rebuild', '--loglevel=warn', '--jobs=max', ...(hasHeaders ? [`--nodedir=${prefix}`] : [])]
 const { status } = spawnSync(process.execPath, command, { cwd: root, env, stdio: ['ignore', 'ignore', isInClone ? 'inherit' : 'ignore'] })
 if (status !== 0) {

@@ -1,3 +1,4 @@
+export { holdThreads } from './pipe/hold-threads.js'
 export {
   type FileExtent,
   type FilePart,

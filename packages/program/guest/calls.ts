@@ -20,6 +20,8 @@ export interface Held {
   object?: object
   /** Whether the caller of `fetch` can read a response in pieces. */
   takesPieces?: boolean
+  /** About how much of the heap its response takes while that is read in pieces. */
+  bodyBytes?: number
   /** What has to be done once it is answered. */
   afterAnswer?: (() => void)[]
   /** Takes the answer of a call that has come over a socket. */

@@ -8,7 +8,7 @@ interface Host {
   (operation: typeof COLLECT): void
   /** The value of a promise that is fulfilled, or else undefined. */
   (operation: typeof RESULT_OF, promise: Promise<unknown>): unknown
-  (operation: typeof WAKE | typeof BUSY, number: number): void
+  (operation: typeof WAKE | typeof BUSY | typeof GRANT, number: number): void
   (operation: typeof LOG | typeof FAIL | typeof NOTE, text: string): void
   /** Returns the length in bytes, and sends nothing if that is too much. */
   (operation: typeof ANSWER, ticket: number, head: string, body?: ArrayBufferLike): number
@@ -51,3 +51,4 @@ export const RUN_JOBS = 11
 export const IS_ENTERING = 12
 export const RESULT_OF = 13
 export const COLLECT = 14
+export const GRANT = 15

@@ -9,7 +9,7 @@ import { mayHaveToWait, serveEnv, waitsForEnv } from './early-requests.js'
 import { waitForFeeds } from './feed-waits.js'
 import { dismissReader, readFeed } from './feeds.js'
 import { requireRoom } from './full-heap.js'
-import { HOLD, host, RUN_JOBS } from './host.js'
+import { GRANT, HOLD, host, RUN_JOBS } from './host.js'
 import { listObjects, serveHttp, serveVisitor } from './object-requests.js'
 import { callMethod, feedToRead, objectToCall } from './objects.js'
 import { dropEffect, pollEffects, servePoll, settleEffect } from './outbox.js'
@@ -91,7 +91,7 @@ function answerInThisTurn(held: Held): void {
   // The call may have let others go.
   held.ticket = host(HOLD)
   if (held.ticket >= 0) return
-  const message = 'too many calls wait for their answer; this one has begun and goes on, but its result cannot be awaited'
+  const message = 'too many calls wait for their answer; this one has begun and continues, but its result cannot be awaited'
   refuse({ ...held }, new Refusal('ERR_PROGRAM_INTERRUPTED', message))
   held.ticket = undefined
 }
@@ -106,8 +106,9 @@ function listOf(head: string): unknown[] {
   throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this workload is a class, and the request is no call; use client.program or `dwcp call`')
 }
 
-function serveNode(held: Held, [what, number]: unknown[], body: Uint8Array): void {
+function serveNode(held: Held, [what, number, memoryBytes]: unknown[], body: Uint8Array): void {
   if (what === 'effects' && held.ticket === -1) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'too many requests of the node wait')
+  if (what === 'effects' && typeof memoryBytes === 'number') host(GRANT, memoryBytes)
   if (what === 'effects') return pollEffects(held, Number(number))
   if (what === 'env') return serveEnv(held, number === undefined ? undefined : Object(number))
   if (what === 'result') settleEffect(Number(number), body)

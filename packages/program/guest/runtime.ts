@@ -24,6 +24,7 @@ import { split } from './upgrade/split.js'
 const REASONS = [
   'the program was stopped because it ran too long without waiting, as in an endless loop (maxSteps)',
   'the program was stopped because it is out of memory (maxHeapBytes)',
+  'the program was stopped because it is out of memory (demand.memory, or maxMemoryBytes of its node)',
 ]
 
 const clearTimer = (id: unknown): void => void dropTimer(id)

@@ -7,6 +7,7 @@ import { changeEnv, describeEnv, envStatus, type StoredEnv, takeEnv } from './en
 import { feedFor } from './feed-waits.js'
 import { onPush, textsFrom } from './feeds.js'
 import { home, tellShard } from './home.js'
+import { COLLECT, host } from './host.js'
 import { numbering } from './outbox.js'
 import { rewind } from './rewind.js'
 import { links } from './sockets/links.js'
@@ -40,6 +41,7 @@ const REQUESTS: Readonly<Record<string, (...values: never[]) => string | void>> 
     return JSON.stringify(describeEnv())
   },
   rewind,
+  collect: () => host(COLLECT),
   rules: () => JSON.stringify(upgradeRules()),
   atWork: (upgradedMs: number) => JSON.stringify(methodsAtWork(upgradedMs)),
   reads: checkReads,

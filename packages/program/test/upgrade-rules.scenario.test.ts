@@ -295,7 +295,7 @@ const CASES: Readonly<Record<string, Case>> = {
     former: scheduling(`{ id: 'a', everyMs: 1e9, args: [1] }`),
     next: scheduling(`{ id: 'b', everyMs: 2e9, args: [2] }`),
     gives: [0, [[1], [2]]],
-    report: warned('schedule "a" of job goes on'),
+    report: warned('schedule "a" of job continues'),
   },
 }
 

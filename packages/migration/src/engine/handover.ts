@@ -69,7 +69,7 @@ export class Handover {
     if (result?.outcome === 'running') return
     const { workload } = moved
     const why = result === undefined ? 'does not say whether it runs it' : `has not started it (${result.reason})`
-    const message = `${workload} has left for ${this.#to}, which ${why}; it goes on from the disk of ${this.#to} or of another keeper`
+    const message = `${workload} has left for ${this.#to}, which ${why}; it resumes from the disk of ${this.#to} or of a replica`
     throw new DwcpError('ERR_MIGRATION_OUTCOME_UNKNOWN', message, { retryable: true, details: { workload, to: this.#to } })
   }
 

@@ -205,7 +205,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
         /** Rejects the call if the caller aborts while the outcome is unknown. The migration itself goes on. */
         const giveUp = (): void => {
           if (signal?.aborted !== true || migration.phase !== 'settling') return
-          const message = `${id} was offered to ${to}, which does not answer; it runs nowhere until ${to} does, and this node goes on asking`
+          const message = `${id} was offered to ${to}, which does not answer; it runs nowhere until ${to} does, and this node keeps asking`
           reject(new DwcpError('ERR_MIGRATION_OUTCOME_UNKNOWN', message, { retryable: true, details: { workload: id, to } }))
         }
         const onPhase = (phase: MigrationPhase): void => {

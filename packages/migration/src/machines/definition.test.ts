@@ -38,6 +38,8 @@ test.each([
   [{}, '"memory" is missing'],
   [{ memory: 512 }, '"memory" must be a size with its unit'],
   [{ memory: '0G' }, '"memory" must be more than 0'],
+  [{ memory: '1G', disks: [{ size: '1G', cache: 'unsafe' }] }, '"disks[0].cache" must be "writeback" or "none"'],
+  [{ memory: '1G', disks: [{ size: '1G', io: 'native' }] }, 'needs "cache": "none"'],
   [{ memory: '1G', cpus: 1.5 }, '"cpus" must be a whole number'],
   [{ memory: '1G', disks: [{}] }, '"disks[0].size" is missing'],
   [{ memory: '1G', disks: [{ size: '16T' }] }, '"disks" may have 15 TiB in all at most'],

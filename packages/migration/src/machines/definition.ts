@@ -18,7 +18,15 @@ export interface MachineDefinition {
   readonly cpu: string
   readonly accelerator: 'auto' | 'kvm' | 'tcg'
   /** The disks that the file lists, and then the drives that its other keys ask for, each with its `role`. */
-  readonly disks: readonly { readonly size: number; readonly base?: string; readonly from?: string; readonly role?: DriveRole }[]
+  readonly disks: readonly {
+    readonly size: number
+    readonly base?: string
+    readonly from?: string
+    readonly role?: DriveRole
+    /** These two say how this host reaches the disk's file. The guest does not see them, so hosts may differ in them. */
+    readonly cache?: 'writeback' | 'none'
+    readonly io?: 'threads' | 'native' | 'io_uring'
+  }[]
   readonly cloudInit?: { readonly hostname?: string; readonly userData?: string; readonly networkConfig?: string }
   /** Present if the guest has a network card whose cable ends in its node. */
   readonly ports?: readonly string[]
@@ -26,6 +34,8 @@ export interface MachineDefinition {
   readonly args: readonly string[]
   /** Present while the machine has keepers. It comes from its start, and not from the file. */
   readonly durable?: DurableSettings | undefined
+  /** Present if `auto` has fallen back to emulation, with the reason. It comes from the host, and not from the file. */
+  readonly whyEmulated?: string | undefined
   /** Set if the bases that the file names were copied into the disks, which then have them as `from`. */
   readonly isFlat?: boolean
 }
@@ -34,7 +44,7 @@ export interface MachineDefinition {
 export type DriveRole = 'firmware' | 'cloud-init'
 
 export const BUILT_IN_BYTES: Readonly<Record<DriveRole, number>> = { firmware: 4 << 20, 'cloud-init': 1440 << 10 }
-/** The level x86-64-v2, which RHEL 9 and its like need. Unlike a named model, it suits the processors of Intel and AMD alike. */
+/** The level x86-64-v2, which RHEL 9 and its like need. It boots on the processors of Intel and AMD alike. */
 export const DEFAULT_CPU = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'
 const MAX_FILE_BYTES = 1 << 20
 const MAX_DISKS = 16
@@ -75,7 +85,13 @@ const reservedBy = (argument: string): string | undefined =>
   Object.entries(RESERVED).find(([name]) => argument.replace(/^--/, '-') === `-${name}`)?.[1]
 const CPUS = 'must be a whole number from 1 to 255'
 
-const DISK_KEYS = { size: sizeIn(PAGE_BYTES), base: v.exactOptional(text('a path')), from: v.exactOptional(text('a path')) }
+const DISK_KEYS = {
+  size: sizeIn(PAGE_BYTES),
+  base: v.exactOptional(text('a path')),
+  from: v.exactOptional(text('a path')),
+  cache: v.exactOptional(v.picklist(['writeback', 'none'], 'must be "writeback" or "none"')),
+  io: v.exactOptional(v.picklist(['threads', 'native', 'io_uring'], 'must be "threads", "native" or "io_uring"')),
+}
 const CLOUD_INIT_KEYS = {
   hostname: v.exactOptional(text('a name')),
   userData: v.exactOptional(text('the path of a file')),
@@ -108,6 +124,7 @@ const KEYS = {
         v.pipe(
           v.strictObject(DISK_KEYS, 'must be an object such as { "size": "20GiB" }'),
           v.check(({ base, from }) => base === undefined || from === undefined, 'may have "base" or "from", but not both'),
+          v.check(({ cache, io }) => io !== 'native' || cache === 'none', 'has "io": "native", which needs "cache": "none"'),
         ),
         'must be a list',
       ),
@@ -160,8 +177,8 @@ export async function readDefinition(folder: string, name: unknown): Promise<Mac
     throw refusal(`${file}: "allow" holds only for the network of "ports": add that key, if need be as "ports": []`)
   if (firmware === 'uefi' && keys.args.some((argument) => /^--?(bios|pflash)$|(^|,)(if=pflash|pflash0=)/.test(argument)))
     throw refusal(`${file}: "firmware" is "uefi", and "args" name a firmware too: leave one of them out`)
-  const disks: MachineDefinition['disks'][number][] = keys.disks.map(({ size, base, from }) => ({
-    size,
+  const disks: MachineDefinition['disks'][number][] = keys.disks.map(({ base, from, ...disk }) => ({
+    ...disk,
     ...(base && { base: resolve(folder, base) }),
     ...(from && { from: resolve(folder, from) }),
   }))

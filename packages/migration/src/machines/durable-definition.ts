@@ -22,7 +22,7 @@ const BASE_OFFSET = 8
 /** The definition with which a machine runs as a durable one. @throws `ERR_MACHINE_DEFINITION` */
 export function asDurable(definition: MachineDefinition, settings: Partial<DurableSettings>): MachineDefinition {
   const { args, disks } = definition
-  if (disks.length === 0) throw notDurable(definition, 'it has no "disks" that keepers could hold')
+  if (disks.length === 0) throw notDurable(definition, 'it has no "disks" that replicas could hold')
   for (const [index, argument] of args.entries()) {
     const [, name] = /^--?(.+)/.exec(argument) ?? []
     const next = args[index + 1] ?? ''

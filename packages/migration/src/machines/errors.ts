@@ -10,6 +10,7 @@ export type MachineErrorCode =
   | 'ERR_MACHINE_NO_ROOM'
   | 'ERR_MACHINE_QEMU'
   | 'ERR_MACHINE_STATE'
+  | 'ERR_MACHINE_UNHEALTHY'
 
 export function machineError(code: MachineErrorCode, message: string, cause?: unknown): DwcpError<MachineErrorCode> {
   return new DwcpError(code, message, cause === undefined ? {} : { cause })

@@ -1,5 +1,6 @@
 import { execFile } from 'node:child_process'
 import { accessSync, constants, existsSync } from 'node:fs'
+import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { codeOf, messageOf, whyNotHere } from '@dwcp/base'
 import { machineError } from './errors.js'
@@ -18,11 +19,20 @@ export interface MachineHost {
   readonly types: Readonly<Record<string, string>>
 }
 
-export const QEMU = 'qemu-system-x86_64'
+const QEMU = 'qemu-system-x86_64'
+/** RHEL and its like have no other QEMU, and keep this one off the PATH. */
+const RHEL_QEMU = '/usr/libexec/qemu-kvm'
+const ANSWER_TIMEOUT_MS = 30_000
 const OLDEST = '7.2'
 const INSTALL = `install QEMU ${OLDEST} or later (on Debian and Ubuntu: apt install qemu-system-x86 qemu-utils)`
 
-/** Asks the programs of QEMU on the PATH what they are. It never rejects. */
+/** The program that runs machines. */
+export function qemuProgram(fallback: string = RHEL_QEMU): string {
+  const isOnPath = (process.env['PATH'] ?? '').split(':').some((folder) => existsSync(join(folder, QEMU)))
+  return !isOnPath && existsSync(fallback) ? fallback : QEMU
+}
+
+/** Asks the programs of QEMU what they are. It never rejects. */
 export async function inspectHost(): Promise<MachineHost> {
   const problem = whyNotHere('virtual machines')
   if (problem !== undefined) return { accelerator: 'tcg', whyNoKvm: problem, types: {}, problem }
@@ -30,8 +40,8 @@ export async function inspectHost(): Promise<MachineHost> {
   const host = whyNoKvm === undefined ? ({ accelerator: 'kvm' } as const) : ({ accelerator: 'tcg', whyNoKvm } as const)
   try {
     const [about, list] = await Promise.all([
-      runTool(QEMU, ['--version']),
-      runTool(QEMU, ['-machine', 'help']),
+      runTool(qemuProgram(), ['--version']),
+      runTool(qemuProgram(), ['-machine', 'help']),
       runTool('qemu-img', ['--version']),
     ])
     const [version = '0'] = /\d+\.\d+(\.\d+)?/.exec(about) ?? []
@@ -47,10 +57,13 @@ export function isBefore(version: string, other: string): boolean {
   return version.localeCompare(other, 'en', { numeric: true }) < 0
 }
 
-/** Runs a program of QEMU to its end, and returns what it has printed. */
-export async function runTool(command: string, values: readonly string[]): Promise<string> {
+/** Runs a program of QEMU to its end, and returns what it has printed. One that is given `input` must answer it in time. */
+export async function runTool(command: string, values: readonly string[], input?: string): Promise<string> {
   try {
-    return (await promisify(execFile)(command, values)).stdout
+    const running = promisify(execFile)(command, values, input === undefined ? {} : { timeout: ANSWER_TIMEOUT_MS, killSignal: 'SIGKILL' })
+    // A program that ends early says why by its status. Its input stays open, since QEMU drops the commands of a monitor that closes.
+    if (input !== undefined) running.child.stdin?.on('error', () => undefined).write(input)
+    return (await running).stdout
   } catch (error) {
     if (codeOf(error) === 'ENOENT') throw machineError('ERR_MACHINE_HOST', `${command} is missing: ${INSTALL}`, error)
     // The first line of the message only repeats the command.

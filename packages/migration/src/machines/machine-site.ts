@@ -1,13 +1,14 @@
 import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { disposable } from '@dwcp/base'
-import type { WorkloadId } from '@dwcp/interface'
+import type { HostTraits, WorkloadId } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
-import { definitionOf } from './image-definition.js'
+import { definitionOf, isImageName } from './image-definition.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
+import { readOffer } from './processor-offers.js'
 import { type Launch, livingPid } from './qemu-process.js'
 import { asSent, asStored } from './recorded-settings.js'
 
@@ -21,6 +22,7 @@ export class MachineSite {
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
+  #offer: Promise<HostTraits> | undefined
 
   constructor(definitions: string, directory: string) {
     this.#definitions = resolve(definitions)
@@ -30,6 +32,12 @@ export class MachineSite {
 
   filesOf(id: WorkloadId): MachineFiles {
     return new MachineFiles(machineDirectory(this.directory, id))
+  }
+
+  /** What this host can give a guest. QEMU is asked once. */
+  offer(): Promise<HostTraits> {
+    this.#offer ??= this.#host.then(readOffer)
+    return this.#offer
   }
 
   /** This node's definition of a name, as it is now. */
@@ -77,7 +85,7 @@ export class MachineSite {
       )
     const type = source?.['type'] ?? defined
     if (!Object.values(host.types).includes(type)) {
-      const advice = 'upgrade QEMU there, or start the machine with a "type" that both have'
+      const advice = `upgrade QEMU there, or ${isImageName(name) ? 'move the machine while it is off' : 'start the machine with a "type" that both have'}`
       throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on the target does not have the machine type ${type}: ${advice}`)
     }
     // An alias such as "pc" allows each version of its family.
@@ -95,7 +103,9 @@ export class MachineSite {
         `${file}: under emulation, QEMU ${host.version} corrupts memory of this size when it moves: ${advice}`,
       )
     }
-    return { definition, type, accelerator, isIncoming: source !== undefined }
+    const hasFallenBack = accelerator === 'tcg' && definition.accelerator === 'auto'
+    const whyEmulated = host.whyNoKvm ?? 'it has booted on a host without KVM: stop it and start it here'
+    return { definition: hasFallenBack ? { ...definition, whyEmulated } : definition, type, accelerator, isIncoming: source !== undefined }
   }
 
   /** Decides how the machine of a name runs here, with what its disks and its former run have settled. */

@@ -1,18 +1,19 @@
 import { spawn } from 'node:child_process'
-import { once } from 'node:events'
+import { once, setMaxListeners } from 'node:events'
 import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSync } from 'node:fs'
 import { connect, createServer, Socket } from 'node:net'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
 import { CONSOLE_LOG, ConsoleHistory } from './console-history.js'
 import { type DriveRole, hasOwnSerial, type MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
-import { QEMU } from './host.js'
+import { qemuProgram } from './host.js'
 import type { MachineFiles } from './machine-files.js'
 import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
 import { Qmp } from './qmp.js'
 import { reusedBuffers } from './stream/socket-reader.js'
+import { holdArguments } from './switchover-hold.js'
 
 /** How a definition is run on this host. */
 export interface Launch {
@@ -65,19 +66,19 @@ export class QemuProcess {
   /** Starts QEMU with its guest paused. */
   static async launch(files: MachineFiles, launch: Launch): Promise<QemuProcess> {
     // The former one may still have ports and devices of the host.
-    await lingering.get(files.directory)?.end()
+    const [hold] = await Promise.all([holdArguments(), lingering.get(files.directory)?.end()])
     rmSync(join(files.directory, 'qmp.sock'), { force: true })
     new ConsoleHistory(files.directory).setAside()
     const log = openSync(join(files.directory, 'qemu.log'), 'w')
     const directory = openSync(files.directory, 'r')
-    const child = spawn(QEMU, argumentsOf(files, launch), {
+    const child = spawn(qemuProgram(), [...hold, ...argumentsOf(files, launch)], {
       cwd: dirname(launch.definition.file),
       detached: true,
       stdio: ['ignore', log, log, directory],
     })
     for (const descriptor of [log, directory]) closeSync(descriptor)
     await once(child, 'spawn').catch((error: unknown) => {
-      throw machineError('ERR_MACHINE_HOST', `${QEMU} cannot be started: is QEMU installed?`, error)
+      throw machineError('ERR_MACHINE_HOST', `${qemuProgram()} cannot be started: is QEMU installed?`, error)
     })
     child.unref()
     try {
@@ -220,8 +221,9 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
   const { args, cpu, cpus, disks, memory } = definition
   const paths = files.disksOf(definition)
   const drives = (wanted: DriveRole | undefined): string[] =>
-    disks.flatMap(({ role }, index) => {
-      const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', file: { driver: 'file', filename: paths[index] } }
+    disks.flatMap(({ cache, io, role }, index) => {
+      const file = { driver: 'file', filename: paths[index], aio: io }
+      const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', cache: { direct: cache === 'none' }, file }
       const device =
         role === 'firmware' ? ['-machine', `pflash0=${diskNode(index)}`] : ['-device', `virtio-blk-pci,drive=${diskNode(index)}`]
       return role === wanted ? ['-blockdev', JSON.stringify(node), ...device] : []
@@ -255,7 +257,13 @@ function endedError({ directory }: MachineFiles): Error {
     const bytes = Buffer.alloc(LOG_TAIL_BYTES)
     const length = readSync(log, bytes, 0, bytes.length, Math.max(0, fstatSync(log).size - bytes.length))
     closeSync(log)
-    tail = bytes.toString('utf8', 0, length).replaceAll(`${QEMU}: `, '').trim().split('\n').slice(-4).join('; ')
+    tail = bytes
+      .toString('utf8', 0, length)
+      .replaceAll(`${basename(qemuProgram())}: `, '')
+      .trim()
+      .split('\n')
+      .slice(-4)
+      .join('; ')
   } catch {
     // The directory of a machine that did not arrive is gone with its log.
   }
@@ -280,6 +288,8 @@ async function connectTo(path: string, reusesBuffers = false): Promise<Socket> {
 }
 
 function endWith(signal: AbortSignal, socket: Socket): Socket {
+  // Each disk has several sockets, and Node warns of more than ten listeners.
+  setMaxListeners(0, signal)
   const listener = onAbort(signal, () => socket.destroy())
   return socket.on('error', () => undefined).on('close', () => listener[Symbol.dispose]())
 }

@@ -88,7 +88,11 @@ export function createJournalOwnership(
         return grantOf(self, record?.state === 'offered' ? await source.settle(record) : record)
       }),
     known: (workload) => grantOf(self, records.get(workload)),
-    allKnown: () => records.all().flatMap((record) => grantOf(self, record) ?? []),
+    allKnown: (owner) =>
+      records
+        .all()
+        .flatMap((record) => grantOf(self, record) ?? [])
+        .filter((grant) => owner === undefined || grant.owner === owner),
     create: (workload: WorkloadId, { durable = false }: { readonly durable?: boolean } = {}) =>
       queue.run(workload, async () => {
         const record = records.get(workload)

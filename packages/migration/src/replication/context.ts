@@ -22,9 +22,14 @@ export interface KeepersOptions {
   readonly isMisplaced?: (workload: WorkloadId, node: NodeId) => boolean
   /**
    * Names one of the other keepers, and a node on which its copy would be better. It is asked every 10 s while all copies are sound. That
-   * keeper counts fully until the new one has caught up, and stays if that fails. @defaultValue all stay
+   * keeper counts fully until the new one has caught up, and stays if that fails. A node that `mayTry` refuses has failed too often.
+   * @defaultValue all stay
    */
-  readonly betterKeeper?: (workload: WorkloadId, keepers: readonly NodeId[]) => { readonly from: NodeId; readonly to: NodeId } | undefined
+  readonly betterKeeper?: (
+    workload: WorkloadId,
+    keepers: readonly NodeId[],
+    mayTry?: (node: NodeId) => boolean,
+  ) => { readonly from: NodeId; readonly to: NodeId } | undefined
   /** How many other nodes should keep a copy now, in place of the workload's setting. It is asked at each heartbeat. */
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** Whether the disk of a node, which may be this one, completes no syncs. Such a node is replaced. @defaultValue none has failed */

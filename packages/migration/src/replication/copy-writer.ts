@@ -101,7 +101,7 @@ export class CopyWriter {
   /** Falls silent at once, and resolves when the disk no longer changes. @param reason - If there is one, the owner is told. */
   async close(reason?: string): Promise<void> {
     if (reason !== undefined) this.#reply({ kind: 'closed', reason })
-    this.#closing.abort(protocolError('the link to this keeper is closed'))
+    this.#closing.abort(protocolError('the link to this replica is closed'))
     this.#lanes[Symbol.dispose]()
     await Promise.allSettled([this.#opening, ...this.#writing.values()])
   }

@@ -51,7 +51,7 @@ export class Keepers implements AsyncDisposable {
     for (const { workload } of ownership.allKnown()) this.#update(workload)
     this.#timer = clock.after(0, () => this.#tick())
     this.#followPeers().catch((error: unknown) => {
-      if (!this.#node.closing.aborted) options.logger.warn({ error }, 'keepers no longer hear of ended connections, and wait for silence')
+      if (!this.#node.closing.aborted) options.logger.warn({ error }, 'replicas no longer hear of ended connections, and wait for silence')
     })
   }
 
@@ -141,8 +141,8 @@ export class Keepers implements AsyncDisposable {
     for (const [workload, standby] of this.#standbys) {
       if (standby.isGone) this.#standbys.delete(workload)
       else if (!this.#led.has(workload)) {
-        // The epoch that gives such a copy up is not durable, so no watcher hears of it.
-        if (standby.isLeftOver) this.#update(workload)
+        // No watcher hears of the beginning or the end of an epoch that is not durable.
+        if (standby.mustPoll) this.#update(workload)
         standby.announce()
         void standby.check()
       }
@@ -178,6 +178,9 @@ export class Keepers implements AsyncDisposable {
   }
 
   #deliver(from: NodeId, message: Message): void {
+    const { ownership } = this.#options
+    // An owner gives up on a keeper that has not heard of its epoch within a second.
+    if (message.epoch > (ownership.known(message.workload)?.epoch ?? 0)) ownership.catchUp?.()
     const receiver = this.#led.get(message.workload)?.replication ?? this.#standbyOf(message.workload)
     receiver?.receive(from, message)
   }

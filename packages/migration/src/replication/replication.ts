@@ -170,8 +170,9 @@ export class Replication {
     this.#soundMs = isSettled && this.#confirmed.length === this.#replicas ? this.#soundMs + HEARTBEAT_MS : 0
     if (this.#soundMs < SWAP_AFTER_MS || this.#isClosed) return
     this.#soundMs = 0
-    const swap = this.#options.betterKeeper?.(this.#grant.workload, this.#confirmed)
-    if (swap === undefined || !this.#mayConnect(swap.to) || (this.#failures.get(swap.to)?.count ?? 0) >= SWAP_FAILURES_MAX) return
+    const mayTry = (node: NodeId): boolean => (this.#failures.get(node)?.count ?? 0) < SWAP_FAILURES_MAX
+    const swap = this.#options.betterKeeper?.(this.#grant.workload, this.#confirmed, mayTry)
+    if (swap === undefined || !this.#mayConnect(swap.to) || !mayTry(swap.to)) return
     this.#swap = swap
     void this.#connect(swap.to)
   }
@@ -233,7 +234,7 @@ export class Replication {
       await ownership.keep(this.#grant, [owner, ...chosen])
     } catch (error) {
       this.#proposal = 'failed'
-      if (!this.#isClosed) logger.warn({ workload, error }, 'the group has not confirmed the keepers of the workload; trying again')
+      if (!this.#isClosed) logger.warn({ workload, error }, 'the group has not confirmed the replicas of the workload; trying again')
       return
     }
     if (this.#isClosed) return
@@ -243,7 +244,7 @@ export class Replication {
     this.#listed = new Set(chosen)
     this.#holdIfFewer()
     for (const node of dropped) this.#drop(node)
-    logger.info({ workload, ...this.status }, 'the keepers of the workload have changed')
+    logger.info({ workload, ...this.status }, 'the replicas of the workload have changed')
     onChange(workload)
     this.#reconcile()
   }

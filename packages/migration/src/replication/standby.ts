@@ -108,6 +108,11 @@ export class Standby {
     return this.#grant.ended !== undefined && this.#isLeftOver(this.#listed)
   }
 
+  /** Whether the next record of the name may be of an epoch that is not durable. Such a one gives a leftover copy up. */
+  get mustPoll(): boolean {
+    return this.#grant.keepers === undefined || this.isLeftOver
+  }
+
   get #isFencing(): boolean {
     return this.#step === 'taking over' || this.#step === 'deleting'
   }
@@ -173,7 +178,7 @@ export class Standby {
 
   /** Leaves the workload to the other keepers, unless its copy is outdated. If none of them takes it, this node tries again later. */
   failed(epoch: number, error: unknown): void {
-    this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot go on from the disk of this node')
+    this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot resume from the disk of this node')
     this.#retryAtMs = this.#nowMs + this.#retryMs
     this.#retryMs = Math.min(2 * this.#retryMs, LONGEST_RETRY_MS)
     if (epoch === this.#grant.epoch) this.#role = this.#options.isOldCopy?.(error) ? 'outdated' : 'failed'
@@ -213,7 +218,7 @@ export class Standby {
   }
 
   async write(from: NodeId, message: Write, bytes: AsyncIterable<Uint8Array>): Promise<void> {
-    if (from !== this.#grant.owner || this.#writer === undefined) throw protocolError(`"${from}" has no link to this keeper`)
+    if (from !== this.#grant.owner || this.#writer === undefined) throw protocolError(`"${from}" has no link to this replica`)
     await this.#writer.write(message, bytes)
   }
 
@@ -345,7 +350,7 @@ export class Standby {
     if (grant === undefined || this.#node.closing.aborted) return
     if (!this.#isProven && !stored?.isRunning && !(await this.#isNewest(grant, stored))) return
     this.formerOwner = owner === transport.self ? undefined : owner
-    if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'this node takes the workload over')
+    if (this.formerOwner !== undefined) logger.warn({ workload, from: owner, epoch: grant.epoch }, 'the workload fails over to this node')
     try {
       invariant(grant.epoch > epoch && grant.owner === transport.self, 'a workload is resumed only in a new epoch of this node')
       // A keeper may have been buried meanwhile.
@@ -382,13 +387,13 @@ export class Standby {
         } else if (objection !== last.objection) last = { objection, sinceMs: this.#nowMs }
         else if (objection !== reported && this.#nowMs >= last.sinceMs + REPORT_WAIT_AFTER_MS) {
           reported = objection
-          logger.error({ workload, reason: objection }, 'the workload cannot go on from the disk of this node')
+          logger.error({ workload, reason: objection }, 'the workload cannot resume from the disk of this node')
           onWaiting?.(workload, objection)
         }
         await unlessAborted(this.#node.closing, this.#news.wait())
       }
       if (this.#grant.ended === undefined)
-        logger.warn({ workload, node: this.#grant.owner }, 'this node leaves the workload to a keeper whose copy may be newer')
+        logger.warn({ workload, node: this.#grant.owner }, 'this node leaves the workload to a replica that may be newer')
       return false
     } finally {
       this.#comparison = undefined
@@ -421,7 +426,7 @@ export class Standby {
     await this.#options.store.remove(grant.workload)
     this.isGone = grant === this.#grant
     if (stored === undefined) return
-    const reason = grant.ended ?? `its keepers are ${grant.keepers?.join(', ')}`
+    const reason = grant.ended ?? `its copies are on ${grant.keepers?.join(', ')}`
     const { logger, transport } = this.#options
     const facts = { workload: grant.workload, reason }
     // A machine's disks stay, as its own or as an old copy.

@@ -1,4 +1,6 @@
+import dns from 'node:dns/promises'
 import { once } from 'node:events'
+import { syncBuiltinESMExports } from 'node:module'
 import { type AddressInfo, connect, createServer, type Socket } from 'node:net'
 import { SeededRandom, settled, shareOf } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
@@ -154,6 +156,49 @@ describe('a guest that calls out', () => {
     expect(calls.dial(flow)?.destroy()).toBeDefined()
   })
 
+  test('finds an allowed host in its own subnet, and is never told that its own address is taken', async () => {
+    const lab = new SwitchLab(['a'])
+    const guest = await lab.run('a', 'db', lab.plug('a', 'db', ['10.0.2.0/25:5432']))
+    const answers = async (from: string, wanted: string): Promise<number> => {
+      const arp = frameOf(0x0806, 28).fill(0, PAYLOAD)
+      arp.write('0001080006040001', PAYLOAD, 'hex')
+      arp.writeUInt32BE(addressOf(from), PAYLOAD + 14)
+      arp.writeUInt32BE(addressOf(wanted), PAYLOAD + 24)
+      return (await guest.exchange(arp)).length
+    }
+    expect(await answers('10.0.2.15', '10.0.2.50')).toBe(1)
+    expect(await answers('10.0.2.15', '10.0.2.200')).toBe(0)
+    expect(await answers('10.0.2.15', '10.0.2.15')).toBe(0)
+    expect(await answers('0.0.0.0', '10.0.2.50')).toBe(0)
+  })
+
+  test('is given each address of a name that it may reach', async () => {
+    const found = ['192.0.2.1', '127.0.0.1', '192.0.2.2'].map((address) => ({ address, family: 4 }))
+    const lookup = vi.spyOn(dns, 'lookup').mockResolvedValue(found as never)
+    syncBuiltinESMExports()
+    onTestFinished(() => (lookup.mockRestore(), syncBuiltinESMExports()))
+    const calls = new AllowedCalls(['a.example:1'])
+    const socket = calls.dial({ address: calls.resolve('a.example') ?? 0, port: 1, guestPort: 1 }) ?? expect.fail()
+    const given: string[] = []
+    // It is destroyed before its first attempt, so nothing is sent.
+    socket.on('lookup', (_, address) => {
+      if (given.push(address) === 1) return
+      socket.destroy()
+    })
+    await once(socket, 'close')
+    expect(given).toEqual(['192.0.2.1', '192.0.2.2'])
+  })
+
+  test('keeps the addresses of its names through a move, where the target allows them too', async () => {
+    const lab = new SwitchLab(['a', 'b'])
+    const source = await lab.run('a', 'db', lab.plug('a', 'db', ['*.example:443']))
+    const addresses = [await resolve(source, 'x.a.example'), await resolve(source, 'x.b.example')]
+    const next = lab.plug((lab.destination = 'b'), 'db', ['*.a.example:443'])
+    source.cable.hold(0)
+    await next.exchange()
+    expect(addresses.map((address = 0) => next.calls.hostOf({ address, port: 443 }))).toEqual(['x.a.example', undefined])
+  })
+
   test('keeps the connection through the node on which it has opened it', async () => {
     const lab = new SwitchLab(['a', 'b', 'c'])
     const { port, sockets } = await listen()
@@ -212,6 +257,18 @@ describe('a door', () => {
     expect((await guest.exchange()).map(segmentIn)).toMatchObject([{ port: one.syn.port, flags: RST | ACK }])
     await guest.exchange(guestFrame(other.syn, { seq: 1, ack: other.syn.seq + 1, data: Buffer.from('still here') }))
     expect(await vi.waitUntil(() => other.client.read()?.toString(), SOON)).toBe('still here')
+  })
+
+  test('begins each connection beyond the former ones, so that a guest in TIME-WAIT accepts it', async () => {
+    const lab = new SwitchLab(['a'])
+    const guest = await lab.run('a', 'db')
+    let former = (await enter(lab, 'a', guest)).syn.seq
+    for (let count = 0; count < 8; count++) {
+      await lab.clock.advance(1_000)
+      const { seq } = (await enter(lab, 'a', guest)).syn
+      expect((seq - former) | 0).toBeGreaterThan(4e6)
+      former = seq
+    }
   })
 
   test('closes its ports soon after its machine has ended, and resets its clients later', async () => {

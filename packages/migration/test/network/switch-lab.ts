@@ -13,6 +13,7 @@ type Receiver = Parameters<MessageTransport['receive']>[1]
 
 export interface PluggedGuest {
   readonly cable: Cable
+  readonly calls: LocalGuest['calls']
   /** Sends frames, and resolves to all that the guest has got since the last call, after 100 ms. */
   exchange(...frames: Buffer[]): Promise<Buffer[]>
   send(frames: readonly Buffer[]): void
@@ -96,7 +97,7 @@ export class SwitchLab {
       await this.clock.advance(100)
       return got.splice(0)
     }
-    return { cable, send, exchange }
+    return { cable, calls: guest.calls, send, exchange }
   }
 
   /** Tells the fleet that a machine is off. */

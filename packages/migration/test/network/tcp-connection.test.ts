@@ -17,6 +17,7 @@ class ClientSocket extends Duplex {
   /** What the client sees last. Closing a socket looks like the end of the data. */
   ending: 'end' | 'reset' | undefined
   isReading = true
+  keepAliveMs: number | undefined
   #waiting: (() => void) | undefined
 
   override _read(): void {}
@@ -44,6 +45,10 @@ class ClientSocket extends Duplex {
     this.isReading = true
     this.#waiting = undefined
     waiting?.()
+  }
+
+  setKeepAlive(_: boolean, idleMs: number): void {
+    this.keepAliveMs = idleMs
   }
 
   resetAndDestroy(): void {
@@ -118,6 +123,15 @@ describe('a connection', () => {
     'all of these': (random) => Array.from({ length: random.pick([0, 1, 1, 1, 2]) ?? 1 }, () => random.below(random.chance(0.05) ? 40 : 3)),
   }
   const SEEDS = Array.from({ length: 200 }, (_, seed) => seed)
+
+  test('has its socket send keep-alives once the guest does, and as often', async () => {
+    const { client, guest, node, steps } = connect({ isFromGuest: true })
+    guest.output = Buffer.from('query')
+    await steps(400)
+    expect([Buffer.concat(client.got).toString(), client.keepAliveMs]).toEqual(['query', undefined])
+    node.receive({ seq: 1005, ack: 6, flags: ACK, window: 1000, data: NO_DATA })
+    expect(Math.round((client.keepAliveMs ?? 0) / 1000)).toBe(20)
+  })
 
   test.each(Object.entries(WEATHERS))(
     'carries both directions unchanged through %s, also where sequence numbers wrap',

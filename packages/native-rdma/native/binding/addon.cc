@@ -20,6 +20,7 @@
 #include "../stream/socket.h"
 #include "../system/threads.h"
 #include "../system/stop.h"
+#include "../system/thread_hold.h"
 #include "../system/trim_heap.h"
 #include "exports.h"
 #ifndef _WIN32
@@ -138,6 +139,10 @@ Napi::Object Init(Napi::Env env, Napi::Object object) {
   Exports exports(object);
   exports.Call("library", Capability);
   exports.Call("allocate", Allocate);
+#ifdef __linux__
+  exports.Call("holdThread", HoldThread);
+  exports.Call("releaseThread", ReleaseThread);
+#endif
 #ifdef __GLIBC__
   exports.Job("trimHeap", [] {
     dwcp::TrimHeap();

@@ -63,6 +63,7 @@
 @inline const IS_OWN_HEAP: usize = 1104
 @inline const FIRST_BLOCK: usize = 1108
 @inline const USED: usize = 1112
+@inline const GRANTED: usize = 1120
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
 
@@ -83,8 +84,8 @@
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect }
-const enum Reason { Steps, Memory }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant }
+const enum Reason { Steps, Memory, Granted }
 
 /** The builder calls this before it runs the user's code. `firstBlock` is where the allocator's growing segment begins. */
 export function prepare(entry: usize, maxPages: i32, maxSteps: f64, firstBlock: usize): void {
@@ -140,8 +141,21 @@ function account(isForAllObjects: bool): void {
   const former = <f64>load<u32>(USED)
   store<u32>(USED, load<u32>(runtime() + MALLOC_SIZE_AT))
   const used = <f64>load<u32>(USED)
-  const limit = <f64>load<i32>(MAX_PAGES) * 65536
-  if (!isForAllObjects && max(used, former) > limit) tell(Event.Filled, newNumber(used - former), newNumber(<i32>(used > limit)))
+  if (!isForAllObjects && max(used, former) > limit()) tell(Event.Filled, newNumber(used - former), newNumber(full()))
+}
+
+/** How much a shared heap may hold. A part of the memory that its node grants stays free, so that it can still read and delete. */
+function limit(): f64 {
+  const built = <f64>load<i32>(MAX_PAGES) * 65536
+  const granted = load<f64>(GRANTED)
+  const room = granted - <f64>(load<usize>(FIRST_BLOCK) + RESERVE_BYTES)
+  return granted > 0 ? min(built, room - max(room / 5, min(room / 3, <f64>(4 << 20)))) : built
+}
+
+/** Is 0 while a shared heap has room, 1 if it is past the limit of its build, and 2 if it is past a lower one of its node. */
+export function full(): i32 {
+  if (<f64>load<u32>(USED) <= limit()) return 0
+  return limit() < <f64>load<i32>(MAX_PAGES) * 65536 ? 2 : 1
 }
 
 function runJobs(): void {
@@ -178,7 +192,7 @@ export function grow(pages: i32): i32 {
   const isAllowed = !load<usize>(RESERVE) || former + pages <= maxPages
   const missing = former + pages - memory.size()
   if (!isAllowed || (missing > 0 && memory.grow(missing) < 0)) {
-    stop(Reason.Memory)
+    stop(isAllowed ? Reason.Granted : Reason.Memory)
     return -1
   }
   store<i32>(PAGES, former + pages)
@@ -330,6 +344,7 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   if (operation == Operation.PrivateKeys) return privateKeys(value)
   if (operation == Operation.Answer) return newNumber(send(<i32>numberOf(value), load<usize>(values + 8), count > 3 ? load<usize>(values + 12) : 0))
   if (operation == Operation.Wake) store<f64>(WAKE, numberOf(value))
+  else if (operation == Operation.Grant) store<f64>(GRANTED, numberOf(value))
   else if (operation == Operation.Busy) store<i32>(BUSY, <i32>numberOf(value))
   else {
     const text = textOf(value, LENGTH)

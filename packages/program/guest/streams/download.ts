@@ -19,6 +19,8 @@ type Head = readonly [status: number, statusText: string, headers: [string, stri
 export const MAX_WHOLE_BYTES: number = 16 << 20
 /** So much is fetched before anybody reads. A small body thus ends by itself and frees its connection, and can be read at any later time. */
 const READ_AHEAD_BYTES = MAX_MESSAGE_BYTES
+/** So long after its reader last asked, a body is no longer fetched ahead. One that trickles would hold its connection for an hour. */
+const READ_AHEAD_MS = 60_000
 /** What a node answers that does not have the connection. One of an older version knows no such function. */
 const LOST_CODES: readonly unknown[] = ['ERR_PROGRAM_INTERRUPTED', 'ERR_CORE_DENIED']
 
@@ -124,6 +126,7 @@ class Download {
   readonly #sent: Sent
   #token: string
   #position = 0
+  #wantedMs = Date.now()
   /** `asking` has an effect under way, `paused` waits for its readers, and `lost` has no connection any more. */
   #state: 'asking' | 'paused' | 'lost' | 'ended' = 'paused'
   #failure: { readonly error: unknown } | undefined
@@ -145,6 +148,7 @@ class Download {
 
   /** Is called by a reader that wants more. @returns whether more may come. */
   goOn(): boolean {
+    this.#wantedMs = Date.now()
     if (this.#state === 'lost' && this.isSeen) this.#end({ error: this.#cutOff('the class has read a part of it') })
     else if (this.#state === 'lost') this.#repeat()
     else this.#readAhead()
@@ -212,7 +216,7 @@ class Download {
     for (const reader of this.readers) reader.add(piece)
     if (isLast) return this.#end(undefined)
     this.#state = 'paused'
-    this.#readAhead()
+    if (Date.now() - this.#wantedMs < READ_AHEAD_MS) this.#readAhead()
     this.#wake()
   }
 

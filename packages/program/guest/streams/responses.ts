@@ -26,6 +26,8 @@ import { Body, bytesOf, piecesOf } from '../web/body.js'
 const SILENT_SWEEPS = 4
 /** How many chunks are read ahead, however small they are, so that an endless source cannot use up the steps of a turn. */
 const MAX_CHUNKS = 1024
+/** About what a stream takes of the heap beside its chunks. */
+const OWN_BYTES = 32 << 10
 
 const streams = new Map<unknown, ResponseStream>()
 /** The streams that may have something to send at the end of this turn. */
@@ -109,6 +111,7 @@ class ResponseStream {
   }
 
   cancel(): void {
+    this.#enter()
     this.#stopSource()
     answer(this.#call, `E${JSON.stringify(cutOff('its reader').failure)}`)
   }
@@ -174,6 +177,7 @@ class ResponseStream {
       return refuse(call, thrown)
     }
     call.ticket = this.#head = undefined
+    call.bodyBytes = this.#chunks.reduce((sum, { buffer }) => sum + buffer.byteLength, OWN_BYTES)
   }
 
   #takePiece(): Uint8Array {
@@ -192,6 +196,7 @@ class ResponseStream {
 
   #sweep(begunMs: number): void {
     const call = this.#call
+    this.#enter()
     if (Date.now() - begunMs >= STREAM_TIMEOUT_MS)
       refuse(call, new DOMException(`the response has not ended within ${STREAM_TIMEOUT_MS} ms`, 'TimeoutError'))
     // An empty piece makes the reader ask again, which shows that it is still there.
@@ -206,7 +211,7 @@ class ResponseStream {
     this.#source.return?.().catch((thrown: unknown) => logError('uncaught while a response was cancelled:', thrown))
   }
 
-  /** What the source begins next belongs to the call and to its object. */
+  /** What the source begins or frees next belongs to the call and to its object. */
   #enter(): void {
     turn.call = this.#call
     runAs(this.#owner)

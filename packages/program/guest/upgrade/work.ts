@@ -68,7 +68,7 @@ export function takeSchedules(carried: readonly Schedule[], { work }: Header): v
     if (twin?.everyMs === undefined || former.everyMs === undefined || twin.everyMs === former.everyMs) setSchedule(former)
     else setSchedule({ ...former, everyMs: twin.everyMs, dueMs: Math.min(former.dueMs, twin.dueMs) })
     if (twin === undefined && twins.some(isAdded))
-      noted.warnings.add(`the former constructor's schedule ${nameOf(former)} goes on beside the new one; upgraded can unschedule it`)
+      noted.warnings.add(`the former constructor's schedule ${nameOf(former)} continues beside the new one; upgraded can unschedule it`)
   }
   const setOf = groupByTarget(allSchedules())
   for (const one of fresh) {

@@ -5,7 +5,7 @@ const IMPORTS = 2
 const MEMORY = 5
 const EXPORTS = 7
 const DATA = 11
-const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'leave', 'enter', 'rewind']
+const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'full', 'leave', 'enter', 'rewind']
 const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'eraseFree', 'size', 'split']
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16

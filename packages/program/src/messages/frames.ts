@@ -161,9 +161,14 @@ export function encodePiece(piece: Uint8Array, isLast: boolean): Uint8Array {
   return frame(`B[${isLast}]`, piece)
 }
 
-/** The request for the unfinished effects whose id is above `after`. It is answered when there are any. Only a node may send it. @public */
-export function encodeEffectsPoll(after: number): Uint8Array {
-  return frame(nodeRequestHead('effects', after))
+/**
+ * The request for the unfinished effects whose id is above `after`. It is answered when there are any. Only a node may send it.
+ *
+ * @param maxMemoryBytes - What the node grants the program. A shared heap keeps a part of that in reserve.
+ * @public
+ */
+export function encodeEffectsPoll(after: number, maxMemoryBytes?: number): Uint8Array {
+  return frame(maxMemoryBytes === undefined ? nodeRequestHead('effects', after) : nodeRequestHead('effects', after, maxMemoryBytes))
 }
 
 /** The effects that a program gave, in the order of their ids. @public @throws {@link ProgramError} if the answer is an error. */

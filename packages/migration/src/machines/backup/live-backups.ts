@@ -68,7 +68,7 @@ export class LiveBackups {
       ...(isKnown && { since: wanted, files: [] }),
     }
     const whileStopped = async (work: () => Promise<void>): Promise<void> => {
-      const pause = new GuestPause(qemu.qmp, files, '')
+      const pause = new GuestPause(qemu, files, '')
       this.isHolding = true
       try {
         await pause.during(work)

@@ -68,14 +68,18 @@ export function prepareBoot(
         sector.writeUInt16LE(bytes.length / CHUNK_BYTES, TABLE + 6 * index)
         sector.writeUInt32LE(address, TABLE + 6 * index + 2)
       }
-      // Linux cuts a partition at the end of its disk, so this one grows with the disk.
-      sector.writeUInt8(0x83, PARTITION + 4)
-      sector.writeUInt32LE(partitionOffset / SECTOR_BYTES, PARTITION + 8)
-      sector.writeUInt32LE(0xffff_f800, PARTITION + 12)
-      sector.writeUInt16LE(0xaa55, SECTOR_BYTES - 2)
-      return sector
+      return partitionTable(partitionOffset, sector)
     },
   }
+}
+
+/** Gives the first sector of a disk one partition. Linux cuts that at the end of its disk, so it grows with the disk. */
+export function partitionTable(partitionOffset: number, sector: Buffer = Buffer.alloc(SECTOR_BYTES)): Buffer {
+  sector.writeUInt8(0x83, PARTITION + 4)
+  sector.writeUInt32LE(partitionOffset / SECTOR_BYTES, PARTITION + 8)
+  sector.writeUInt32LE(0xffff_f800, PARTITION + 12)
+  sector.writeUInt16LE(0xaa55, SECTOR_BYTES - 2)
+  return sector
 }
 
 /** Adds an executable `/init` to an initrd, as a further archive of cpio. */

@@ -8,6 +8,7 @@ import { gzipSync } from 'node:zlib'
 import { afterAll, expect, test } from 'vitest'
 import { imageDefinition, imageName } from '../image-definition.ts'
 import { filesOfTar } from './archive.ts'
+import { signalNumber } from './command-script.ts'
 import { decompressed } from './compression.ts'
 import { writeImageDisk } from './image-disk.ts'
 import { openImage } from './open-image.ts'
@@ -87,6 +88,12 @@ const arm = (add: Add): object => ({
   ...manifestOf(add, configOf({ architecture: 'arm64' })),
   platform: { ...AMD64, architecture: 'arm64' },
 })
+/** What Docker writes on a host with arm64: its manifest.json has only that platform. */
+function savedOnArm(amd64: (add: Add) => object): string {
+  const folder = layout((add) => [tagged(add({ manifests: [arm(add), { ...amd64(add), platform: AMD64 }] }), '1.0')])
+  const [Config, ...Layers] = [configOf({ architecture: 'arm64' }), gzipSync(LAYER)].map((bytes) => `blobs/sha256/${sha(bytes)}`)
+  return changed(folder, 'manifest.json', JSON.stringify([{ Config, RepoTags: ['app:1.0'], Layers }]))
+}
 const two = (): string => layout((add) => [tagged(manifestOf(add, configOf({ os: 'windows' })), 'old'), tagged(manifestOf(add), 'new')])
 
 test.each<[string, () => string]>([
@@ -101,6 +108,7 @@ test.each<[string, () => string]>([
   ['the same through gzip', () => tar(saved(), '-z')],
   ['what docker save writes since version 25', () => tar(savedAsLayout())],
   ['that through gzip', () => tar(savedAsLayout(), '-z')],
+  ['what docker save writes on arm64', () => tar(savedOnArm(manifestOf))],
   ['long names of GNU tar', () => tar(saved('a'.repeat(120)), '--format=gnu')],
   ['long names of pax', () => tar(saved('a'.repeat(120)), '--format=pax')],
 ])('reads %s', async (_name, make) => {
@@ -124,6 +132,11 @@ test.each<[string, () => string, string]>([
   ['a tag that is not there', () => `${two()}:newer`, 'no image with the tag newer'],
   ['another system', () => `${two()}:old`, 'it is for windows/amd64'],
   ['another processor', () => layout((add) => [add({ manifests: [arm(add)] })]), 'it is for linux/arm64'],
+  [
+    'what docker save writes on arm64 without the files of amd64',
+    () => savedOnArm(() => ({ digest: `sha256:${sha('')}` })),
+    'it is for linux/arm64',
+  ],
   [
     'a missing layer',
     () => layout((add) => [add({ config: add(configOf()), layers: [{ digest: `sha256:${sha('')}` }] })]),
@@ -183,3 +196,12 @@ test.each([
   { ports: ['80,cpus=9'] },
   { ports: ['80', '80:81'] },
 ])('refuses the option %j', (options) => expect(() => imageName(options)).toThrow(`the "${Object.keys(options)[0]}" of an image`))
+
+test.each(Object.entries({ SIGQUIT: 3, usr1: 10, 9: 9, SIGSYS: 31, SIGRTMIN: 34, 'SIGRTMIN+3': 37, 'RTMAX-2': 62 }))(
+  'the stop signal %s has the number %i',
+  (text, number) => expect(signalNumber(text)).toBe(number),
+)
+
+test.each(['', '0', '65', 'SIGNONE', 'SIGINT+1', 'SIGRTMIN+31'])('the stop signal "%s" stands for SIGTERM', (text) =>
+  expect(signalNumber(text)).toBe(15),
+)

@@ -17,7 +17,9 @@ export interface DiskPlan {
   readonly settings: Omit<ImageSettings, 'tools' | 'layers' | 'packed'>
 }
 
-const STEP_BYTES = 1 << 20
+type WrittenLayers = Pick<ImageSettings, 'layers' | 'packed'>
+
+export const STEP_BYTES: number = 1 << 20
 const KERNEL_FILE = { maxBytes: 64 << 20 }
 /** The guest looks for this at the beginning of the layers, since it is gone once they are unpacked. */
 const PACKED_MARK = 'layers:'
@@ -29,9 +31,20 @@ export async function writeImageDisk(path: string, { image, kernel, settings, si
   const read = (name: string): Promise<Buffer> => readFileLimited(join(kernel, name), KERNEL_FILE)
   const boot = prepareBoot(await read('vmlinuz'), withInit(await read('initrd'), INIT), COMMAND_LINE)
   await using file = await open(path, 'w', 0o600)
-  const disk = new DiskWriter(file, sizeBytes)
+  const disk = new DiskWriter(file, SETTINGS_END, sizeBytes)
   const [payloadOffset] = await disk.append([boot.payload])
   const tools = await disk.append([await read('tools.tar')])
+  const all = { ...settings, tools, ...(await appendLayers(disk, image)) }
+  for (const [offset, bytes] of [...writesOf(all), [0, boot.sector(payloadOffset, disk.end)] as const]) await writeAll(file, bytes, offset)
+}
+
+/** Writes only the layers to a raw disk, from `startBytes` on. @throws as {@link writeImageDisk} */
+export async function writeLayers(path: string, image: Image, startBytes: number, sizeBytes: number): Promise<WrittenLayers> {
+  await using file = await open(path, 'w', 0o600)
+  return await appendLayers(new DiskWriter(file, startBytes, sizeBytes), image)
+}
+
+async function appendLayers(disk: DiskWriter, image: Image): Promise<WrittenLayers> {
   const [packedOffset] = await disk.append([Buffer.from(PACKED_MARK)])
   const layers: Extent[] = []
   for (const [index, layer] of image.layers.entries()) {
@@ -39,21 +52,16 @@ export async function writeImageDisk(path: string, { image, kernel, settings, si
     const blob = { lengthBytes: layer.lengthBytes, stream: () => verified(layer.stream(), layer.digest, what) }
     layers.push(await disk.append(verified(decompressed(blob, what), layer.diffId, `the content of ${what}`)))
   }
-  const all = {
-    ...settings,
-    tools,
-    layers: layers.filter(([, length]) => length > 0),
-    packed: [packedOffset, disk.end - packedOffset] as const,
-  }
-  for (const [offset, bytes] of [...writesOf(all), [0, boot.sector(payloadOffset, disk.end)] as const]) await writeAll(file, bytes, offset)
+  return { layers: layers.filter(([, length]) => length > 0), packed: [packedOffset, disk.end - packedOffset] }
 }
 
 class DiskWriter {
-  end = SETTINGS_END
+  end: number
   readonly #file: FileHandle
   readonly #sizeBytes: number
 
-  constructor(file: FileHandle, sizeBytes: number) {
+  constructor(file: FileHandle, startBytes: number, sizeBytes: number) {
+    this.end = startBytes
     this.#file = file
     this.#sizeBytes = sizeBytes
   }

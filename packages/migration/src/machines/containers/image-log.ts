@@ -1,5 +1,5 @@
-import { writeFileSync } from 'node:fs'
-import { join } from 'node:path'
+import { existsSync, writeFileSync } from 'node:fs'
+import { dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { readStartSync } from '@dwcp/base'
 import { ConsoleHistory } from '../console-history.js'
@@ -28,6 +28,8 @@ export class ImageLog {
     // Ends with the first whole line, or with QEMU.
     for (;;) {
       const isOver = closed.aborted
+      // A machine that has moved away has taken its console along, which may be before its QEMU here has ended.
+      if (!existsSync(dirname(this.#note))) return []
       const { bytes, position } = this.#history.read(this.#position, READ_BYTES)
       const isCut = bytes.length === READ_BYTES || (isOver && !this.#qemu.isAlive)
       const length = bytes.lastIndexOf('\n') + 1 || (isCut ? bytes.length : 0)

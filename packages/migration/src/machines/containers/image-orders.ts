@@ -5,11 +5,14 @@ import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { ImageLog } from './image-log.js'
-import { changeSettings, type ImageSettings, readSettings, SecretsSchema, withChange } from './image-settings.js'
+import { changeSettings, type ImageSettings, SecretsSchema, withChange } from './image-settings.js'
+import type { RestartWatch } from './restart-watch.js'
+import { readVersions } from './versions.js'
 
 interface ImageParts {
   readonly files: MachineFiles
   readonly qemu: QemuProcess
+  readonly restarts: RestartWatch | undefined
   readonly gate: (() => Promise<void> | undefined) | undefined
 }
 
@@ -25,20 +28,29 @@ const Change = v.object({
  * @param alone - Carries out work that no move and no other order may overlap.
  */
 export function imageOrders(
-  { files, gate, qemu }: ImageParts,
+  { files, gate, qemu, restarts }: ImageParts,
   alone: (work: () => Promise<object>) => Promise<object>,
 ): NonNullable<HostedWorkload['orders']> {
   const log = new ImageLog(files.directory, qemu)
+  const names = async (): Promise<object> => {
+    const { good, settings, state } = await readVersions(files)
+    return namesIn(state === 'failed' ? { ...settings, ...good } : settings)
+  }
   return {
-    'log.read': () => log.read(),
+    async 'log.read'() {
+      const lines = await log.read()
+      if (lines.some((line) => line.includes('""] dwcp: '))) restarts?.look()
+      return lines
+    },
     async env(args, signal) {
       const change = v.parse(Change, args)
-      if (change.settings === undefined && change.secrets === undefined) return namesIn((await readSettings(files)).settings)
+      if (change.settings === undefined && change.secrets === undefined) return names()
       const answer = await alone(async () => {
         // The QEMU of a guest that has arrived paused may not write to its disk yet.
         if ((await qemu.qmp.status()) !== 'running')
           throw machineError('ERR_MACHINE_STATE', 'the env of a machine that stands still cannot be changed: let it run first')
-        return { ...namesIn(await changeSettings(files, qemu, (former) => withChange(former, change))), needsReboot: true }
+        await changeSettings(files, qemu, (former) => withChange(former, change))
+        return { ...(await names()), needsReboot: true }
       })
       // A change that was confirmed must outlive this host.
       await unlessAborted(signal, Promise.resolve(gate?.()))

@@ -1,16 +1,15 @@
 // The script that tells the guest of an image what to run, and with which environment. It lies on the machine's disk, so that it moves
 // with the machine, and its keepers and backups have it. Its first line has the same as JSON, for the node.
-import { randomUUID } from 'node:crypto'
-import { rm, writeFile } from 'node:fs/promises'
-import { join } from 'node:path'
-import { readFileLimited } from '@dwcp/base'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
-import { runTool } from '../host.js'
+import { ROOTS, type Volume } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { padded, SECTOR_BYTES } from './boot-loader.js'
+import { quoted, signalNumber, startFunction } from './command-script.js'
+import { readDisk, writeDisk } from './disk-access.js'
 import { POINTER_OFFSET } from './guest-init.js'
+import { FORMER_FLAG } from './guest-trial.js'
 import { ConfigSchema, type ImageConfig } from './read-image.js'
 
 /** Secrets by their names. The value with the highest `setMs` counts, and null says that it was deleted then. */
@@ -19,17 +18,40 @@ export type ImageSecrets = Readonly<Record<string, { readonly setMs: number; rea
 /** An offset on the disk, and a length. */
 export type Extent = readonly [number, number]
 
-export interface ImageSettings {
+/** What changes with an upgrade, and goes back with it. */
+export interface ImageVersion {
   readonly id: string
-  readonly hostname: string
+  readonly label?: string | undefined
   readonly config: ImageConfig
-  readonly tools: Extent
+  /** The disk with its layers and files. A machine of 3.1.0 has none, since it has only one disk. */
+  readonly root?: number | undefined
   readonly layers: readonly Extent[]
   /** What the guest discards once it has unpacked the layers. */
   readonly packed: Extent
   /** Takes the place of the image's `Cmd`. */
   readonly command?: readonly string[] | undefined
+  /** When the command is started again. Absent on a disk of 3.1.0, whose first process cannot do that. */
+  readonly restart?: string | undefined
   readonly settings: Readonly<Record<string, string>>
+}
+
+/** The gate of a new version. Its command must listen on one of the `ports`, if there are any. */
+export interface Health {
+  readonly ports: readonly number[]
+  readonly healthySeconds: number
+  readonly deadlineSeconds: number
+}
+
+export interface ImageSettings extends ImageVersion {
+  readonly hostname: string
+  readonly tools: Extent
+  /** In the order of their disks. They are absent where `root` is. */
+  readonly volumes?: readonly Volume[] | undefined
+  /** Counts the changes of version. */
+  readonly serial?: number | undefined
+  /** The version on the other root, which boots if this one fails `health`. */
+  readonly former?: ImageVersion | undefined
+  readonly health?: Health | undefined
   readonly secrets: ImageSecrets
 }
 
@@ -39,6 +61,8 @@ interface EnvChange {
   readonly secrets?: ImageSecrets | undefined
 }
 
+/** Begins the stored ID, so that 3.1.0 refuses the disk. It would start the same image without its volumes. */
+const LATER = '[newer DWCP]'
 const MAX_SETTINGS = 128
 const SLOT_BYTES = 3 << 20
 /** A change goes to the slot that is not in use, and counts when the pointer names it. */
@@ -53,35 +77,55 @@ export const SecretsSchema: v.GenericSchema<ImageSecrets> = v.record(
   v.string(),
   v.object({ setMs: v.number(), value: v.nullable(v.string()) }),
 )
+const VERSION = {
+  id: v.pipe(
+    v.string(),
+    v.transform((id) => id.replace(LATER, '')),
+  ),
+  label: v.optional(v.string()),
+  config: ConfigSchema,
+  root: v.optional(v.number()),
+  layers: v.array(Extent),
+  packed: Extent,
+  command: v.optional(v.array(v.string())),
+  settings: v.record(v.string(), v.string()),
+}
 const Stored = v.pipe(
   v.string(),
   v.parseJson(),
   v.object({
-    id: v.string(),
+    ...VERSION,
     hostname: v.string(),
-    config: ConfigSchema,
     tools: Extent,
-    layers: v.array(Extent),
-    packed: Extent,
-    command: v.optional(v.array(v.string())),
-    settings: v.record(v.string(), v.string()),
+    restart: v.optional(v.string()),
     secrets: SecretsSchema,
+    volumes: v.optional(v.array(v.object({ name: v.string(), path: v.string(), size: v.string() }))),
+    serial: v.optional(v.number()),
+    former: v.optional(v.object(VERSION)),
+    health: v.optional(v.object({ ports: v.array(v.number()), healthySeconds: v.number(), deadlineSeconds: v.number() })),
   }),
 )
-const Blocks = v.array(v.object({ qdev: v.optional(v.string(), '') }))
 
-/** Merges a change into the settings. Null deletes one, and `replace` deletes those that are not named. @throws RangeError */
-export function withChange(former: ImageSettings, { replace, secrets = {}, settings }: EnvChange): ImageSettings {
-  const merged = Object.entries({ ...(replace ? {} : former.settings), ...settings })
-  const kept = merged.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
-  if (kept.length > MAX_SETTINGS) throw new RangeError(`these would be ${kept.length} settings, and ${MAX_SETTINGS} are allowed`)
-  const newer = Object.entries(secrets).filter(([name, { setMs }]) => setMs > (former.secrets[name]?.setMs ?? -1))
-  return { ...former, settings: Object.fromEntries(kept), secrets: { ...former.secrets, ...Object.fromEntries(newer) } }
+/** It has each key, so that it replaces all of another version that it is spread over. */
+export function versionOf({ command, config, id, label, layers, packed, root, settings }: ImageVersion): ImageVersion {
+  return { id, label, config, root, layers, packed, command, settings }
+}
+
+/** Merges a change into the settings of both versions. Null deletes one, and `replace` deletes those that are not named. @throws RangeError */
+export function withChange(all: ImageSettings, { replace, secrets = {}, settings }: EnvChange): ImageSettings {
+  const changed = <Version extends ImageVersion>(version: Version): Version => {
+    const merged = Object.entries({ ...(replace ? {} : version.settings), ...settings })
+    const kept = merged.flatMap(([name, value]) => (value === null ? [] : [[name, value] as const]))
+    if (kept.length > MAX_SETTINGS) throw new RangeError(`these would be ${kept.length} settings, and ${MAX_SETTINGS} are allowed`)
+    return { ...version, settings: Object.fromEntries(kept) }
+  }
+  const newer = Object.entries(secrets).filter(([name, { setMs }]) => setMs > (all.secrets[name]?.setMs ?? -1))
+  return { ...changed(all), former: all.former && changed(all.former), secrets: { ...all.secrets, ...Object.fromEntries(newer) } }
 }
 
 /** What has to be written to the disk for these settings, in this order. */
 export function writesOf(settings: ImageSettings, formerSlot?: number): readonly (readonly [offset: number, bytes: Buffer])[] {
-  const script = Buffer.from(scriptOf(settings))
+  const script = Buffer.from(wholeScriptOf(settings))
   const slot = formerSlot === SLOTS[0] ? SLOTS[1] : SLOTS[0]
   if (script.length > SLOT_BYTES) throw new RangeError(`the command and its environment may take ${SLOT_BYTES >> 20} MiB at most`)
   return [
@@ -114,33 +158,24 @@ export async function changeSettings(
   const former = await readSettings(files)
   const next = await edit(former.settings)
   if (JSON.stringify(next) === JSON.stringify(former.settings)) return next
-  // The writes go through the guest's device, so that bitmaps and mirrors see them.
-  const device = (await qemu.qmp.query(Blocks, 'query-block')).find(({ qdev }) => qdev.endsWith('/virtio-backend'))?.qdev
-  for (const [offset, bytes] of writesOf(next, former.slot)) {
-    await using source = await scratchFile(files)
-    await writeFile(source.path, bytes)
-    for (const command of [`write -q -s ${qemu.pathOf(source.name)} ${offset} ${bytes.length}`, 'flush'])
-      await qemu.qmp.call('human-monitor-command', { 'command-line': `qemu-io -d ${device} "${command}"` })
-    // The monitor does not say whether a write has failed, and the pointer must not name a slot that lacks its script.
-    if (!(await readDisk(files, offset, bytes.length)).equals(bytes))
-      throw machineError('ERR_MACHINE_DISKS', `the settings could not be written to ${files.disk(0)}: is its file system full?`)
-  }
+  for (const [offset, bytes] of writesOf(next, former.slot)) await writeDisk({ files, qemu, index: 0 }, offset, bytes)
   return next
 }
 
-async function readDisk(files: MachineFiles, offset: number, size: number): Promise<Buffer> {
-  const part = { driver: 'raw', offset, size, file: { driver: 'qcow2', file: { driver: 'file', filename: files.disk(0) } } }
-  await using copy = await scratchFile(files)
-  await runTool('qemu-img', ['convert', '-U', `json:${JSON.stringify(part)}`, copy.path])
-  return await readFileLimited(copy.path, { maxBytes: size })
-}
-
-/** A file that only this user can read, since it holds secrets. */
-async function scratchFile({ directory }: MachineFiles): Promise<AsyncDisposable & { readonly name: string; readonly path: string }> {
-  const name = `.dwcp-${randomUUID()}.part`
-  const path = join(directory, name)
-  await writeFile(path, '', { mode: 0o600 })
-  return { name, path, [Symbol.asyncDispose]: () => rm(path, { force: true }) }
+function wholeScriptOf(all: ImageSettings): string {
+  const { former, health, id, root, serial = 0, volumes = [] } = all
+  if (root === undefined) return `#${JSON.stringify(all)}\n${scriptOf(all)}`
+  const device = (disk: number): string => `vd${String.fromCodePoint(97 + disk)}`
+  const own = (version: ImageVersion): string =>
+    `image_id=${quoted(version.id)}; root=/dev/${device(version.root ?? 0)}\n${scriptOf({ ...all, ...versionOf(version) })}`
+  // A volume that lies in another one is mounted after that.
+  const mounts = volumes
+    .map(({ name, path }, index) => ({ path, line: `mount_volume ${device(ROOTS + index)} ${quoted(name)} ${quoted(path)}` }))
+    .toSorted((one, other) => one.path.length - other.path.length)
+  return `#${JSON.stringify({ ...all, id: LATER + id })}
+serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}
+mount_volumes() { ${[':', ...mounts.map(({ line }) => line)].join('; ')}; }
+${former === undefined ? own(all) : `if [ -e ${FORMER_FLAG} ]; then\n${own(former)}else\n${own(all)}fi\n`}`
 }
 
 function scriptOf(all: ImageSettings): string {
@@ -148,8 +183,6 @@ function scriptOf(all: ImageSettings): string {
   const secrets = Object.entries(all.secrets).flatMap(([name, { value }]) => (value === null ? [] : [[name, value] as const]))
   const own = config.Env.flatMap((pair) => (pair.indexOf('=') > 0 ? [[pair.replace(/=.*/s, ''), pair.replace(/^.*?=/s, '')] as const] : []))
   const env = new Map([['PATH', DEFAULT_PATH], ['HOSTNAME', hostname], ...own, ...Object.entries(settings), ...secrets])
-  const [program, ...words] = [...config.Entrypoint, ...command]
-  if (!program) throw machineError('ERR_MACHINE_IMAGE', 'the image names no command: give one')
   const broken = [...env].find(([, value]) => value.includes('\0'))
   if (broken !== undefined) throw new RangeError(`the value of ${broken[0]} has a null character, which no variable of a process can hold`)
   const [user, group] = config.User.split(':')
@@ -158,7 +191,8 @@ function scriptOf(all: ImageSettings): string {
     user: user || '0',
     group: group ?? '',
     directory: config.WorkingDir || '/',
-    stop_signal: config.StopSignal || 'TERM',
+    stop_signal: `${signalNumber(config.StopSignal)}`,
+    restart: all.restart ?? 'no',
     tools_part: tools.join(' '),
     layers: layers.flat().join(' '),
     layers_offset: `${packed[0]}`,
@@ -169,19 +203,10 @@ function scriptOf(all: ImageSettings): string {
     .flatMap(([name, value]) => [...new Set([...value.split(/\r?\n/), JSON.stringify(value).slice(1, -1)])].map((text) => ({ name, text })))
     .filter(({ text }) => text.length >= SHORTEST_HIDDEN)
     .toSorted((one, other) => other.text.length - one.text.length)
-  return `#${JSON.stringify(all)}
-${Object.entries(variables)
-  .map(([name, value]) => `${name}=${quoted(value)}`)
-  .join('\n')}
+  return `${Object.entries(variables)
+    .map(([name, value]) => `${name}=${quoted(value)}`)
+    .join('\n')}
 ${hidden.map(({ name, text }, index) => `export HIDE_${index}=${quoted(`${name}=${text}`)}`).join('\n')}
-start() {
-  cd "$directory" || exit 126
-  program=${quoted(program)}; path=${quoted(env.get('PATH') ?? '')}; IFS=:; set -f
-  case $program in */*) ;; *) for folder in $path; do [ -f "$folder/$program" ] && [ -x "$folder/$program" ] && program=$folder/$program && break; done;; esac
-  case $program in */*) ;; *) echo "dwcp: the image has no program $program in its PATH" >&2; exit 127;; esac
-  exec /dev/.dwcp/busybox env -i "HOME=$1" ${[...env].map(([name, value]) => quoted(`${name}=${value}`)).join(' ')} "$program" ${words.map(quoted).join(' ')}
-}
+${startFunction(config, command, env)}
 `
 }
-
-const quoted = (word: string): string => `'${word.replaceAll("'", String.raw`'\''`)}'`

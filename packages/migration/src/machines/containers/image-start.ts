@@ -1,32 +1,48 @@
-import { mkdir, open, rm } from 'node:fs/promises'
+import { existsSync } from 'node:fs'
+import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { writeAll } from '@dwcp/base'
-import type { WorkloadId, WorkloadImage, WorkloadSpec } from '@dwcp/interface'
+import type { WorkloadId, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import { machineError, sizeText } from '../errors.js'
-import { imageName, isImageName } from '../image-definition.js'
+import { machineError } from '../errors.js'
+import { runTool } from '../host.js'
+import { imageDefinition, imageName, isImageName, restartOf } from '../image-definition.js'
+import { mergeVolumes, parseVolumes, ROOTS, splitVolumes, type Volume, volumesText } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { badImage, filesOfTar } from './archive.js'
-import { decompressed } from './compression.js'
+import { readDisk } from './disk-access.js'
+import { emptyVolume } from './guest-volumes.js'
 import { writeImageDisk } from './image-disk.js'
-import { changeSettings, type ImageSecrets, readSettings, withChange } from './image-settings.js'
+import { changeSettings, type ImageSecrets, type ImageSettings, withChange } from './image-settings.js'
 import { buildKernel } from './kernel.js'
-import { type Image, readImage } from './read-image.js'
+import { chooseProcessor, isForOlderHost, requireProcessor } from './processor-choice.js'
+import type { Image } from './read-image.js'
+import { receiveImage, scratchOf } from './receive-image.js'
+import {
+  HealthSchema,
+  healthOf,
+  installVersion,
+  type PreparedRoot,
+  prepareRoot,
+  readVersions,
+  requireRoots,
+  type Versions,
+} from './versions.js'
 
 /** Gives the stored secrets of a workload that are newer than those which it has. */
 export type SecretsOf = (id: WorkloadId, known: ImageSecrets) => Promise<ImageSecrets>
 
-export const MAX_IMAGE_BYTES: number = 4 * 2 ** 30
-
 const Process = v.object({
   command: v.optional(v.array(v.pipe(v.string(), v.excludes('\0')))),
   env: v.optional(v.record(v.string(), v.string())),
+  label: v.optional(v.string()),
+  health: HealthSchema,
+  replacesEnv: v.optional(v.boolean()),
+  replacesImage: v.optional(v.boolean()),
 })
 
-/** The name of the definition that a spec asks for. It lacks the ports that only the image knows. */
+/** The name of the definition that a spec asks for. It lacks the volumes, and the ports that only the image knows. */
 export const definitionNameOf = (spec: WorkloadSpec): unknown => (spec['isImage'] === true ? imageName(spec) : spec['machine'])
 
 /** What a start adds for the machine of an image. It does nothing for any other. */
@@ -38,79 +54,149 @@ export class ImageStart implements AsyncDisposable {
   readonly #files: MachineFiles
   readonly #scratch: string
   #given: v.InferOutput<typeof Process> | undefined
-  /** The raw file with the first content of the disk, if the machine is new. */
-  #content: string | undefined
+  /** The raw files with the first content of the disks that are new, by their numbers. */
+  readonly #contents = new Map<number, string>()
+  #volumes: readonly Volume[] | undefined
+  /** Present if the machine exists. */
+  #versions: Versions | undefined
+  /** Present if the machine exists, and gets another image. */
+  #upgrade: PreparedRoot | undefined
 
   constructor(site: MachineSite, spec: WorkloadSpec) {
     this.name = definitionNameOf(spec)
     this.#site = site
     this.#spec = spec
     this.#files = site.filesOf(spec.id)
-    this.#scratch = `${this.#files.directory}.image`
+    this.#scratch = scratchOf(this.#files)
   }
 
-  /** Verifies the image, and prepares the disk of a new machine. It changes nothing in the machine's directory. */
+  /** Verifies the image, and prepares the disk of a new machine. It changes no disk that the machine has used. */
   async prepare(): Promise<void> {
     const { id, image: archive, isImage, ports } = this.#spec
     if (!isImageName(this.name)) return
-    const former = this.#files.hasDisks ? (await readSettings(this.#files)).settings : undefined
+    const versions = this.#files.hasDisks ? await readVersions(this.#files) : undefined
+    const former = versions?.settings
+    this.#versions = versions
+    if (former !== undefined && former.restart === undefined && restartOf(this.name) !== 'no')
+      throw machineError(
+        'ERR_MACHINE_DISKS',
+        `the disk of ${id} was made by an older version of DWCP, and cannot start its command again: leave out "restart", or make a new machine`,
+      )
     if (archive === undefined || isImage !== true) {
-      if (former !== undefined) return
+      if (former !== undefined) return this.#nameWith(splitVolumes(this.name).rest, former.volumes)
       throw machineError('ERR_MACHINE_DISKS', `${id} was made from an image, and this node has no disk of it: start it with that image`)
     }
     const given = v.safeParse(Process, this.#spec)
-    if (!given.success) throw new TypeError('"command" must be a list of strings without null characters, and "env" an object of strings')
+    if (!given.success)
+      throw new TypeError(
+        '"command" must be a list of strings without null characters, "env" an object of strings, "label" a string, and "health" false or the options of a gate',
+      )
     this.#given = given.output
-    const image = await this.#receive(archive)
+    const named = parseVolumes(this.#spec['volumes'])
+    if (former !== undefined && named.length > 0) requireRoots(former, id, 'a volume')
+    const image = await receiveImage(archive, this.#scratch)
     const exposed = Object.keys(image.config.ExposedPorts).flatMap((port) => /^(\d+)(?:\/tcp)?$/i.exec(port)?.[1] ?? [])
-    this.name = imageName({ ...this.#spec, ports: ports ?? [...new Set(exposed)] })
-    if (former === undefined) return this.#writeContent(image)
-    if (former.id === image.id) return
-    const advice = `Data cannot pass to another image: give the new one another name and copy the data over the network, or delete the old one with all its data: dwcp delete-disks ${id}`
-    const ids = `${former.id.slice(0, 12)}, and this is ${image.id.slice(0, 12)}`
-    throw machineError('ERR_MACHINE_DISKS', `the disk of ${id} was made from the image ${ids}. ${advice}`)
+    const cpu = await chooseProcessor(this.#site, this.#spec)
+    const had = former === undefined && !isForOlderHost(this.#spec) ? [] : former?.volumes
+    await this.#nameWith(
+      imageName({ ...this.#spec, cpu, ports: ports ?? [...new Set(exposed)] }),
+      had && mergeVolumes(had, named, Object.keys(image.config.Volumes)),
+    )
+    if (former?.volumes !== undefined) await this.#fitNewVolumes(ROOTS + former.volumes.length)
+    if (versions === undefined) await this.#writeContent(image)
+    else if ((versions.state === 'failed' ? versions.good : versions.settings).id !== image.id) await this.#prepareUpgrade(image, versions)
   }
 
   /** The definition from which the missing disks are made. */
   withContent(definition: MachineDefinition): MachineDefinition {
-    const from = this.#content
-    return from === undefined ? definition : { ...definition, disks: definition.disks.map((disk) => ({ ...disk, from })) }
+    const disks = definition.disks.map((disk, index) => {
+      const from = this.#contents.get(index)
+      return from === undefined ? disk : { ...disk, from }
+    })
+    return { ...definition, disks }
   }
 
-  /** Gives a guest that has not started yet its command, its settings and its secrets. */
+  /** Gives a guest that has not started yet its volumes, its version, its command, its settings and its secrets. */
   async configure(qemu: QemuProcess, secretsOf: SecretsOf | undefined): Promise<void> {
     if (!isImageName(this.name)) return
-    await changeSettings(this.#files, qemu, async (former) => ({
-      ...withChange(former, { settings: this.#given?.env, secrets: await secretsOf?.(this.#spec.id, former.secrets) }),
-      ...(this.#given && { command: this.#given.command }),
+    const restart = restartOf(this.name)
+    await requireProcessor(qemu.qmp, this.#spec)
+    const given = this.#given
+    const versions = this.#versions
+    const withGiven = (all: ImageSettings): ImageSettings => {
+      if (given === undefined || this.#upgrade !== undefined) return all
+      const changed = withChange(all, { settings: given.env, replace: given.replacesEnv })
+      const own = { command: given.command, ...(given.label !== undefined && { label: given.label }) }
+      // After a failed trial, the version that boots is the former one.
+      return versions?.state === 'failed' && changed.former ? { ...changed, former: { ...changed.former, ...own } } : { ...changed, ...own }
+    }
+    const all = await changeSettings(this.#files, qemu, async (former) => ({
+      ...withChange(withGiven(former), { secrets: await secretsOf?.(this.#spec.id, former.secrets) }),
+      ...(former.restart !== undefined && { restart }),
+      volumes: this.#volumes,
     }))
+    if (given === undefined || versions === undefined || this.#upgrade === undefined) return
+    const { settings } = withChange({ ...all, ...versions.good }, { settings: given.env, replace: given.replacesEnv })
+    const health = healthOf(given.health, await this.#site.read(this.name))
+    await installVersion({ files: this.#files, qemu }, this.#upgrade, { command: given.command, label: given.label, settings, health })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
-    if (this.#given !== undefined) await rm(this.#scratch, { recursive: true, force: true })
+    if (this.#given !== undefined || this.#contents.size > 0) await rm(this.#scratch, { recursive: true, force: true })
   }
 
-  /** A tar file can have its index at its end, so it is read from a copy. */
-  async #receive(archive: WorkloadImage): Promise<Image> {
-    const tooLarge = (): Error => badImage(`it is larger than the limit of ${sizeText(MAX_IMAGE_BYTES)}`)
-    if (archive.lengthBytes > MAX_IMAGE_BYTES) throw tooLarge()
+  /** The disk says which volumes there are, so no name that a start is given can drop one. */
+  async #nameWith(options: string, volumes: readonly Volume[] | undefined): Promise<void> {
+    this.name = options + volumesText(volumes)
+    this.#volumes = volumes
+    const missing = (volumes ?? []).map((_, index) => ROOTS + index).filter((disk) => !existsSync(this.#files.disk(disk)))
+    if (missing.length === 0) return
+    const path = join(this.#scratch, 'volume.raw')
+    for (const disk of missing) this.#contents.set(disk, path)
     await mkdir(this.#scratch, { recursive: true, mode: 0o700 })
-    const path = join(this.#scratch, 'image.tar')
-    await using file = await open(path, 'w')
-    let lengthBytes = 0
-    for await (const piece of decompressed(archive, 'its file')) {
-      lengthBytes += piece.length
-      if (lengthBytes > MAX_IMAGE_BYTES) throw tooLarge()
-      await writeAll(file, piece)
+    await writeFile(path, emptyVolume())
+  }
+
+  /** A start that has failed may have left the disk of a volume. The next new volume gets it, and it must then have that one's size. */
+  async #fitNewVolumes(firstDisk: number): Promise<void> {
+    const empty = emptyVolume()
+    for (const [disk, { size }] of imageDefinition(this.#scratch, String(this.name)).disks.entries()) {
+      if (disk < firstDisk || this.#contents.has(disk) || !empty.equals(await readDisk(this.#files, 0, empty.length, disk))) continue
+      await runTool('qemu-img', ['resize', '-q', '--shrink', '-f', 'qcow2', this.#files.disk(disk), `${size}`])
     }
-    return await readImage(await filesOfTar(path))
+  }
+
+  async #prepareUpgrade(image: Image, versions: Versions): Promise<void> {
+    const { id } = this.#spec
+    const { good, settings } = versions
+    requireRoots(settings, id, 'another image')
+    if (settings.volumes?.length === 0 && !this.#given?.replacesImage) {
+      const ids = `${good.id.slice(0, 12)}, and this is ${image.id.slice(0, 12)}`
+      const advice = `To keep its data, first start it with its present image and --volume NAME:PATH. To continue without that data, use "dwcp upgrade" while it runs, or delete it: dwcp delete-disks ${id}`
+      throw machineError(
+        'ERR_MACHINE_DISKS',
+        `${id} was made from the image ${ids}. It has no volume that could pass to another image. ${advice}`,
+      )
+    }
+    this.#upgrade = await prepareRoot(image, versions, (await this.#site.planFor(id, this.name)).definition, this.#scratch)
   }
 
   async #writeContent(image: Image): Promise<void> {
     const { definition } = await this.#site.plan(this.name)
     const hostname = this.#spec.id.replaceAll(/[^A-Za-z0-9-]/g, '-').slice(0, 63)
-    const settings = { id: image.id, hostname, config: image.config, command: this.#given?.command, settings: {}, secrets: {} }
-    this.#content = join(this.#scratch, 'disk.raw')
-    await writeImageDisk(this.#content, { image, kernel: await buildKernel(), settings, sizeBytes: definition.disks[0]?.size ?? 0 })
+    const settings = {
+      id: image.id,
+      hostname,
+      config: image.config,
+      root: this.#volumes && 0,
+      volumes: this.#volumes,
+      command: this.#given?.command,
+      restart: 'no',
+      settings: {},
+      secrets: {},
+    }
+    const path = join(this.#scratch, 'disk.raw')
+    this.#contents.set(0, path)
+    await writeImageDisk(path, { image, kernel: await buildKernel(), settings, sizeBytes: definition.disks[0]?.size ?? 0 })
   }
 }

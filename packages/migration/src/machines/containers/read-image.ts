@@ -21,6 +21,7 @@ export interface ImageConfig {
   readonly WorkingDir: string
   readonly StopSignal: string
   readonly ExposedPorts: Readonly<Record<string, unknown>>
+  readonly Volumes: Readonly<Record<string, unknown>>
 }
 
 export interface Image {
@@ -48,6 +49,7 @@ export const ConfigSchema: v.GenericSchema<unknown, ImageConfig> = v.object({
   WorkingDir: v.nullish(Word, ''),
   StopSignal: v.nullish(Word, ''),
   ExposedPorts: v.nullish(v.record(v.string(), v.unknown()), {}),
+  Volumes: v.nullish(v.record(v.string(), v.unknown()), {}),
 })
 const ConfigFile = v.object({
   os: v.string(),
@@ -79,11 +81,19 @@ interface Names {
  */
 export async function readImage(files: ImageFiles, tag?: string): Promise<Image> {
   // Docker writes both since version 25, and its index may list platforms whose files it has left out.
-  const names = (await files('manifest.json')) ? await namesInSaved(files, tag) : await namesInLayout(files, tag)
+  if (!(await files('manifest.json'))) return imageOf(files, await namesInLayout(files, tag))
+  const saved = await namesInSaved(files, tag)
+  const { value } = await readJson(await blobOf(files, saved.config), ConfigFile)
+  if (isForMachines(value) || !(await files('index.json'))) return imageOf(files, saved)
+  // Its manifest.json has only the platform of the host that has saved it. If the index has no better one, that is the one to refuse.
+  return imageOf(files, await namesInLayout(files, tag).catch(() => saved))
+}
+
+async function imageOf(files: ImageFiles, names: Names): Promise<Image> {
   const configFile = await blobOf(files, names.config)
   const { digest: id, value } = await readJson(configFile, ConfigFile)
   const { architecture, config, os, rootfs } = value
-  if (os !== 'linux' || architecture !== 'amd64') throw badImage(`it is for ${os}/${architecture}, and machines are linux/amd64`)
+  if (!isForMachines(value)) throw badImage(`it is for ${os}/${architecture}, and machines are linux/amd64`)
   const count = names.layers.length
   if (count === 0 || count > MAX_LAYERS) throw badImage(`it has ${count} layers, and 1 to ${MAX_LAYERS} are allowed`)
   if (rootfs.diff_ids.length !== count) throw badImage(`it has ${count} layers, and its configuration names ${rootfs.diff_ids.length}`)
@@ -114,7 +124,7 @@ async function namesInLayout(files: ImageFiles, tag: string | undefined): Promis
     throw badImage('it has neither the index.json of an OCI layout nor the manifest.json of "docker save". "docker export" writes no image')
   let { manifests } = (await readJson(await blobOf(files, 'index.json'), Index)).value
   for (let depth = 0; depth < MAX_INDEX_DEPTH; depth++) {
-    const fitting = manifests.filter(({ platform }) => !platform || (platform.os === 'linux' && platform.architecture === 'amd64'))
+    const fitting = manifests.filter(({ platform }) => !platform || isForMachines(platform))
     const platforms = manifests.map(({ platform }) => `${platform?.os}/${platform?.architecture}`)
     if (fitting.length === 0 && manifests.length > 0) throw badImage(`it is for ${platforms.join(', ')}, and machines are linux/amd64`)
     // Of the variants of one platform, the first suits the most processors.
@@ -144,6 +154,8 @@ function choose<Entry>(
   throw badImage(`it has ${what}. Its tags are: ${tags.join(', ') || 'none'}`)
 }
 
+const isForMachines = ({ architecture, os }: Readonly<Record<'os' | 'architecture', string>>): boolean =>
+  os === 'linux' && architecture === 'amd64'
 const hexOf = (digest: string): string => digest.slice('sha256:'.length)
 const blobName = (digest: string): string => `blobs/sha256/${hexOf(digest)}`
 

@@ -9,10 +9,16 @@ import { BUILT_IN_BYTES, type DriveRole, type MachineDefinition } from '../defin
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
 
-/** Where distributions keep the variables and the code of OVMF, in the build of 4 MiB without Secure Boot. */
+/**
+ * Where distributions keep the variables and the code of OVMF, in the build of 4 MiB without Secure Boot:
+ * Debian, Arch, Fedora, RHEL, SUSE, and QEMU itself.
+ */
 const OVMF = [
   ['/usr/share/OVMF/OVMF_VARS_4M.fd', '/usr/share/OVMF/OVMF_CODE_4M.fd'],
   ['/usr/share/edk2/x64/OVMF_VARS.4m.fd', '/usr/share/edk2/x64/OVMF_CODE.4m.fd'],
+  ['/usr/share/edk2/ovmf/OVMF_VARS_4M.qcow2', '/usr/share/edk2/ovmf/OVMF_CODE_4M.qcow2'],
+  ['/usr/share/edk2/ovmf/OVMF_VARS.fd', '/usr/share/edk2/ovmf/OVMF_CODE.fd'],
+  ['/usr/share/qemu/ovmf-x86_64-4m-vars.bin', '/usr/share/qemu/ovmf-x86_64-4m-code.bin'],
   ['/usr/share/qemu/edk2-i386-vars.fd', '/usr/share/qemu/edk2-x86_64-code.fd'],
   ['/usr/local/share/qemu/edk2-i386-vars.fd', '/usr/local/share/qemu/edk2-x86_64-code.fd'],
 ]
@@ -31,9 +37,18 @@ export async function fillBuiltInDrive(role: DriveRole, image: string, definitio
 }
 
 /** Code and variables are one flash chip, so a machine keeps the firmware that its variables belong to, and a target needs none. */
-async function prepareFirmware(folder: string, { file }: MachineDefinition): Promise<object> {
-  for (const paths of OVMF.filter((pair) => pair.every((path) => existsSync(path)))) {
-    const flash = Buffer.concat(await Promise.all(paths.map((path) => readFileLimited(path, { maxBytes: BUILT_IN_BYTES.firmware }))))
+export async function prepareFirmware(
+  folder: string,
+  { file }: Pick<MachineDefinition, 'file'>,
+  places: readonly string[][] = OVMF,
+): Promise<object> {
+  const read = async (path: string, index: number): Promise<Uint8Array> => {
+    const raw = path.endsWith('.qcow2') ? join(folder, `part-${index}`) : path
+    if (raw !== path) await runTool('qemu-img', ['convert', '-f', 'qcow2', '-O', 'raw', path, raw])
+    return readFileLimited(raw, { maxBytes: BUILT_IN_BYTES.firmware })
+  }
+  for (const paths of places.filter((pair) => pair.every((path) => existsSync(path)))) {
+    const flash = Buffer.concat(await Promise.all(paths.map(read)))
     if (flash.length !== BUILT_IN_BYTES.firmware) continue
     const filename = join(folder, 'flash')
     await writeFile(filename, flash)
@@ -41,7 +56,7 @@ async function prepareFirmware(folder: string, { file }: MachineDefinition): Pro
   }
   throw machineError(
     'ERR_MACHINE_HOST',
-    `${file} asks for UEFI, and this node has no OVMF of 4 MiB (on Debian and Ubuntu: apt install ovmf)`,
+    `${file} asks for UEFI, and this node has no OVMF of 4 MiB (on Debian and Ubuntu: apt install ovmf; on Fedora and RHEL it is edk2-ovmf, on SUSE qemu-ovmf-x86_64)`,
   )
 }
 

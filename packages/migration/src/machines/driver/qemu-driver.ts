@@ -6,11 +6,13 @@ import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interfac
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
-import { definitionNameOf, ImageStart, MAX_IMAGE_BYTES, type SecretsOf } from '../containers/image-start.js'
+import { definitionNameOf, ImageStart, type SecretsOf } from '../containers/image-start.js'
+import { MAX_IMAGE_BYTES } from '../containers/receive-image.js'
 import { readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
 import { createDisks, growDisks, requireFormerDisks } from '../disks/disk-images.js'
 import { nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
+import { parseVolumes } from '../image-volumes.js'
 import { MachineFiles } from '../machine-files.js'
 import { MachineSite } from '../machine-site.js'
 import { Arrival } from '../off/arrival.js'
@@ -61,9 +63,12 @@ export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriv
     archives: new MachineArchives(site, definitions),
     maxImageBytes: MAX_IMAGE_BYTES,
     async inspect(spec) {
+      // The name lacks the volumes, whose mistakes must be refused as early.
+      parseVolumes(spec['volumes'])
       const { disks, memory } = (await site.plan(definitionNameOf(spec))).definition
       return { memoryBytes: memory, hasDisks: disks.length > 0 }
     },
+    describeHost: () => site.offer(),
     run: (spec) => run(site, spec, secretsOf),
     target: () => new Arrival(site),
     openNetwork: (fleet) => site.network.open(fleet),

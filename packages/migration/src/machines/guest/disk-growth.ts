@@ -2,6 +2,7 @@ import { MAX_TOTAL_BYTES, type MachineDefinition } from '../definition.js'
 import { type DiskStatus, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { machineError, sizeText } from '../errors.js'
 import { isImageName } from '../image-definition.js'
+import { ROOTS, splitVolumes } from '../image-volumes.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { Qmp } from '../qmp.js'
 import { withSizes } from '../recorded-settings.js'
@@ -13,14 +14,18 @@ export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: n
   const disk = disks[index]
   const size = Math.ceil(wantedBytes / PAGE_BYTES) * PAGE_BYTES
   const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${index} cannot grow to ${sizeText(size)}: ${why}`)
-  if (definition.durable && isImageName(definition.name)) throw refuse('the machine is durable: stop it, and start it with a larger --disk')
+  if (definition.durable && isImageName(definition.name))
+    throw refuse('the machine is durable: stop it, and start it with a larger --disk or --volume')
   if (definition.durable)
     throw refuse(`${definition.name} is durable: stop it, raise the "size" in ${definition.file} on all nodes, and start it`)
   if (disk === undefined) throw refuse(`${definition.file} had ${disks.length} at the start, and they are counted from 0`)
   if (size < disk.sizeBytes) throw refuse(`it has ${sizeText(disk.sizeBytes)}, and would lose its data if it shrank`)
   if (disks.reduce((sum, { sizeBytes }) => sum + sizeBytes, size - disk.sizeBytes) > MAX_TOTAL_BYTES)
     throw refuse(`the disks of a machine may have ${sizeText(MAX_TOTAL_BYTES)} in all at most`)
-  await qmp.call('block_resize', { 'node-name': disk.node, size })
+  // The next version of an image gets the other root.
+  const isRoot = index < ROOTS && isImageName(definition.name) && splitVolumes(definition.name).volumes !== undefined
+  for (const { node, sizeBytes } of isRoot ? disks.slice(0, ROOTS) : [disk])
+    if (sizeBytes <= size) await qmp.call('block_resize', { 'node-name': node, size })
   return size
 }
 

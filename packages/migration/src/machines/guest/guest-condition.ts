@@ -1,5 +1,6 @@
 import { HANG_MS, HangWatch, onAbort, unlessAborted } from '@dwcp/base'
 import type { HostedWorkload } from '@dwcp/interface'
+import * as v from 'valibot'
 import { machineError } from '../errors.js'
 import type { Qmp } from '../qmp.js'
 
@@ -32,6 +33,13 @@ const DISK_ERROR = {
   problem: 'has been told that a write to its disk has failed: check that disk, and then stop and start the machine',
 }
 
+const Failures = v.array(
+  v.object({
+    'node-name': v.optional(v.string()),
+    stats: v.object({ failed_wr_operations: v.number(), failed_flush_operations: v.number() }),
+  }),
+)
+
 interface ConditionParts {
   readonly id: string
   readonly isMoving: () => boolean
@@ -48,6 +56,7 @@ export class GuestCondition {
   /** Absent while the guest runs. */
   #state: Condition | undefined
   #hasDiskError = false
+  #isRebooting = false
 
   constructor(qmp: Qmp, { id, isHeldUp, isMoving }: ConditionParts) {
     this.#qmp = qmp
@@ -56,11 +65,21 @@ export class GuestCondition {
     const look = (): void => void this.look().catch(() => undefined)
     // A throttled guest is paused many times a second.
     for (const event of EVENTS) qmp.events.on(event, () => isMoving() || look())
-    qmp.events.on('BLOCK_IO_ERROR', ({ action, operation, 'node-name': node }) => {
-      if (action !== 'report' || operation !== 'write' || !isOwnDisk(node) || this.#hasDiskError) return
+    const noteFailure = (node: unknown): void => {
+      if (!isOwnDisk(node) || this.#hasDiskError) return
       this.#hasDiskError = true
       this.onChange?.()
-    })
+    }
+    qmp.events.on(
+      'BLOCK_IO_ERROR',
+      ({ action, operation, 'node-name': node }) => action === 'report' && operation === 'write' && noteFailure(node),
+    )
+    // An earlier process of this node may have heard of a failure, or none may have run then.
+    const askForFailures = async (): Promise<void> => {
+      for (const { stats, 'node-name': node } of await qmp.query(Failures, 'query-blockstats'))
+        if (stats.failed_wr_operations + stats.failed_flush_operations > 0) noteFailure(node)
+    }
+    askForFailures().catch(() => undefined)
     this.#watch = new HangWatch({
       // QEMU also goes from one stopped state to another without an event.
       ask: () => this.look(),
@@ -92,6 +111,16 @@ export class GuestCondition {
     return unlessAborted(this.hang, work())
   }
 
+  /** A reboot leads through the state `shutdown`, which is no problem then. */
+  async duringReboot<Result>(reboot: () => Promise<Result>): Promise<Result> {
+    this.#isRebooting = true
+    try {
+      return await reboot()
+    } finally {
+      this.#isRebooting = false
+    }
+  }
+
   /** Notes that QEMU works, though it may answer no command. */
   heard(): void {
     this.#watch.heard()
@@ -101,6 +130,7 @@ export class GuestCondition {
   async look(): Promise<string> {
     const name = await this.#qmp.status()
     if (name === (this.#state?.name ?? 'running') || (this.#isMoving() && STATES_OF_A_MOVE.includes(name))) return name
+    if (this.#isRebooting && name === 'shutdown') return name
     const problem = PROBLEMS[name]
     this.#state = name === 'running' ? undefined : { name, ...(problem && { problem }) }
     this.onChange?.()

@@ -2,6 +2,9 @@ import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import { killCommand } from '../containers/command-end.js'
 import { imageOrders } from '../containers/image-orders.js'
+import type { RestartWatch } from '../containers/restart-watch.js'
+import { upgradeOrders } from '../containers/upgrade-orders.js'
+import type { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
@@ -17,6 +20,10 @@ export interface OrderParts {
   readonly qemu: QemuProcess
   readonly files: MachineFiles
   readonly condition: GuestCondition
+  /** Present if its command is started again when it ends. */
+  readonly restarts: RestartWatch | undefined
+  /** Present if it runs an image. */
+  readonly versions: VersionWatch | undefined
   readonly serial: SerialConsole
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
@@ -39,10 +46,18 @@ export class GuestOrders {
 
   constructor(parts: OrderParts) {
     this.#parts = parts
-    const { qmp } = parts.qemu
+    const { qemu, versions } = parts
+    const { qmp } = qemu
     const isImage = isImageName(parts.definition().name)
     const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
     this.table = {
+      ...(versions &&
+        upgradeOrders({
+          ...parts,
+          versions,
+          alone: (work) => this.#change('taking another version of its image', work),
+          reboot: (timeoutMs) => parts.condition.duringReboot(() => rebootGuest(qmp, parts.definition(), timeoutMs, qmp.closed, kill)),
+        })),
       ...(isImage && imageOrders(parts, (work) => this.#change('taking its env', work))),
       ...(isImage && {
         kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await parts.condition.unlessHanging(() => kill(signal)) }),
@@ -52,12 +67,17 @@ export class GuestOrders {
       'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
       reboot: (args, signal) =>
         this.#change('rebooting', async () => ({
-          isClean: await rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal, isImage ? kill : undefined),
+          isClean: await parts.condition.duringReboot(() =>
+            rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal, isImage ? kill : undefined),
+          ),
         })),
       'grow-disk': (args) =>
         this.#change('being given a larger disk', async () => {
           const { disk, sizeBytes } = v.parse(Growth, args)
-          return { sizeBytes: await growDisk(qmp, parts.definition(), disk, sizeBytes) }
+          const grown = await growDisk(qmp, parts.definition(), disk, sizeBytes)
+          // Best effort: only the status depends on it.
+          await versions?.read().catch(() => undefined)
+          return { sizeBytes: grown }
         }),
       async 'console.read'(args, signal) {
         const { from, waitMs } = v.parse(Read, args)

@@ -6,14 +6,16 @@ import { MIGRATION_OVER } from '../disks/movable.js'
 import { type Drive, readDrives } from '../disks/open-drives.js'
 import { StopLog } from '../disks/stop-log.js'
 import type { MachineFiles } from '../machine-files.js'
+import type { QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
+import { GuestProcessors } from './guest-processors.js'
 
 /** A throttled guest is paused for a share of each such period. */
 const THROTTLE_PERIOD_MS = 50
 const POLL_MS = 2
 /** The run states in which nobody has paused the guest. One that a full disk has stopped may find room on its target. */
 const MEANT_TO_RUN = ['running', 'suspended', 'io-error']
-/** An unused object that QEMU has while the throttle holds the guest. It tells a restarted node so, and cannot outlive the guest. */
+/** An unused object that QEMU has while the throttle has stopped the guest. It tells a restarted node so, and cannot outlive the guest. */
 const THROTTLED = { 'qom-type': 'throttle-group', id: 'dwcp-throttled' }
 
 const Migration = v.object({ status: v.optional(v.string()) })
@@ -26,11 +28,14 @@ export class GuestPause {
   readonly #files: MachineFiles
   readonly #run: string
   readonly #log: StopLog
+  readonly #processors: GuestProcessors
   /** A look would misjudge a stop or a start that is under way. */
   readonly #turns = new SerialQueue()
   readonly #throttleEnd = new AbortController()
+  readonly #closing = new AbortController()
   #markedToRun: boolean | undefined
   #throttleRatio = 0
+  /** Ends when the throttle, or the hold before the last stop, has let the guest's processors go. */
   #throttling: Promise<void> | undefined
   /** Where QEMU's log ended when the guest was last seen to run. Undefined before the first look. */
   #logPosition: number | undefined
@@ -47,7 +52,9 @@ export class GuestPause {
     BLOCK_IO_ERROR: ({ action }) => void (action === 'stop' && this.#ownStops++),
   }
 
-  constructor(qmp: Qmp, files: MachineFiles, run: string) {
+  constructor(qemu: QemuProcess, files: MachineFiles, run: string) {
+    const { qmp } = qemu
+    this.#processors = new GuestProcessors(qemu)
     this.#qmp = qmp
     this.#files = files
     this.#run = run
@@ -73,17 +80,30 @@ export class GuestPause {
     await this.#files.writeMark({ disks: 'leaving', run: this.#run, isToRun: this.wasRunning })
   }
 
-  async stop(): Promise<void> {
+  /**
+   * Begins the last pause. Under KVM, the guest's clock goes on until its state is saved only if QEMU's migration stops it. So its
+   * processors are held until QEMU does that. Under emulation each stop halts the clock, and QEMU needs the processors for each pass.
+   *
+   * @param allowSwitchover - Lets QEMU stop the guest. Absent if QEMU does not wait for that.
+   */
+  async stop(allowSwitchover?: () => void): Promise<void> {
+    const isForQemu = allowSwitchover !== undefined && (await this.#processors.areUnderKvm())
     // The throttle goes on while the mark is synced, and may find meanwhile that the user has paused the guest.
     await this.mark()
     await this.endThrottle()
     await this.mark()
-    if (this.#haltedAtMs === undefined) await this.#turns.run(() => this.#halt())
+    if (this.#haltedAtMs !== undefined) return
+    const held = isForQemu && this.wasRunning ? await this.#processors.hold() : undefined
+    if (held === undefined) return void (await this.#turns.run(() => this.#halt()))
+    this.#haltedAtMs = performance.now()
+    // This fails when QEMU has ended, which the export notices.
+    this.#throttling = this.#holdUntilStop(held).catch(() => undefined)
+    allowSwitchover?.()
   }
 
   /**
-   * Pauses the guest for this share of its time from now on. QEMU's own auto-converge is not used: from 9.2 on, it freezes the
-   * guest and the monitor while the stream is not read.
+   * Pauses the guest for this share of its time from now on, by holding its processors, or else by `stop`. QEMU's own auto-converge is
+   * not used: from 9.2 on, it freezes the guest and the monitor while the stream is not read.
    */
   throttle(ratio: number): void {
     this.#throttleRatio = ratio
@@ -91,10 +111,7 @@ export class GuestPause {
     const run = async (): Promise<void> => {
       while (!signal.aborted) {
         const pausedMs = this.#throttleRatio * THROTTLE_PERIOD_MS
-        if (pausedMs > 0 && (await this.#turns.run(() => this.#hold()))) {
-          await sleepUntilAborted(systemClock, pausedMs, signal)
-          await this.#turns.run(() => this.#letGo())
-        }
+        if (pausedMs > 0) await this.#pauseFor(pausedMs, signal)
         await sleepUntilAborted(systemClock, THROTTLE_PERIOD_MS - (this.wasRunning ? pausedMs : 0), signal)
       }
     }
@@ -102,9 +119,9 @@ export class GuestPause {
     if (ratio > 0) this.#throttling ??= run().catch(() => undefined)
   }
 
-  /** Does the work while the guest stands still, as in one pause of the throttle. */
+  /** Does the work while the guest stands still, and its writes have reached the disks. */
   async during(work: () => Promise<void>): Promise<void> {
-    const isHeld = await this.#turns.run(() => this.#hold())
+    const isHeld = await this.#turns.run(() => this.#beginStop())
     try {
       await work()
     } finally {
@@ -112,13 +129,14 @@ export class GuestPause {
     }
   }
 
-  /** A guest that the throttle holds stays stopped. */
+  /** A guest that the throttle has stopped stays so. Held processors go on. */
   async endThrottle(): Promise<void> {
     this.#throttleEnd.abort()
     await this.#throttling
   }
 
   async close(): Promise<void> {
+    this.#closing.abort()
     await this.endThrottle()
     for (const [event, listener] of Object.entries(this.#listeners)) this.#qmp.events.off(event, listener)
     if (this.#logPosition !== undefined) await this.#log.trace(false)
@@ -138,20 +156,42 @@ export class GuestPause {
     return status
   }
 
+  async #pauseFor(pausedMs: number, signal: AbortSignal): Promise<void> {
+    // The guest would run on during a look, so one is taken only if it may be stopped.
+    const isRunning = this.wasRunning && this.#announcedAtMs === undefined
+    if (!isRunning && (await this.#turns.run(() => this.#look())) !== 'running') return
+    const held = await this.#processors.hold()
+    if (held === undefined) return this.during(() => sleepUntilAborted(systemClock, pausedMs, signal).then(() => undefined))
+    const sinceMs = performance.now()
+    await sleepUntilAborted(systemClock, pausedMs, signal)
+    await held[Symbol.asyncDispose]()
+    this.#countStop(sinceMs)
+  }
+
+  async #holdUntilStop(held: AsyncDisposable): Promise<void> {
+    const { signal } = this.#closing
+    if (!(await this.#processors.holdUntilStop(held, signal)) && !signal.aborted) await this.#halt()
+  }
+
+  #countStop(sinceMs: number): void {
+    const { stops, totalMs } = this.#throttled
+    this.#throttled = { stops: stops + 1, totalMs: totalMs + performance.now() - sinceMs }
+  }
+
   #halt(): Promise<unknown> {
-    this.#haltedAtMs = performance.now()
+    this.#haltedAtMs ??= performance.now()
     this.#ownStops++
     return this.#qmp.call('stop')
   }
 
-  /** Begins a pause of the throttle. @returns false if the guest does not run anyway */
-  async #hold(): Promise<boolean> {
+  /** Begins a stop that is not the last. @returns false if the guest does not run anyway */
+  async #beginStop(): Promise<boolean> {
     if ((await this.#look()) !== 'running' || this.#throttleEnd.signal.aborted) return false
     await Promise.all([this.#qmp.call('object-add', THROTTLED), this.#halt()])
     return true
   }
 
-  /** Ends a pause of the throttle, unless it has become the last pause. The guest stays stopped if its user has ordered that meanwhile. */
+  /** Ends such a stop, unless it has become the last pause. The guest stays stopped if its user has ordered that meanwhile. */
   async #letGo(): Promise<void> {
     const status = await this.#look()
     if (this.wasRunning && status !== 'running') {
@@ -161,8 +201,7 @@ export class GuestPause {
       // An order that came between the look and the start has been undone, so it is given again.
       if (hasOtherStop && (await this.#qmp.status()) === 'running') await this.#qmp.call('stop')
     }
-    const { stops, totalMs } = this.#throttled
-    this.#throttled = { stops: stops + 1, totalMs: totalMs + performance.now() - (this.#haltedAtMs ?? 0) }
+    this.#countStop(this.#haltedAtMs ?? 0)
     this.#haltedAtMs = undefined
     await this.#qmp.call('object-del', { id: THROTTLED.id })
   }

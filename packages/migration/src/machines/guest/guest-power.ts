@@ -14,7 +14,7 @@ const NO_REBOOT = /^--?no-reboot$|(^|,)reboot=shutdown(,|$)/
 /** Lets a guest that stands still go on. @throws `ERR_MACHINE_STATE` if it cannot */
 export async function resumeGuest(qmp: Qmp): Promise<void> {
   const status = await qmp.status()
-  if (NEEDS_RESET.includes(status)) throw machineError('ERR_MACHINE_STATE', `a guest cannot go on from the state ${status}: reboot it`)
+  if (NEEDS_RESET.includes(status)) throw machineError('ERR_MACHINE_STATE', `a guest cannot resume from the state ${status}: reboot it`)
   if (status !== 'running' && status !== 'suspended') await startGuest(qmp)
   // A guest that was paused in its sleep goes back to sleep.
   if ((await qmp.status()) === 'suspended') await qmp.call('system_wakeup')

@@ -1,3 +1,4 @@
+import type { LookupAddress } from 'node:dns'
 import { lookup } from 'node:dns/promises'
 import { connect, type LookupFunction, type Socket } from 'node:net'
 import { SerialQueue } from '@dwcp/base'
@@ -15,9 +16,14 @@ import {
 } from './addresses.js'
 import type { Flow } from './packets.js'
 
+/** The names that a guest has looked up, each with the address that stands for it. */
+export type AskedNames = readonly (readonly [address: number, name: string])[]
+
 /** How many names that only a pattern allows are remembered. */
 const MAX_NAMES = 1024
 const MAX_LOOKUPS = 512
+/** How long one address of a name may stay silent before the next is tried. One SYN may be lost in that time. */
+const ATTEMPT_MS = 2_500
 
 /**
  * Decides which connections a guest may open, by the "allow" of its definition. An allowed name gets an address that stands for it, and
@@ -40,17 +46,30 @@ export class AllowedCalls {
   resolve(name: string): number | undefined {
     if (!this.#rules.some((rule) => allowsName(rule, name))) return undefined
     const address = this.#freeAddress(name)
-    this.#asked.delete(address)
-    this.#asked.set(address, name)
-    for (const oldest of this.#asked.keys()) if (this.#asked.size <= MAX_NAMES || !this.#asked.delete(oldest)) break
+    this.#remember(address, name)
     return address
+  }
+
+  get asked(): AskedNames {
+    return [...this.#asked]
+  }
+
+  /** Takes over what the guest has looked up on another node. This node's own rules still decide each connection. */
+  adopt(names: AskedNames): void {
+    for (const [address, name] of names) if (isIn(NAMES, address)) this.#remember(address, name)
+  }
+
+  /** Whether some port of this address is allowed. */
+  mayCall(address: number): boolean {
+    return this.#rules.some(({ port = 1 }) => this.hostOf({ address, port }) !== undefined)
   }
 
   /** Begins to connect. It is undefined if that is not allowed. */
   dial(flow: Flow): Socket | undefined {
     const host = this.hostOf(flow)
     if (host === undefined || this.#waitingLookups >= MAX_LOOKUPS) return undefined
-    return connect({ host, port: flow.port, lookup: this.#lookUp, family: 4, allowHalfOpen: true, noDelay: true })
+    const eachAddress = { lookup: this.#lookUp, autoSelectFamily: true, autoSelectFamilyAttemptTimeout: ATTEMPT_MS }
+    return connect({ host, port: flow.port, ...eachAddress, allowHalfOpen: true, noDelay: true })
   }
 
   /** The name or address to which a connection leads. It is undefined if that is not allowed. */
@@ -68,10 +87,16 @@ export class AllowedCalls {
     const answer = async (): Promise<void> => {
       const found = await lookUpPermitted(name).catch((cause: unknown) => new Error(`${name} cannot be reached`, { cause }))
       this.#waitingLookups--
-      if (typeof found !== 'string') done(found, '')
-      else done(null, found, 4)
+      if (Array.isArray(found)) done(null, found)
+      else done(found, '')
     }
     void this.#lookups.run(answer)
+  }
+
+  #remember(address: number, name: string): void {
+    this.#asked.delete(address)
+    this.#asked.set(address, name)
+    for (const oldest of this.#asked.keys()) if (this.#asked.size <= MAX_NAMES || !this.#asked.delete(oldest)) break
   }
 
   #nameOf(address: number): string | undefined {
@@ -91,9 +116,9 @@ function allowsName({ name: pattern }: AllowedHost, name: string): boolean {
   return pattern.startsWith('*') ? name.endsWith(pattern.slice(1)) : name === pattern
 }
 
-/** The address is checked after the look-up, since any name may lead to the node's loopback. */
-async function lookUpPermitted(name: string): Promise<string> {
-  const { address } = await lookup(name, 4)
-  if (isForbidden(addressOf(address))) throw new Error(`${name} is ${address}, which no guest may reach`)
-  return address
+/** The addresses are checked after the look-up, since any name may lead to the node's loopback. */
+async function lookUpPermitted(name: string): Promise<LookupAddress[]> {
+  const permitted = (await lookup(name, { family: 4, all: true })).filter(({ address }) => !isForbidden(addressOf(address)))
+  if (permitted.length === 0) throw new Error(`${name} has no address that a guest may reach`)
+  return permitted
 }

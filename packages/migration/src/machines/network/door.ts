@@ -31,6 +31,8 @@ interface Listener extends PublishedPort {
 const MAX_CONNECTIONS = { in: 4096, out: 512 }
 const FIRST_PORT = 1024
 const PORTS = 65536 - FIRST_PORT
+/** How fast first sequence numbers grow. Half of their circle takes nine minutes, which is longer than any guest's TIME-WAIT. */
+const SYN_STEPS_PER_MS = 4096
 
 /** The ports and the connections that this node has for one guest. */
 export class Door {
@@ -39,6 +41,7 @@ export class Door {
   readonly #probes = new Map<string, (segment: Segment) => void>()
   readonly #counts = { in: 0, out: 0 }
   readonly #turns = new SerialQueue()
+  readonly #firstSyn = randomInt(2 ** 32)
   #listeners = new Map<string, Listener>()
   #isListening = false
   #nextPort = randomInt(PORTS)
@@ -100,11 +103,11 @@ export class Door {
   async probe(guestPort: number, signal: AbortSignal): Promise<boolean> {
     const { send } = this.#parts
     const flow = this.#freeFlow(guestPort)
-    const seq = randomInt(2 ** 32 - 1)
+    const seq = this.#nextSyn()
     const answer = new Deferred<Segment>()
     this.#probes.set(
       keyOf(flow),
-      (segment) => segment.flags & (SYN | RST) && segment.flags & ACK && segment.ack === seq + 1 && answer.resolve(segment),
+      (segment) => segment.flags & (SYN | RST) && segment.flags & ACK && segment.ack === (seq + 1) >>> 0 && answer.resolve(segment),
     )
     try {
       send([tcpFrame(flow, { seq, ack: 0, flags: SYN, window: 1024, data: NO_DATA })])
@@ -182,6 +185,11 @@ export class Door {
     return flow
   }
 
+  /** A guest in TIME-WAIT lets a port be used again only by a SYN that lies beyond the former connection (RFC 1122, 4.2.2.13). */
+  #nextSyn(): number {
+    return (this.#firstSyn + this.#parts.clock.monotonicMs() * SYN_STEPS_PER_MS) >>> 0
+  }
+
   #join(socket: Socket, flow: Flow, syn?: Segment): void {
     const { clock, send } = this.#parts
     const direction = syn === undefined ? 'in' : 'out'
@@ -190,7 +198,7 @@ export class Door {
       this.#counts[direction]--
     }
     this.#counts[direction]++
-    this.#connections.set(keyOf(flow), new TcpConnection({ socket, flow, ownSyn: randomInt(2 ** 32), clock, send, onEnd }, syn))
+    this.#connections.set(keyOf(flow), new TcpConnection({ socket, flow, ownSyn: this.#nextSyn(), clock, send, onEnd }, syn))
   }
 }
 

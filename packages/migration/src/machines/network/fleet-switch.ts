@@ -54,7 +54,8 @@ export class FleetSwitch implements GuestNetwork {
     this.#portsOf = portsOf
     this.#exchange = new FrameExchange(site, {
       onFrames: (label, frames) => this.#fromNode(label, frames),
-      onExits: (workload, exits) => {
+      onExits: (workload, exits, names) => {
+        guests.get(workload)?.calls.adopt(names)
         for (const [key, node] of exits) guests.get(workload)?.noteExit(key, node)
       },
     })
@@ -117,7 +118,7 @@ export class FleetSwitch implements GuestNetwork {
     } else if (cable.state === 'leaving') {
       guest.target = this.#site.destinationOf(id)
       const own = (door?.exits ?? []).map((key) => [key, this.#self] as const)
-      if (guest.target !== undefined) this.#exchange.sendExits(guest.target, id, [...guest.exits, ...own])
+      if (guest.target !== undefined) this.#exchange.sendExits(guest.target, id, [...guest.exits, ...own], guest.calls.asked)
     } else if (cable.state === 'moved' && since && target) this.#hint(id, { node: target, epoch: since.epoch + 1 })
     else if (cable.state === 'ended' && since && !this.#placed.has(id)) this.#close(id)
     this.refresh()

@@ -3,6 +3,7 @@ import { isUint8Array } from 'node:util/types'
 import { decodeBounded, type GuestNetworkSite, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
 import { decode, encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
+import type { AskedNames } from './allowed-calls.js'
 import { FrameLink, type Label } from './frame-link.js'
 import { splitFrames } from './packets.js'
 
@@ -11,7 +12,7 @@ export type Exits = readonly (readonly [string, NodeId])[]
 
 export interface FrameReceiver {
   onFrames(label: Label, frames: readonly Buffer[]): void
-  onExits(workload: WorkloadId, exits: Exits): void
+  onExits(workload: WorkloadId, exits: Exits, names: AskedNames): void
 }
 
 const CHANNEL = 'machines.frames'
@@ -25,7 +26,7 @@ const Message = v.union([
     frames: v.optional(v.custom<Uint8Array>(isUint8Array)),
   }),
   v.object({ acknowledged: v.number() }),
-  v.object({ workload: Name, exits: v.array(v.tuple([Name, Name])) }),
+  v.object({ workload: Name, exits: v.array(v.tuple([Name, Name])), names: v.optional(v.array(v.tuple([v.number(), Name]))) }),
 ])
 
 /** Sends frames to other nodes, and receives theirs. */
@@ -49,8 +50,8 @@ export class FrameExchange implements Disposable {
     link.push(label, frames)
   }
 
-  sendExits(to: NodeId, workload: WorkloadId, exits: Exits): void {
-    if (exits.length > 0) this.#post(to, { workload, exits })
+  sendExits(to: NodeId, workload: WorkloadId, exits: Exits, names: AskedNames): void {
+    if (exits.length + names.length > 0) this.#post(to, { workload, exits, names })
   }
 
   tick(nowMs: number): void {
@@ -67,7 +68,10 @@ export class FrameExchange implements Disposable {
     this.#receiving[Symbol.dispose]()
   }
 
-  #post(to: NodeId, message: v.InferOutput<typeof Message> | { readonly workload: WorkloadId; readonly exits: Exits }): void {
+  #post(
+    to: NodeId,
+    message: v.InferOutput<typeof Message> | { readonly workload: WorkloadId; readonly exits: Exits; readonly names: AskedNames },
+  ): void {
     if (!this.#isClosed) this.#site.transport.send(to, CHANNEL, encode(message, { ignoreUndefined: true }))
   }
 
@@ -76,7 +80,7 @@ export class FrameExchange implements Disposable {
     if (!parsed?.success) return
     const message = parsed.output
     if ('acknowledged' in message) return this.#links.get(from.nodeId)?.acknowledge(message.acknowledged)
-    if ('exits' in message) return this.#receiver.onExits(message.workload, message.exits)
+    if ('exits' in message) return this.#receiver.onExits(message.workload, message.exits, message.names ?? [])
     const { frames, label, number } = message
     if (this.#toAcknowledge.size === 0) setImmediate(() => this.#acknowledge())
     this.#toAcknowledge.set(from.nodeId, number)

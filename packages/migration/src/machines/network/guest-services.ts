@@ -14,11 +14,18 @@ const BROADCAST = 0xffffffff
 const DNS_HEAD_BYTES = 12
 const MAX_NAME_BYTES = 255
 
-/** Answers a guest that asks for the hardware address of its gateway or its name server. */
-export function answerArp(frame: Buffer): Buffer | undefined {
+/**
+ * Answers a guest that asks for the hardware address of its gateway or its name server.
+ *
+ * @param mayCall - Says for which other addresses the node answers, since the guest takes a host in its own subnet for a neighbour.
+ */
+export function answerArp(frame: Buffer, mayCall: (address: number) => boolean): Buffer | undefined {
   const asked = frame.subarray(PAYLOAD)
   if (typeOf(frame) !== ARP || asked.length < ARP_BYTES || !ARP_REQUEST.equals(asked.subarray(0, 8))) return undefined
-  if (![GATEWAY, NAME_SERVER].includes(asked.readUInt32BE(24))) return undefined
+  const wanted = asked.readUInt32BE(24)
+  // An answer to a guest that checks whether an address is free would make it give that address up.
+  const isCall = asked.readUInt32BE(14) === GUEST && wanted !== GUEST && mayCall(wanted)
+  if (wanted !== GATEWAY && wanted !== NAME_SERVER && !isCall) return undefined
   const answer = frameOf(ARP, ARP_BYTES)
   answer.set(
     Buffer.concat([ARP_REQUEST.subarray(0, 7), Uint8Array.of(2), NODE_HARDWARE, asked.subarray(24, 28), asked.subarray(8, 18)]),

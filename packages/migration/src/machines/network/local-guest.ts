@@ -43,7 +43,7 @@ export class LocalGuest {
   since: { readonly epoch: number; readonly atMs: number } | undefined
   /** The node to which it is moving. */
   target: NodeId | undefined
-  readonly #calls: AllowedCalls
+  readonly calls: AllowedCalls
 
   constructor({
     allow,
@@ -56,7 +56,7 @@ export class LocalGuest {
     this.ports = ports
     this.cable = cable
     this.pid = pid
-    this.#calls = new AllowedCalls(allow)
+    this.calls = new AllowedCalls(allow)
   }
 
   noteExit(key: string, node: NodeId): void {
@@ -78,11 +78,11 @@ export class LocalGuest {
     const sorted: SortedFrames = { answers: [], toNodes: new Map(), toMachines: new Map() }
     const resolve = (name: string): number | undefined => {
       const machine = around.machineNamed(name.replace(/\.internal$/, ''))
-      return machine === undefined ? this.#calls.resolve(name) : addressIn(MACHINES, machine)
+      return machine === undefined ? this.calls.resolve(name) : addressIn(MACHINES, machine)
     }
     for (const frame of frames) {
       const packet = readPacket(frame)
-      const answer = packet === undefined ? answerArp(frame) : answerUdp(packet, resolve)
+      const answer = packet === undefined ? answerArp(frame, (address) => this.calls.mayCall(address)) : answerUdp(packet, resolve)
       if (answer !== undefined) sorted.answers.push(answer)
       else if (packet?.source === GUEST) this.#route(frame, packet, around, sorted)
     }
@@ -105,7 +105,7 @@ export class LocalGuest {
     const { door, nowMs, self } = around
     const segment = readSegment(packet)
     if (segment === undefined || door?.receive(flow, segment)) return
-    if (isOpening && !isIn(DOORS, flow.address) && door?.call(flow, segment, () => this.#calls.dial(flow))) return
+    if (isOpening && !isIn(DOORS, flow.address) && door?.call(flow, segment, () => this.calls.dial(flow))) return
     // Until each door has had the time to speak, a connection that is unknown here may pass through another node.
     const isSure = isOpening || around.doorAt(flow.address) === self || nowMs - (this.since?.atMs ?? nowMs) > 2 * PROBE_MS
     if (isSure) answers.push(...resetFrames(flow, segment))

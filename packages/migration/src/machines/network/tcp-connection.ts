@@ -36,6 +36,8 @@ const RTO_MS = { least: 250, mostForSyn: 1_000, most: 5_000 }
 export const PROBE_MS = 15_000
 /** How long a guest may be silent: while it boots, and later, as while it is paused or its node is away. */
 const SILENCE_MS = { opening: 60_000, open: 15 * 60_000 }
+/** The times of silence after which a system can begin to send keep-alives. */
+const KEEP_ALIVE_MS = { least: 1_000, most: 32_767_000 }
 
 /** Joins a socket of the node to a connection of a guest. A slow reader on either side slows the other side's writer down. */
 export class TcpConnection {
@@ -98,11 +100,13 @@ export class TcpConnection {
   #timerAtMs: number
   /** When the guest was last heard. A connection whose guest stays silent too long is reset. */
   #heardAtMs: number
+  /** When data last passed in either direction. It tells how long the guest waits before a keep-alive. */
+  #usedAtMs: number
 
   /** @param syn - The segment with which the guest has opened the connection. Without one, the node opens it. */
   constructor(parts: ConnectionParts, syn?: Segment) {
     this.#parts = parts
-    this.#timerAtMs = this.#heardAtMs = parts.clock.monotonicMs()
+    this.#timerAtMs = this.#heardAtMs = this.#usedAtMs = parts.clock.monotonicMs()
     if (syn !== undefined) this.#takeSyn(syn)
     const { socket } = parts
     socket.on('data', (bytes: Buffer) => this.#append(bytes))
@@ -139,6 +143,7 @@ export class TcpConnection {
     this.#heardAtMs = this.#parts.clock.monotonicMs()
     this.#takeAck(acked, segment)
     if (flags & SYN || position < this.#received) this.#isAckDue = true
+    if (position === this.#received - 1 && segment.data.length <= 1 && !(flags & (SYN | FIN))) this.#passKeepAlive()
     if (!(flags & SYN) && (segment.data.length > 0 || flags & FIN)) this.#takeData(position, segment)
     this.#flushSoon()
   }
@@ -218,9 +223,18 @@ export class TcpConnection {
     this.#cwnd = Math.min(WINDOW_BYTES, this.#cwnd + (this.#cwnd < this.#ssthresh ? bytes : Math.ceil((bytes * this.#mss) / this.#cwnd)))
     this.#duplicates = 0
     this.#backoff = 1
-    this.#timerAtMs = this.#heardAtMs
+    this.#timerAtMs = this.#usedAtMs = this.#heardAtMs
     if (this.#timed !== undefined && acked >= this.#timed.position) this.#takeRtt(this.#heardAtMs - this.#timed.atMs)
     if (acked < this.#recoverAt && this.#next > acked && this.#next === this.#highest) this.#repeatFirst()
+  }
+
+  /** The node answers a guest's keep-alive itself. So its system must ask the other party as often, or a dead one would never be noticed. */
+  #passKeepAlive(): void {
+    const idleMs = this.#heardAtMs - this.#usedAtMs
+    this.#usedAtMs = this.#heardAtMs
+    // A closed window is probed in the same way.
+    if (this.#room >= this.#mss && idleMs >= KEEP_ALIVE_MS.least)
+      this.#parts.socket.setKeepAlive(true, Math.min(idleMs, KEEP_ALIVE_MS.most))
   }
 
   #takeRtt(sampleMs: number): void {
@@ -259,6 +273,7 @@ export class TcpConnection {
     const fresh = data.subarray(this.#received - position)
     if (socket.writableCorked === 0) socket.cork()
     if (fresh.length > 0) socket.write(fresh)
+    this.#usedAtMs = this.#heardAtMs
     this.#received += fresh.length + (flags & FIN)
     if (!(flags & FIN)) return
     this.#state = stateAfter(this.#state, 'finCame')

@@ -11,7 +11,7 @@ import { DISK_SOCKET, exportDisk } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { type DiskRange, diskRefusal, NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
-import type { DiskWrite } from './changes.js'
+import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
 import { BLOCK_BYTES, type BlockHashes, HASH_BYTES, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
 
 /** Begins the names of the bitmaps and exports with which a keeper catches up. */
@@ -39,6 +39,8 @@ export interface MissingParts {
 }
 
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
+/** A keeper's QEMU takes less than 2 GiB in one request. */
+const MAX_ZEROS_BYTES = 1 << 30
 /** The guest's writes are held while a pipe reads, so it gets only 8 MiB at a time. */
 const PIPED_PAGES = 2048
 
@@ -62,8 +64,21 @@ async function* written({ qemu, signal, since }: MissingParts, disk: number, { n
   try {
     await using _export = await exportDisk(qemu, { id: name, node, bitmaps: [name] })
     using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), name, `qemu:dirty-bitmap:${name}`)
-    for await (const range of rangesOf(client, { isChosen: (flags) => (flags & 1) !== 0, stepBytes: PAGE_BYTES }, 0, sizeBytes))
-      yield blocksOf(disk, range, await readRange(client, range)).map(thinned)
+    using allocation = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), name)
+    let known = { endBytes: 0, isZeroed: false }
+    for await (const range of rangesOf(client, { isChosen: (flags) => (flags & 1) !== 0, stepBytes: PAGE_BYTES }, 0, sizeBytes)) {
+      const { lengthBytes, offsetBytes } = range
+      // A discard marks whole file systems as written. Reading their zeros would take as long as reading a full disk.
+      if (lengthBytes === MAX_WRITE_BYTES && offsetBytes >= known.endBytes) {
+        const askedBytes = Math.min(MAX_ZEROS_BYTES, sizeBytes - offsetBytes)
+        const [first] = await allocation.extents({ offsetBytes, lengthBytes: askedBytes }, false)
+        const sameBytes = Math.min(first?.lengthBytes ?? 0, askedBytes)
+        known = { endBytes: offsetBytes + sameBytes, isZeroed: first !== undefined && !WITH_DATA.isChosen(first.flags) }
+        if (known.isZeroed) yield [{ disk, offsetBytes, lengthBytes: sameBytes }]
+      }
+      if (!known.isZeroed || offsetBytes + lengthBytes > known.endBytes)
+        yield blocksOf(disk, range, await readRange(client, range)).map(thinned)
+    }
   } finally {
     // Best effort: QEMU may have ended.
     await qemu.qmp.call('block-dirty-bitmap-remove', { node, name }).catch(() => undefined)
@@ -88,7 +103,7 @@ async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingPar
   for (let fromBytes = 0; fromBytes < sizeBytes; ) {
     const { endBytes, hashes, offsets, takesRuns } = await askHashes(disk, fromBytes)
     const isOutside = (offset: number): boolean => offset < fromBytes || offset >= endBytes || offset % BLOCK_BYTES !== 0
-    if (endBytes <= fromBytes || endBytes > sizeBytes || offsets.some(isOutside)) throw protocolError('a keeper describes other blocks')
+    if (endBytes <= fromBytes || endBytes > sizeBytes || offsets.some(isOutside)) throw protocolError('a replica describes other blocks')
     const theirs = new Map(offsets.map((offset, index) => [offset, hashes.subarray(index * HASH_BYTES, (index + 1) * HASH_BYTES)]))
     const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> =>
       blocksOf(disk, range, await readRange(client, range)).flatMap((block) => {

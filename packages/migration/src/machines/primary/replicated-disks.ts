@@ -432,6 +432,6 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   #error(reason: string): DwcpError {
-    return new DwcpError('ERR_MIGRATION_CANCELLED', `${this.id} is not copied to a keeper: ${reason}`)
+    return new DwcpError('ERR_MIGRATION_CANCELLED', `${this.id} is not copied to a replica: ${reason}`)
   }
 }

@@ -38,5 +38,5 @@ export async function requireReplicatedDrives(qmp: Qmp, definition: MachineDefin
   const drive = (await readDrives(qmp, definition)).find(({ isReadOnly, kind }) => kind !== 'disk' && !isReadOnly)
   if (drive === undefined) return
   const advice = drive.kind === 'flash' ? 'use "firmware": "uefi" instead' : 'list it among the "disks"'
-  throw notDurable(definition, `its keepers would get no copy of ${drive.image.filename}, to which it writes: ${advice}`)
+  throw notDurable(definition, `its replicas would get no copy of ${drive.image.filename}, to which it writes: ${advice}`)
 }

@@ -7,6 +7,7 @@ import type { GuestPause } from '../guest/guest-pause.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { GOODBYE } from '../stream/stream-format.js'
 import { StreamReader } from '../stream/stream-reader.js'
+import { allowSwitchover, holdSwitchover } from '../switchover-hold.js'
 
 export interface ExportParts {
   readonly qemu: QemuProcess
@@ -30,7 +31,7 @@ const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }),
 
 /**
  * Yields a running machine as docs/wire/machines.md describes it. QEMU makes pass after pass over the memory, as fast as this reads, and
- * each pass ends a round. From 8.2 on it is held for as long as the guest runs. An older one stops an idle guest by itself.
+ * each pass ends a round. It is held for as long as the guest runs. One that cannot be held stops an idle guest by itself.
  */
 export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
   const { qemu, pause, signal } = parts
@@ -46,7 +47,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
     left = await disks.writtenBytes()
   }
 
-  const [isHeld] = await Promise.all([configure(qemu), pause.look()])
+  const [hasReturnPath] = await Promise.all([holdSwitchover(qmp), pause.look()])
   let passes = 0
   let passesSeen = 1
   let phase: 'running' | 'stopping' | 'ending' = 'running'
@@ -90,7 +91,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
     // All pages are in the socket by now. The move that follows a prefetch sends those that are not read.
     if (isAtSwitch && control.prefetchAs !== undefined) return void (yield* endRound())
     if (isAtSwitch && phase !== 'ending') {
-      if (isHeld) socket.write(GOODBYE)
+      if (hasReturnPath) socket.write(GOODBYE)
       await pause.endThrottle()
       await pause.mark()
       if (phase === 'running') yield { kind: 'stopped' }
@@ -103,7 +104,7 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
       const leftBytes = yield* endRound()
       if (control.stop.aborted) {
         // QEMU holds only a running guest, so this also lets it go on to the end.
-        await pause.stop()
+        await pause.stop(hasReturnPath ? () => allowSwitchover(qmp, socket) : undefined)
         phase = 'stopping'
         yield { kind: 'stopped' }
       } else {
@@ -125,19 +126,4 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   // A stream also ends when QEMU fails.
   await completed
   yield { kind: 'opaque', bytes: Buffer.concat([Uint8Array.of(pause.wasRunning ? 1 : 0), devices]) }
-}
-
-/** Makes QEMU go on with its passes for as long as it can. @returns whether it leaves the stop of the guest to the driver */
-async function configure({ qmp }: QemuProcess): Promise<boolean> {
-  const parameters = await qmp.query(v.record(v.string(), v.unknown()), 'query-migrate-parameters')
-  const isHeld = 'avail-switchover-bandwidth' in parameters
-  await Promise.all([
-    qmp.setCapabilities({ events: true, 'pause-before-switchover': true, ...(isHeld && { 'return-path': true, 'switchover-ack': true }) }),
-    qmp.call('migrate-set-parameters', {
-      'max-bandwidth': 2 ** 40,
-      'downtime-limit': 1,
-      ...(isHeld && { 'avail-switchover-bandwidth': 2000 }),
-    }),
-  ])
-  return isHeld
 }

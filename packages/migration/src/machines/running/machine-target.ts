@@ -33,6 +33,7 @@ import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter, type TargetMemory } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
+import { hugePageBytesFor } from './huge-pages.js'
 import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
 import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
 
@@ -322,12 +323,13 @@ function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownM
   return memory
 }
 
-async function requireRoom(directory: string, { memory, name }: MachineDefinition, diskBytes: number): Promise<void> {
+async function requireRoom(directory: string, definition: MachineDefinition, diskBytes: number): Promise<void> {
+  const { memory, name } = definition
   const { bavail, bsize } = await statfs(directory)
   const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
   const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
   if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`)
-  const freeBytes = freeMemoryBytes()
+  const freeBytes = freeMemoryBytes() + (await hugePageBytesFor(definition))
   if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
 }
 

@@ -18,6 +18,8 @@ import {
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { LiveBackups } from '../backup/live-backups.js'
 import { noteCommandEnd } from '../containers/command-end.js'
+import { RestartWatch } from '../containers/restart-watch.js'
+import { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
 import {
   addBitmap,
@@ -39,13 +41,14 @@ import { GuestOrders } from '../guest/guest-orders.js'
 import { activateDrives, GuestPause, letGuestRun, startGuest } from '../guest/guest-pause.js'
 import { restoreActions } from '../guest/guest-power.js'
 import { SerialConsole } from '../guest/serial-console.js'
-import { isImageName } from '../image-definition.js'
+import { isImageName, restartOf } from '../image-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { type MachineSwitch, portsOf } from '../machine-switch.js'
 import type { Cable } from '../network/cable.js'
 import { stopOwnServer } from '../own-server.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
 import type { QemuProcess } from '../qemu-process.js'
+import { readProcessor } from '../read-processor.js'
 import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import type { StreamReader } from '../stream/stream-reader.js'
@@ -53,7 +56,7 @@ import { createTransferDigest } from '../stream/transfer-digest.js'
 import { ExportWatch } from './export-watch.js'
 import { readGuestMemory } from './guest-memory.js'
 import { exportMachine } from './machine-export.js'
-import { hardwareRequirements, mediaRequirements, readHardware, readProcessor, requirementsOf } from './requirements.js'
+import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
 
 export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
@@ -82,6 +85,8 @@ export class Machine implements HostedWorkload {
   readonly #qemu: QemuProcess
   readonly #end = new Deferred<HostedEnd>()
   readonly #condition: GuestCondition
+  readonly #restarts: RestartWatch | undefined
+  readonly #versions: VersionWatch | undefined
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
   #isExporting = false
@@ -124,11 +129,15 @@ export class Machine implements HostedWorkload {
     })
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition
+    this.#restarts = restartOf(definition.name) === 'no' ? undefined : new RestartWatch(files, qemu.qmp.closed)
+    this.#versions = isImageName(definition.name) ? new VersionWatch(files, qemu.qmp.closed) : undefined
     this.#orders = new GuestOrders({
       id,
       qemu,
       files,
       condition,
+      restarts: this.#restarts,
+      versions: this.#versions,
       serial,
       isMoving,
       gate: this.replica?.gate,
@@ -148,6 +157,7 @@ export class Machine implements HostedWorkload {
     })
     // A guest that is rebooted shuts down without ending QEMU.
     events.on('RESET', () => (reason = undefined))
+    events.on('RESET', () => this.#restarts?.look())
     onAbort(closed, () => {
       const error = machineError('ERR_MACHINE_QEMU', messageOf(closed.reason))
       const end: HostedEnd = reason === undefined ? { kind: 'failed', error } : { kind: 'exited', reason }
@@ -162,7 +172,23 @@ export class Machine implements HostedWorkload {
   }
 
   get condition(): HostedWorkload['condition'] {
-    return this.#condition.current
+    return this.#condition.current ?? this.#restarts?.condition
+  }
+
+  get restarts(): number | undefined {
+    return this.#restarts?.count
+  }
+
+  get fields(): HostedWorkload['fields'] {
+    return { machine: this.#definition.name }
+  }
+
+  get whyEmulated(): string | undefined {
+    return this.#definition.whyEmulated
+  }
+
+  get image(): HostedWorkload['image'] {
+    return this.#versions?.status
   }
 
   get isStuck(): boolean {
@@ -171,6 +197,8 @@ export class Machine implements HostedWorkload {
 
   onCondition(listener: () => void): void {
     this.#condition.onChange = listener
+    this.#versions?.follow(listener)
+    this.#restarts?.follow(listener)
     // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
     this.#condition.look().catch(() => undefined)
   }
@@ -276,7 +304,7 @@ export class Machine implements HostedWorkload {
     const { prefetchAs, since } = control
     using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang)
     const digest = createTransferDigest(await loadHash())
-    const pause = new GuestPause(qemu.qmp, this.#files, this.#run)
+    const pause = new GuestPause(qemu, this.#files, this.#run)
     this.#pause = pause
     let unusedState = prefetchAs
     try {

@@ -4,7 +4,10 @@ import type { MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
 import { durableRequirements } from '../durable-definition.js'
 import { differs, machineError, sizeText } from '../errors.js'
+import { isImageName } from '../image-definition.js'
+import { isTakenAway } from '../processor-models.js'
 import type { Qmp } from '../qmp.js'
+import { readProcessor } from '../read-processor.js'
 
 type Requirements = Readonly<Record<string, string>>
 
@@ -17,14 +20,8 @@ export interface Hardware {
   readonly blocks: readonly { readonly name: string; readonly size: number }[]
   /** Features of the processor, devices and blocks of memory, each as a phrase. */
   readonly parts: readonly string[]
-  /** The vendor and the address bits of the processor. Under KVM it takes both from the host, whatever its model is. */
+  /** The vendor and the address bits of the processor. Under KVM each model takes the host's vendor, and some take its address bits. */
   readonly processor: string
-}
-
-interface Processor extends Pick<Hardware, 'processor'> {
-  /** The features of its model, and those that this host cannot give. */
-  readonly features: readonly string[]
-  readonly lacking: readonly string[]
 }
 
 const Properties = v.array(v.object({ name: v.string(), type: v.string() }))
@@ -33,7 +30,6 @@ const Pci = v.array(
     devices: v.array(v.object({ slot: v.number(), function: v.number(), id: v.object({ vendor: v.number(), device: v.number() }) })),
   }),
 )
-const Model = v.object({ model: v.object({ props: v.record(v.string(), v.unknown()) }) })
 /** A value of a manifest has at most 1,024 characters. */
 const PART_OF_LIST = /.{1,1000}/gs
 const MAX_NAMED = 8
@@ -63,31 +59,6 @@ export async function requireSameDefinition(definition: MachineDefinition, their
     const what = key.endsWith('.base') ? `the base image ("${key}") is another one:` : `"${key}" is`
     throw differs(definition.file, what, value, theirs[key])
   }
-}
-
-/** The answers of {@link readProcessor}, which cannot change while a QEMU runs. */
-const processors = new WeakMap<Qmp, Promise<Processor>>()
-
-/** Asks a QEMU once for its processor. That takes it tens of milliseconds, so a machine asks before its first move. */
-export function readProcessor(qmp: Qmp, { cpu }: MachineDefinition): Promise<Processor> {
-  const ask = async (): Promise<Processor> => {
-    const [[first], { model }] = await Promise.all([
-      qmp.query(v.array(v.object({ 'qom-path': v.string() })), 'query-cpus-fast'),
-      qmp.query(Model, 'query-cpu-model-expansion', { type: 'static', model: { name: cpu.split(',')[0] } }),
-    ])
-    const path = first?.['qom-path']
-    const [lacking, vendor, addressBits] = await Promise.all([
-      qmp.query(v.array(v.string()), 'qom-get', { path, property: 'unavailable-features' }),
-      qmp.query(v.string(), 'qom-get', { path, property: 'vendor' }),
-      qmp.query(v.number(), 'qom-get', { path, property: 'phys-bits' }),
-    ])
-    const features = Object.keys(model.props).filter((name) => model.props[name] === true)
-    return { features, lacking, processor: `${vendor} with ${addressBits} address bits` }
-  }
-  const known = processors.get(qmp) ?? ask()
-  processors.set(qmp, known)
-  known.catch(() => processors.delete(qmp))
-  return known
 }
 
 export async function readHardware(qmp: Qmp, definition: MachineDefinition): Promise<Hardware> {
@@ -125,16 +96,21 @@ export function hardwareRequirements({ accelerator, parts, processor, type }: Ha
 }
 
 /** @throws `ERR_MACHINE_DIFFERS` with the parts that only one side has */
-export function requireSameHardware({ parts, processor }: Hardware, theirs: Requirements, { file }: MachineDefinition): void {
+export function requireSameHardware({ parts, processor }: Hardware, theirs: Requirements, { cpu, file, name }: MachineDefinition): void {
+  const whileOff = 'Move it to a host of the same kind, or stop it and move it while it is off'
   // A source of an earlier version does not name its processor.
   if (theirs['processor'] !== undefined && theirs['processor'] !== processor) {
     const message = `the guest would find another processor on the target: ${processor}, and ${theirs['processor']} on the source`
-    const advice = `Move it to a host of the same kind, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
+    const advice = isImageName(name) ? whileOff : `${whileOff}, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
     throw machineError('ERR_MACHINE_DIFFERS', `${message}. ${advice}`)
   }
-  const differences = differencesOf(parts, listOf('hardware', theirs))
+  // Both lists have the features of the model, also those that "cpu" takes away. They stay in them, since 3.1.0 expects them there.
+  const isSeen = (part: string): boolean => !isTakenAway(/^processor feature (.+)/.exec(part)?.[1] ?? ' ', cpu)
+  const differences = differencesOf(parts.filter(isSeen), listOf('hardware', theirs).filter(isSeen))
   if (differences === '') return
-  const advice = `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
+  const advice = isImageName(name)
+    ? `${whileOff}. A start with --image and a --cpu that both hosts offer gives it another processor`
+    : `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
   throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware on the target: ${differences}. ${advice}`)
 }
 

@@ -184,7 +184,7 @@ class FileStore implements DurableStore {
   recover(id: string, epoch: number): Promise<DurableWorkload> {
     return this.#load(id, epoch, async (disk) => {
       const { term } = disk.records.at(-1) ?? disk.state
-      if (epoch < term) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" has run under epoch ${term}, so it cannot go on under ${epoch}`)
+      if (epoch < term) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" has run under epoch ${term}, so it cannot resume under ${epoch}`)
       const sleeper = this.#runtime.sleepAfterMs > 0 ? Sleeper.storedOn(disk) : undefined
       return [sleeper ?? (await recover(this.#runtime, disk, disk.records)), disk.records]
     })
@@ -221,7 +221,7 @@ class FileStore implements DurableStore {
     const entry = this.#entries.get(id)
     if (entry === undefined) return
     entry.disk.damage = damaged(id, damage)
-    entry.workload?.fail(entry.disk.damage, wasmError('ERR_WORKLOAD_STOPPED', `"${id}" goes on from another copy; ask again`))
+    entry.workload?.fail(entry.disk.damage, wasmError('ERR_WORKLOAD_STOPPED', `"${id}" resumes from another copy; ask again`))
   }
 
   remove(id: string): Promise<void> {

@@ -2,8 +2,9 @@ import { randomBytes } from 'node:crypto'
 import { Heap, type Outcome, type Surroundings, type Turn } from './heap.js'
 import { SCRATCH } from './heap-diff.js'
 import type { ObjectRecord, Records } from './records.js'
-import { admitToReserve, beginsWith } from './reserve.js'
+import { admitToReserve, beginsWith, streamIn } from './reserve.js'
 import type { ShardStore } from './shard-store.js'
+import { type Spool, Spools } from './spools.js'
 import type { Ground, Versions } from './versions.js'
 
 interface Awake {
@@ -16,6 +17,13 @@ interface Awake {
   weight: number
   /** The turn that has given it an env for which the store has no room. It gives that back before it is saved. */
   envLoan?: Turn
+}
+
+/** A turn that has run, and what its heap had allocated before if the store was full. */
+interface Ran {
+  readonly turn: Turn
+  readonly outcome: Outcome
+  readonly formerBytes: number | undefined
 }
 
 const MAX_AWAKE = 32
@@ -43,6 +51,7 @@ export const SILENCE: Surroundings = { random: Math.random, secretBytes: randomB
  * instance each gets does not, and changes nothing.
  */
 export class AwakeObjects {
+  readonly spools: Spools
   readonly #store: ShardStore
   readonly #records: Records
   readonly #versions: Versions
@@ -53,6 +62,7 @@ export class AwakeObjects {
   #heapBytes = 0
 
   constructor(store: ShardStore, records: Records, versions: Versions) {
+    this.spools = new Spools(store)
     this.#store = store
     this.#records = records
     this.#versions = versions
@@ -87,9 +97,23 @@ export class AwakeObjects {
       awake.weight += TURN_WEIGHT_BYTES + STEP_WEIGHT_BYTES * awake.heap.steps + (turn.inbox[0]?.length ?? 0)
       return outcome
     }
+    const lighter = outcome.trap === undefined ? this.#keepUnburdened(awake, { turn, outcome, formerBytes }, around) : undefined
+    if (lighter !== undefined) return lighter
     this.#undo(awake)
     this.#measure(awake)
     return outcome.trap === undefined ? undefined : outcome
+  }
+
+  /** Gives the whole response of a turn, and leaves no trace of it. */
+  rehearse(record: ObjectRecord, turn: Turn): Spool | undefined {
+    const awake = this.#wake(record)
+    // What the turn draws anew must be the same in a replay.
+    const around = { ...SILENCE, random: () => 0, secretBytes: (lengthBytes: number) => Buffer.alloc(lengthBytes) }
+    const outcome = awake.heap.run(turn, around)
+    const done = outcome.trap === undefined ? this.spools.unburden(awake.heap, { name: record.name, turn, outcome }, around) : undefined
+    this.#undo(awake)
+    this.#measure(awake)
+    return done?.spool
   }
 
   /** Makes an instance that has run the object's one, and saves it. */
@@ -199,6 +223,21 @@ export class AwakeObjects {
     if (isUnused) awake.turns.pop()
     if (isUnused || awake.heap.run({ ...loan, inbox: [TAKE_EMPTY_ENV] }, SILENCE).trap !== undefined) this.#undo(awake)
     awake.record.envChanges = 0
+  }
+
+  /** Gives a turn that does not fit a second chance, without its garbage and the rest of its response. */
+  #keepUnburdened(awake: Awake, ran: Ran, around: Surroundings): Outcome | undefined {
+    const { turn, outcome, formerBytes } = ran
+    const { name } = awake.record
+    const mayHelp = streamIn(turn, outcome) !== undefined || (formerBytes !== undefined && turn.call === 'serve')
+    if (!mayHelp || !this.#store.laterRules.apply()) return undefined
+    const done = this.spools.unburden(awake.heap, { name, turn, outcome }, around)
+    if (done === undefined || !this.#fits(awake, turn, done.outcome, formerBytes)) return undefined
+    if (done.spool !== undefined && !this.spools.add(done.spool, name, turn)) return undefined
+    awake.turns.push(...done.turns)
+    // It is saved at once, since these turns are slow to run again.
+    awake.weight += awake.heapBytes
+    return done.outcome
   }
 
   /** @param formerBytes - What the heap had allocated before the turn, if the store was full. */

@@ -159,6 +159,17 @@ export class Objects {
     return result
   }
 
+  /** Answers a request for the piece of a response that waits outside of its heap. @returns undefined for any other request. */
+  readSpooled(request: Buffer): Buffer | string | undefined {
+    return this.awake.spools.read(request, (name, turn) => {
+      const record = this.named(name)
+      if (record === undefined) return undefined
+      const spool = this.#catchUp(record) === undefined ? this.awake.rehearse(record, turn) : undefined
+      this.settle(record)
+      return spool
+    })
+  }
+
   /** Fires the timer of an object. One that stops the object is dropped, and one that cannot run now is put off. */
   fire(record: ObjectRecord): void {
     const result = this.run(record, {})
@@ -277,7 +288,7 @@ export class Objects {
     const retryMs = traps.size === 0 ? 0 : (traps.get(name)?.at(-MAX_TRAPS) ?? -TRAP_WINDOW_MS) + TRAP_WINDOW_MS
     if (retryMs === 0 || retryMs <= this.#host.now()) return undefined
     return {
-      message: 'the call was not carried out, since this object keeps failing; it goes on within a minute, and the log says why',
+      message: 'the call was not carried out, since this object keeps failing; it resumes within a minute, and the log says why',
       retryMs,
     }
   }

@@ -25,16 +25,21 @@ const MAX_PURPOSE_LENGTH = 64
 /** No method has such a name. */
 const TIMERS = '!timers'
 const RESULTS = '!result'
+const PIECES = `.${BODY_METHOD}`
 
 /**
  * Decides on a turn for which only the reserve has room. What it keeps is charged to its purpose: its method, the timers, or the results of
  * effects. So one that goes on writing uses up its own share, and the others go on.
  */
-export function admitToReserve(store: ShardStore, turn: Turn, { sent }: Outcome, { keptBytes, storedBytes }: Growth): boolean {
+export function admitToReserve(store: ShardStore, turn: Turn, outcome: Outcome, { keptBytes, storedBytes }: Growth): boolean {
   const { reserveBytes, roomBytes, state } = store
   if (roomBytes >= 0) state.charges.clear()
-  const wanted = purposeOf(turn)
-  const isBegun = wanted === TIMERS || wanted === RESULTS || wanted === `.${BODY_METHOD}`
+  const { sent } = outcome
+  // A stream gives back what it keeps, so it is charged like its reads. Half of their share stays for those.
+  const isStream = keptBytes > MAX_KEPT_BYTES && streamIn(turn, outcome) !== undefined
+  if (isStream && (state.charges.get(PIECES) ?? 0) + keptBytes > (OF_BEGUN_WORK.shareRatio * reserveBytes) / 2) return false
+  const wanted = isStream ? PIECES : purposeOf(turn)
+  const isBegun = wanted === TIMERS || wanted === RESULTS || wanted === PIECES
   const purpose = isBegun || state.charges.has(wanted) || state.charges.size < MAX_PURPOSES ? wanted : ''
   const { depthRatio, shareRatio } = isBegun ? OF_BEGUN_WORK : OF_CALLS
   const bytesOf = (kind: string): number =>
@@ -67,6 +72,14 @@ export function mustResultWait(store: ShardStore, lengthBytes: number): boolean 
 export function hasRoomForReaders(store: ShardStore, lengthBytes: number): boolean {
   const { reserveBytes, roomBytes } = store
   return lengthBytes < roomBytes || (lengthBytes < roomBytes + OF_CALLS.depthRatio * reserveBytes && store.laterRules.apply())
+}
+
+/** The id and the first piece of the response with which a turn has answered its request, if more pieces follow. */
+export function streamIn({ ticket }: Turn, { sent }: Outcome): { readonly stream: string; readonly first: Buffer } | undefined {
+  const answer = ticket < 0 ? undefined : sent.find(([answered]) => answered === ticket)?.[1]
+  const end = beginsWith(answer, 'H[') ? (answer?.indexOf(0) ?? -1) : -1
+  const stream: unknown = end < 0 ? undefined : JSON.parse(answer?.toString('utf8', 1, end) ?? '')[4]
+  return answer !== undefined && typeof stream === 'string' ? { stream, first: answer.subarray(end + 1) } : undefined
 }
 
 export const beginsWith = (bytes: Uint8Array | undefined, text: string): boolean =>

@@ -60,6 +60,16 @@ export interface HeldQueue {
   readonly others: number[]
 }
 
+/** A response whose pieces wait outside of the memory, and the turn that has made it. Bytes are in Base64. */
+export interface Spooled {
+  readonly name: string
+  readonly digest: string
+  readonly request: string
+  readonly nowMs: number
+  readonly seed?: number | undefined
+  readonly key?: string | undefined
+}
+
 /** What is small and changes often. It is written to the tree only before a checkpoint. */
 export interface ShardState {
   /** The settings and secrets in JSON, and how often they have changed. */
@@ -95,6 +105,7 @@ export interface ShardState {
   readonly traps: Map<string, number[]>
   /** How many bytes of the reserve the turns of each purpose have kept. */
   readonly charges: Map<string, number>
+  spooled?: Map<string, Spooled>
   lastEffect: number
   openEffects: number
   lastLane: number
@@ -174,6 +185,10 @@ export class ShardStore {
     const lists = { readyReaders: [], droppedLinks: [] }
     const fresh: ShardState = { env: undefined, ...counts, ...effects, ...maps, ...upgrades, ...lists, tickMs: undefined }
     this.state = Object.assign(fresh, stored && JSON.parse(stored.toString(), (_, value) => (value?.map?.[0] ? new Map(value.map) : value)))
+  }
+
+  get maxBytes(): number {
+    return this.#memory.maxBytes
   }
 
   /** What is kept back for work that must not fail, such as dropping a timer. New objects leave twice as much. */

@@ -129,6 +129,7 @@ export class Shard {
 
   save(): void {
     this.#objects.awake.saveAll()
+    this.#objects.awake.spools.unload()
     this.#store.saveState()
   }
 
@@ -207,6 +208,9 @@ export class Shard {
       host.answer(-1, badRequest(`the name of an object is a string of at most ${MAX_OBJECT_NAME_LENGTH} characters`))
     else if (this.lacksEnv) host.answer(-1, tooMany(NO_ENV))
     else {
+      const piece = this.#objects.readSpooled(request)
+      if (piece !== undefined) host.answer(-1, piece)
+      if (piece !== undefined) return false
       const ticket = host.hold()
       if (this.#held.holdCall(name, request, ticket)) return false
       const result = this.#objects.call(name, { request, ticket, isOwed: kind === CLASS_REQUEST.feedRead })

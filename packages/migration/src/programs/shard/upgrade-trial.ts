@@ -27,7 +27,7 @@ const DECIDING_OBJECTS = 16
 const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
 const OLDER_KEEPER =
-  'a keeper has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
+  'a replica has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
 
 /**
  * Carries copies of the main object and of the first others, and changes nothing. All objects must be saved.

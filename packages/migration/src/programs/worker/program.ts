@@ -67,6 +67,7 @@ export class Program {
   isUnsaved = false
   readonly hasTimeOfDay: boolean
   readonly isClass: boolean
+  readonly isHeapFull = (): boolean => this.isClass && this.#begun && Boolean(this.#call('full'))
   finished = false
   /** Whether the last slice left more to do. */
   more = true

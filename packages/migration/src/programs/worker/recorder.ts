@@ -133,7 +133,7 @@ export class Recorder {
     if (reason !== undefined) throw wasmError('ERR_WORKLOAD_TRAPPED', reason)
     if (this.#failure !== null) {
       const message = isClass
-        ? `the call was not carried out, since the program keeps failing; it goes on within a minute, or revive or upgrade it. The last reason: ${this.#failure}`
+        ? `the call was not carried out, since the program keeps failing; it resumes within a minute, or revive or upgrade it. The last reason: ${this.#failure}`
         : `${this.#failure}; revive or upgrade the workload`
       throw wasmError('ERR_WORKLOAD_TRAPPED', message, { waitsForRevival: true })
     }

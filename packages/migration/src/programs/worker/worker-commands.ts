@@ -181,6 +181,8 @@ export class WorkerWorkload {
         requestsWaiting: program.clientRequests.waiting,
         nowMs: loop.nowMs,
         dirtyTracking: this.#dirty?.backend,
+        maxMemoryBytes: this.#require(this.#setup).limits.maxMemoryBytes,
+        ...(program.isHeapFull() && { isHeapFull: true }),
         ...(program.sleepers && { shard: program.sleepers.condition() }),
       }
     },

@@ -44,6 +44,10 @@ export interface WasmStats {
   readonly nowMs: number
   /** How dirty pages are found while an export is under way. */
   readonly dirtyTracking: 'userfaultfd' | 'compare' | undefined
+  /** The most memory that it may have. It may be unknown while the workload sleeps. */
+  readonly maxMemoryBytes?: number | undefined
+  /** Is set while a class with a shared heap refuses the methods that fill it. */
+  readonly isHeapFull?: boolean | undefined
   /**
    * Only a class whose objects sleep has it, and only while the workload is awake. It says whether new objects are refused, how many have
    * kept their former code, and how many refuse calls because they keep failing.

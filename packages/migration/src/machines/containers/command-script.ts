@@ -1,0 +1,48 @@
+// What the script on an image's disk says about the command. The first process of each release must be able to run it.
+import { machineError } from '../errors.js'
+import type { ImageConfig } from './read-image.js'
+
+/** The signals of Linux from number 1 on. The node's own system may number them differently. */
+const SIGNALS =
+  'HUP INT QUIT ILL TRAP ABRT BUS FPE KILL USR1 SEGV USR2 PIPE ALRM TERM STKFLT CHLD CONT STOP TSTP TTIN TTOU URG XCPU XFSZ VTALRM PROF WINCH IO PWR SYS'
+const RTMIN = 34
+const RTMAX = 64
+const SIGTERM = 15
+const SIGNAL_NUMBERS = new Map([
+  ...SIGNALS.split(' ').map((name, index) => [name, index + 1] as const),
+  ...Object.entries({ IOT: 6, CLD: 17, POLL: 29, RTMIN, RTMAX }),
+])
+
+/** Makes one word of the shell of any text. */
+export const quoted = (word: string): string => `'${word.replaceAll("'", String.raw`'\''`)}'`
+
+/** The number of a `StopSignal` such as `SIGQUIT`, `int`, `9` or `SIGRTMIN+3`. As in Docker, what names no signal stands for SIGTERM. */
+export function signalNumber(text: string): number {
+  const [, name = '', offset = '0'] = /^(?:SIG)?(\w+)((?<=RTMIN)\+\d+|(?<=RTMAX)-\d+)?$/.exec(text.toUpperCase()) ?? []
+  const number = (SIGNAL_NUMBERS.get(name) ?? Number(name)) + Number(offset)
+  return Number.isInteger(number) && number >= 1 && number <= RTMAX ? number : SIGTERM
+}
+
+/**
+ * The shell function `start`, which becomes the command. It runs in the image as the image's user, and takes that user's home.
+ *
+ * @throws `ERR_MACHINE_IMAGE` if there is no command
+ */
+export function startFunction({ Entrypoint }: ImageConfig, command: readonly string[], env: ReadonlyMap<string, string>): string {
+  // ENTRYPOINT [""] clears that of the base image.
+  const [program, ...words] = [...(Entrypoint.length === 1 && Entrypoint[0] === '' ? [] : Entrypoint), ...command]
+  if (!program) throw machineError('ERR_MACHINE_IMAGE', 'the image names no command: give one')
+  const variables = [...env].flatMap(([name, value]) => (name === 'HOME' && value === '' ? [] : quoted(`${name}=${value}`)))
+  // Busybox's env would prefer its own programs to the image's, and take a path with "=" for a variable. Its start-stop-daemon only
+  // executes the file, under the name that the image has given.
+  return `start() {
+  cd "$directory" || exit 126
+  name=${quoted(program)}; program=$name; path=${quoted(env.get('PATH') ?? '')}; IFS=:; set -f
+  case $program in */*) ;; *) for folder in $path; do [ -f "$folder/$program" ] && [ -x "$folder/$program" ] && program=$folder/$program && break; done;; esac
+  case $program in */*) ;; *) echo "dwcp: the image has no program $program in its PATH" >&2; exit 127;; esac
+  [ -e "$program" ] || { echo "dwcp: the image has no program $program" >&2; exit 127; }
+  [ -f "$program" ] && [ -x "$program" ] || { echo "dwcp: the image's user may not execute $program" >&2; exit 126; }
+  exec /dev/.dwcp/busybox env -i "HOME=$1" ${variables.join(' ')} \\
+    /dev/.dwcp/busybox start-stop-daemon -S -p /dev/null -x "$program" -a "$name" -- ${words.map(quoted).join(' ')}
+}`
+}

@@ -1,0 +1,60 @@
+// Reads and writes the disks of an image's machine while its QEMU has them open.
+import { randomUUID } from 'node:crypto'
+import { rm, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { readFileLimited } from '@dwcp/base'
+import { machineError } from '../errors.js'
+import { runTool } from '../host.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { QemuProcess } from '../qemu-process.js'
+
+/** One disk of a machine. QEMU must own it, so the guest must be running or not yet started. */
+export interface OpenDisk {
+  readonly files: MachineFiles
+  readonly qemu: QemuProcess
+  readonly index: number
+}
+
+/** QEMU takes less than 2 GiB in one request. */
+const ZEROS_BYTES = 1 << 30
+
+/** Sees what the guest has synced. */
+export async function readDisk(files: MachineFiles, offset: number, size: number, index = 0): Promise<Buffer> {
+  const part = { driver: 'raw', offset, size, file: { driver: 'qcow2', file: { driver: 'file', filename: files.disk(index) } } }
+  await using copy = await scratchFile(files)
+  await runTool('qemu-img', ['convert', '-U', `json:${JSON.stringify(part)}`, copy.path])
+  return await readFileLimited(copy.path, { maxBytes: size })
+}
+
+/** Writes whole sectors, and syncs them. @throws `ERR_MACHINE_DISKS` */
+export async function writeDisk(disk: OpenDisk, offset: number, bytes: Buffer): Promise<void> {
+  const { files, index, qemu } = disk
+  await using source = await scratchFile(files)
+  await writeFile(source.path, bytes)
+  for (const command of [`write -q -s ${qemu.pathOf(source.name)} ${offset} ${bytes.length}`, 'flush']) await onDevice(disk, command)
+  // The monitor does not say whether a write has failed.
+  if (!(await readDisk(files, offset, bytes.length, index)).equals(bytes))
+    throw machineError('ERR_MACHINE_DISKS', `${files.disk(index)} could not be written: is its file system full?`)
+}
+
+/** Fills a range with zeros, which take no room. Unlike a discard, this reaches the keepers too. */
+export async function zeroDisk(disk: OpenDisk, offset: number, endBytes: number, signal?: AbortSignal): Promise<void> {
+  for (let at = offset; at < endBytes; at += ZEROS_BYTES) {
+    signal?.throwIfAborted()
+    await onDevice(disk, `write -q -z -u ${at} ${Math.min(ZEROS_BYTES, endBytes - at)}`)
+  }
+}
+
+/** The writes go through the guest's device, so that bitmaps and mirrors see them. QEMU numbers its devices as its arguments list them. */
+function onDevice({ index, qemu }: OpenDisk, command: string): Promise<unknown> {
+  const device = `/machine/peripheral-anon/device[${index}]/virtio-backend`
+  return qemu.qmp.call('human-monitor-command', { 'command-line': `qemu-io -d ${device} "${command}"` })
+}
+
+/** A file that only this user can read, since it holds secrets. */
+async function scratchFile({ directory }: MachineFiles): Promise<AsyncDisposable & { readonly name: string; readonly path: string }> {
+  const name = `.dwcp-${randomUUID()}.part`
+  const path = join(directory, name)
+  await writeFile(path, '', { mode: 0o600 })
+  return { name, path, [Symbol.asyncDispose]: () => rm(path, { force: true }) }
+}

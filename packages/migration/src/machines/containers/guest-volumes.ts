@@ -1,0 +1,42 @@
+import { partitionTable, SECTOR_BYTES } from './boot-loader.js'
+
+const MARK = 'empty:'
+
+/** The first content of a volume's disk. Only this mark lets the guest make a file system, so one that is damaged is never made anew. */
+export const emptyVolume = (): Buffer => Buffer.concat([partitionTable(1 << 20), Buffer.from(MARK)], 2 * SECTOR_BYTES)
+
+/**
+ * The part of the guest's first process that mounts the volumes below /new, which must have its /dev. The command gets the folder `data`
+ * of each file system, so it sees no lost+found.
+ */
+export const MOUNT_VOLUMES: string = String.raw`copy_folder() (
+  set -o pipefail
+  attributes='--numeric-owner --xattrs --xattrs-include=security.* --xattrs-include=user.* --xattrs-include=system.posix_acl_*'; set -f
+  cd "$1" && tool tar -c --sparse --warning=no-file-ignored $attributes . | tool tar -x -p -C "$2" --warning=no-timestamp $attributes
+)
+mount_volume() {
+  volume=/volumes/$1; device=/dev/$1; first=${'${device}'}1; what="the volume $2"
+  if [ "$(dd if=$device bs=1 skip=${SECTOR_BYTES} count=${MARK.length} status=none)" = ${MARK} ]; then
+    tool mke2fs -q -F -t ext4 -b 4096 -I 256 -i 16384 -m 0 -E nodiscard,assume_storage_prezeroed=1 $first && sync &&
+      dd if=/dev/zero of=$device bs=${SECTOR_BYTES} seek=1 count=1 conv=fsync status=none || fail "$what cannot be made"
+  fi
+  mkdir -p $volume; mount -t ext4 $first $volume || fail "the file system of $what is damaged"
+  read -r sectors </sys/class/block/$(basename $first)/size
+  [ "$sectors" = "$(cat $volume/sectors 2>/dev/null)" ] || { tool resize2fs $first >/dev/null 2>&1 && echo $sectors >$volume/sectors; }
+  # Links in the path are followed within the image.
+  inside mkdir -p -- "$3" && target=$(inside realpath "$3") || fail "$what cannot be mounted, since its path is no folder in the image"
+  case $target/ in // | /dev/* | /proc/* | /sys/*) fail "$what cannot be mounted, since its path leads to $target";; esac
+  # A volume that hid another would take that one's writes, which a version without the link would then lack.
+  case $mounted in *":$target/"*) fail "$what cannot be mounted, since its path leads to $target, where it would hide another volume. Give one of them another path";; esac
+  mounted=$mounted:$target/
+  # As in Docker, each version of the image fills a volume that is empty. The copy gets its name only when it is whole.
+  if [ "$(cat $volume/image 2>/dev/null)" != $image_id ]; then
+    if [ ! -e $volume/data ] || [ -n "$(find $volume/data -maxdepth 0 -empty)" ]; then
+      rm -rf $volume/data.part && mkdir $volume/data.part && copy_folder "/new$target" $volume/data.part && sync &&
+        mv -T $volume/data.part $volume/data && sync || fail "the image's files cannot be copied into $what. If it is too small, give it a larger size"
+    fi
+    echo $image_id >$volume/image
+  fi
+  mount -o bind $volume/data "/new$target" || fail "the file system of $what is damaged"
+}
+[ -z "$serial" ] || mount_volumes`

@@ -1,0 +1,146 @@
+import { rm } from 'node:fs/promises'
+import { isDeepStrictEqual } from 'node:util'
+import { isRecord, unlessAborted } from '@dwcp/base'
+import { DwcpError, type HostedWorkload, type WorkloadImage } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { MachineDefinition } from '../definition.js'
+import { machineError } from '../errors.js'
+import { mergeVolumes } from '../image-volumes.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { asStored } from '../recorded-settings.js'
+import { changeSettings, type ImageVersion, versionOf, withChange } from './image-settings.js'
+import type { Image } from './read-image.js'
+import { receiveImage, scratchOf } from './receive-image.js'
+import { isSettled, type VersionWatch } from './version-watch.js'
+import { askFor, HealthSchema, healthOf, installVersion, prepareRoot, requireRoots, type Versions } from './versions.js'
+
+interface UpgradeParts {
+  readonly id: string
+  readonly files: MachineFiles
+  readonly qemu: QemuProcess
+  readonly versions: VersionWatch
+  readonly definition: () => MachineDefinition
+  readonly gate: (() => Promise<void> | undefined) | undefined
+  /** Carries out work that no move and no other order may overlap. */
+  readonly alone: (work: () => Promise<object>) => Promise<object>
+  readonly reboot: (timeoutMs: number) => Promise<unknown>
+}
+
+/** How long the command gets to end, as in a reboot. */
+const Timeout = v.optional(v.number(), 90_000)
+const Upgrade = v.object({
+  image: v.custom<WorkloadImage>((image) => isRecord(image) && typeof image['stream'] === 'function'),
+  command: v.nullish(v.array(v.pipe(v.string(), v.excludes('\0')))),
+  env: v.optional(v.record(v.string(), v.string())),
+  replacesEnv: v.optional(v.boolean()),
+  label: v.optional(v.string()),
+  health: HealthSchema,
+  timeoutMs: Timeout,
+})
+const Revert = v.object({ dryRun: v.optional(v.boolean()), timeoutMs: Timeout })
+
+const short = ({ id }: Pick<ImageVersion, 'id'>): string => id.slice(0, 12)
+
+/** The orders that change the version of a running machine. QEMU runs on through them, so a durable machine keeps its keepers. */
+export function upgradeOrders(parts: UpgradeParts): NonNullable<HostedWorkload['orders']> {
+  const { files, id, qemu, versions } = parts
+  return {
+    async 'upgrade-image'(args, signal) {
+      const order = v.parse(Upgrade, args)
+      await change(parts, order.timeoutMs, signal, async (now) => {
+        requireRoots(now.settings, id, 'a new version')
+        try {
+          await upgrade(parts, now, { ...order, image: await receiveImage(order.image, scratchOf(files)) }, signal)
+        } finally {
+          await rm(scratchOf(files), { recursive: true, force: true })
+        }
+      })
+      return {}
+    },
+    async 'revert-image'(args, signal) {
+      const { dryRun, timeoutMs } = v.parse(Revert, args)
+      if (dryRun) return { id: formerOf(await versions.read(), id).id }
+      await change(parts, timeoutMs, signal, async (now) => {
+        const former = formerOf(now, id)
+        // A version that has not passed is nothing to fall back to.
+        await changeSettings(files, qemu, (all) => (isSettled(now) ? askFor(all, former, versionOf(all), all.health) : askFor(all, former)))
+      })
+      return {}
+    },
+  }
+}
+
+/** Lets `ask` change the settings, boots what they ask for, and waits for the guest's verdict. The machine may move during the trial. */
+async function change(parts: UpgradeParts, timeoutMs: number, signal: AbortSignal, ask: (now: Versions) => Promise<void>): Promise<void> {
+  const { alone, gate, id, qemu, reboot, versions } = parts
+  let asked: Versions | undefined
+  await alone(async () => {
+    // The QEMU of a guest that has arrived paused may not write to its disk yet.
+    if ((await qemu.qmp.status()) !== 'running')
+      throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its version cannot change: resume or reboot it first`)
+    const now = await versions.read()
+    await ask(now).catch(async (error: unknown) => {
+      await versions.read().catch(() => undefined)
+      throw error
+    })
+    const next = await versions.read()
+    if (!isSettled(now) || next.settings.serial !== now.settings.serial) asked = next
+    // From here on the caller cannot cancel, since a guest that has begun to shut down would stay off.
+    if (next.state === 'waiting') await reboot(timeoutMs)
+    return {}
+  })
+  if (asked === undefined) return
+  const { serial } = asked.settings
+  const verdict = await unlessAborted(signal, versions.settled())
+  if (verdict === undefined || verdict.settings.serial !== serial)
+    throw machineError(
+      'ERR_MACHINE_STATE',
+      `${id} has moved, ended or been reverted during the trial of ${short(asked.settings)}: "dwcp ps" shows its version`,
+    )
+  // A verdict that was told must outlive this host.
+  await unlessAborted(signal, Promise.resolve(gate?.()))
+  if (verdict.state === 'passed') return
+  const back = `${id} boots ${short(verdict.good)} again, with its volumes as they are now. "dwcp logs ${id}" may say more`
+  throw machineError('ERR_MACHINE_UNHEALTHY', `the image ${short(verdict.settings)} was rolled back, since ${verdict.reason}. ${back}`)
+}
+
+async function upgrade(
+  parts: UpgradeParts,
+  now: Versions,
+  { command, env, health, image, label, replacesEnv }: Omit<v.InferOutput<typeof Upgrade>, 'image'> & { readonly image: Image },
+  signal: AbortSignal,
+): Promise<void> {
+  const { files, id } = parts
+  const newest = now.state === 'failed' ? now.good : now.settings
+  const own = {
+    command: command === undefined ? newest.command : (command ?? undefined),
+    label: label ?? newest.label,
+    settings: withChange({ ...now.settings, settings: newest.settings }, { settings: env, replace: replacesEnv }).settings,
+  }
+  if (isDeepStrictEqual(versionOf({ ...newest, ...own, id: image.id }), versionOf(newest))) return
+  if (!isSettled(now)) {
+    const advice =
+      now.state === 'trial' ? `wait for that, or type "dwcp discard-upgrade ${id}"` : `if it is not booting, type "dwcp reboot ${id}"`
+    throw new DwcpError('ERR_MACHINE_STATE', `${id} has yet to try the image ${short(newest)}: ${advice}`, { retryable: true })
+  }
+  const { volumes = [] } = now.settings
+  const [added] = mergeVolumes(volumes, [], Object.keys(image.config.Volumes)).slice(volumes.length)
+  if (added !== undefined) {
+    const advice = `stop it, and start it with the new image. To keep what it has written there, first start it with its present image and --volume ${added.name}:${added.path}`
+    throw machineError(
+      'ERR_MACHINE_DISKS',
+      `the new image has a volume at ${added.path}, and ${id} cannot get a disk while it runs: ${advice}`,
+    )
+  }
+  // The disks may have grown since the start.
+  const definition = await asStored(parts.definition(), files)
+  const prepared = await prepareRoot(image, now, definition, scratchOf(files))
+  await installVersion(parts, prepared, { ...own, health: healthOf(health, definition), signal })
+}
+
+/** @throws `ERR_MACHINE_STATE` */
+function formerOf({ settings, state }: Versions, id: string): ImageVersion {
+  if (state !== 'failed' && settings.former !== undefined) return settings.former
+  throw machineError('ERR_MACHINE_STATE', `${id} has no former version on its disks: upgrade it to the image that it should run`)
+}

@@ -1,0 +1,45 @@
+// How QEMU is kept from stopping a guest at a moment of its own choice. With the capability `switchover-ack` it waits for a message
+// from the target, and until then goes on with its passes for as long as the guest runs.
+import type { Socket } from 'node:net'
+import * as v from 'valibot'
+import { qemuProgram, runTool } from './host.js'
+import type { Qmp } from './qmp.js'
+
+const LEGACY = 'switchover-ack-legacy'
+const SWITCHOVER_ACK = Uint8Array.of(0, 7, 0, 0)
+const Capabilities = v.array(v.object({ capability: v.string() }))
+
+/**
+ * The arguments with which `switchover-ack` holds every machine. A QEMU that has this property otherwise waits only if a device asks it
+ * to, and one that lacks it refuses to start with it. So it is asked at each start, since it may have been replaced meanwhile.
+ */
+export async function holdArguments(): Promise<readonly string[]> {
+  // A QEMU that cannot be run says so when it is launched.
+  const properties = await runTool(qemuProgram(), ['-device', 'migration,help']).catch(() => '')
+  return properties.includes(` ${LEGACY}=`) ? ['-global', `migration.${LEGACY}=on`] : []
+}
+
+/** Makes QEMU go on with its passes for as long as it can. @returns whether it opens a return path, on which it needs a goodbye */
+export async function holdSwitchover(qmp: Qmp): Promise<boolean> {
+  const [capabilities, parameters] = await Promise.all([
+    qmp.query(Capabilities, 'query-migrate-capabilities'),
+    qmp.query(v.record(v.string(), v.unknown()), 'query-migrate-parameters'),
+  ])
+  const hasAck = capabilities.some(({ capability }) => capability === 'switchover-ack')
+  await Promise.all([
+    qmp.setCapabilities({ events: true, 'pause-before-switchover': true, ...(hasAck && { 'return-path': true, 'switchover-ack': true }) }),
+    qmp.call('migrate-set-parameters', {
+      'max-bandwidth': 2 ** 40,
+      'downtime-limit': 1,
+      ...('avail-switchover-bandwidth' in parameters && { 'avail-switchover-bandwidth': 2000 }),
+    }),
+  ])
+  return hasAck
+}
+
+/** Lets QEMU stop the guest when nothing is left to send, or else at its next look at the limits. `stream` is that of the memory. */
+export function allowSwitchover(qmp: Qmp, stream: Socket): void {
+  stream.write(SWITCHOVER_ACK)
+  // Best effort: the driver stops the guest if QEMU does not.
+  qmp.call('migrate-set-parameters', { 'avail-switchover-bandwidth': 2 ** 50 }).catch(() => undefined)
+}

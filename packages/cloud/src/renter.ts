@@ -180,7 +180,7 @@ export class Renter {
       const problems = [
         ...[place, ...own.map(([machine]) => machine)].map((subject) => this.#errors.get(subject)),
         obstacles.get(name),
-        strangers.length > 0 && `these have the cluster's tag but no order, and are left alone: ${strangers.slice(0, 10).join(', ')}`,
+        strangers.length > 0 && `these have the cluster's tag but no record, and are left alone: ${strangers.slice(0, 10).join(', ')}`,
       ].filter(Boolean)
       const usdPerHour = Number(usdPerHourOf(own.map(([, order]) => order)).toFixed(4))
       const use = `${own.length} of ${pool?.limits.nodes ?? 0} machines, for $${usdPerHour} an hour`

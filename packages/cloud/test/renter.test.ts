@@ -256,6 +256,6 @@ test.for(Array.from({ length: IS_WHOLE ? 40 : 2 }, (_, index) => [index + 1, 1 +
       ['a'],
       0,
     ])
-    expect(stateOf(world)).toContain("have the cluster's tag but no order, and are left alone: i-by-hand")
+    expect(stateOf(world)).toContain("have the cluster's tag but no record, and are left alone: i-by-hand")
   },
 )

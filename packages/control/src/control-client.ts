@@ -1,10 +1,11 @@
-import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString, codeOf } from '@dwcp/base'
+import { checkArray, checkBoolean, checkFunction, checkObject, checkSignal, checkString, codeOf, messageOf } from '@dwcp/base'
+import type { WorkloadImage } from '@dwcp/interface'
 import type { RollbackReport, SpecHistory } from './operations/history.js'
 import type { Explanation, SpecStatus } from './operations/read-status.js'
 import type { AwaitedSpec } from './operations/wait-for-specs.js'
 import type { ApplyReport, SpecChange } from './operations/write-specs.js'
 import { checkSpecs, refusal } from './specs/check-specs.js'
-import { digestOf, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
+import { digestOf, digestOfImage, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
 import type { Spec } from './specs/spec.js'
 import type { AuditRecord, AuditReport } from './store/audit-log.js'
 
@@ -31,6 +32,8 @@ export interface ApplyOptions extends WaitOptions {
   readonly dryRun?: boolean | undefined
   /** Lets the loop try again where it has halted or given up, although the spec is the same. @defaultValue false */
   readonly retry?: boolean | undefined
+  /** Hears after each piece how far the upload of an image has come. */
+  readonly onUpload?: ((sentBytes: number, lengthBytes: number) => void) | undefined
 }
 
 /** The specs, the node that leads the loop, and whether that is paused. */
@@ -53,7 +56,7 @@ export interface DeleteOptions extends WaitOptions {
 }
 
 /** The options of `rollback`. */
-export interface RollbackOptions extends Omit<ApplyOptions, 'retry'> {
+export interface RollbackOptions extends Omit<ApplyOptions, 'onUpload' | 'retry'> {
   /** @defaultValue 'workload' */
   readonly kind?: string | undefined
   /** The number of a revision. @defaultValue the newest that differs from the current one and has not halted */
@@ -69,7 +72,7 @@ export class ControlClient {
     this.#operations = call
   }
 
-  /** Uploads the programs and stores the specs. One mistake refuses them all. @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_NO_STORE` */
+  /** Uploads the programs and images, and stores the specs. One mistake refuses them all. @throws `ERR_CONTROL_SPEC`, `ERR_CONTROL_NO_STORE` */
   async apply(given: readonly Spec[], options: ApplyOptions = {}): Promise<ApplyReport> {
     checkArray('specs', given)
     checkOptions(options)
@@ -94,8 +97,18 @@ export class ControlClient {
         return isStored
       })
     }
-    const specs = checked.map((spec) => (spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec))
-    const report = await this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal })
+    const images = new Map<string, WorkloadImage>()
+    const specs: Spec[] = []
+    for (const spec of checked) {
+      if (spec.kind === 'workload' && typeof spec.image === 'object') {
+        const digest = await digestOfImage(spec.image)
+        images.set(digest, spec.image)
+        specs.push({ ...spec, image: `sha256:${digest}` })
+      } else specs.push(spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec)
+    }
+    const report = await this.#withImages(images, options, () =>
+      this.#call<ApplyReport>('spec.apply', { specs, dryRun, retry }, { signal }),
+    )
     if (options.wait && !dryRun) await this.wait(report.changes, options)
     return report
   }
@@ -170,6 +183,29 @@ export class ControlClient {
   /** Stops the loop of the whole group, or lets it go on. Orders that are under way are finished. */
   async setPaused(isPaused: boolean): Promise<void> {
     await this.#call('control.pause', { isPaused })
+  }
+
+  /** Uploads an image only when `apply` asks for it, since the group has most of them already. */
+  async #withImages(
+    images: Map<string, WorkloadImage>,
+    { onUpload, signal }: ApplyOptions,
+    apply: () => Promise<ApplyReport>,
+  ): Promise<ApplyReport> {
+    // Bounded by the images, since each turn takes one out.
+    for (;;) {
+      try {
+        return await apply()
+      } catch (error) {
+        const [digest, image] = [...images].find(([one]) => codeOf(error) === 'ERR_CORE_NO_IMAGE' && messageOf(error).includes(one)) ?? []
+        if (digest === undefined || image === undefined) throw error
+        images.delete(digest)
+        await (await import('@dwcp/core/machines')).uploadImage(image, async (args) => {
+          const answer = await this.#call<{ readonly receivedBytes: number }>('image.upload', args, { signal })
+          onUpload?.(answer.receivedBytes, image.lengthBytes)
+          return answer
+        })
+      }
+    }
   }
 
   #call<Result>(name: string, args: object, options?: WaitOptions): Promise<Result>

@@ -1,5 +1,17 @@
 import { randomBytes } from 'node:crypto'
-import { cpSync, existsSync, readdirSync, readFileSync, renameSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
+import {
+  cpSync,
+  existsSync,
+  mkdirSync,
+  readdirSync,
+  readFileSync,
+  renameSync,
+  rmSync,
+  statSync,
+  symlinkSync,
+  truncateSync,
+  writeFileSync,
+} from 'node:fs'
 import { join } from 'node:path'
 import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -190,6 +202,12 @@ test('each damage to a backup is refused before anything changes, and the author
   await fails(restoreAuthority(other, { from: to, passphraseFile }), 'is not the one of this backup')
   expect(existsSync(other)).toBe(false)
   writeFileSync(passphraseFile, 'correct horse battery')
+  // A directory cannot be renamed onto a link.
+  const linked = join(members.home, 'linked')
+  mkdirSync(join(linked, 'empty'), { recursive: true })
+  symlinkSync('empty', join(linked, 'link'))
+  await expect(restoreAuthority(join(linked, 'link'), { from: to, passphraseFile })).rejects.toThrow('ENOTDIR')
+  expect(readdirSync(linked).sort()).toEqual(['empty', 'link'])
   expect(await restoreAuthority(other, { from: to, passphraseFile })).toEqual({ id, node: 'a' })
   expect(hasAuthority(other)).toBe(true)
   await fails(restoreAuthority(other, { from: to, passphraseFile }), 'is not empty')

@@ -158,7 +158,7 @@ test('a wait is for one spec, and not for whatever has its name', LONG, async ()
   let takenBack: Promise<unknown> | undefined
   const onProgress = (): unknown => (takenBack ??= a.control.apply([CART]))
   await expect(a.control.delete('cart', { wait: true, onProgress })).rejects.toMatchObject(replaced('was applied again'))
-  expect(await takenBack).toMatchObject({ changes: [{ change: 'changed', note: 'its deletion is taken back' }] })
+  expect(await takenBack).toMatchObject({ changes: [{ change: 'changed', note: 'its deletion is cancelled' }] })
   await a.control.setPaused(false)
   await a.control.wait([CART])
   expect(await count(a)).toBe(2)

@@ -70,7 +70,7 @@ test('a program whose copies were all given up waits until it is restored, ended
   await a.control.apply(specs.slice(0, -1), { wait: true })
   // The buried node has a copy of each, and only that of the workload which still waits counts.
   await members.start('c')
-  await reaches(a, 'revived', /go on from the copy that is left on c \(dwcp revive revived\)/)
+  await reaches(a, 'revived', /resume from the copy that is left on c \(dwcp revive revived\)/)
   await a.node.fleet.revive('revived')
   await a.control.apply([...specs], { wait: true })
   expect(await Promise.all(names.map((name) => count(a, name)))).toEqual([2, 2, 1, 1, 2])

@@ -1,4 +1,4 @@
-// On real nodes, the settings of a spec are released, judged and taken back together with its program.
+// On real nodes, the settings of a spec are released, judged and rolled back together with its program.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { buildProgram } from '@dwcp/program'
@@ -36,10 +36,10 @@ test('bad settings go back with or without a new program, in all shards, and a r
   ]
   await apply(one, 'db1')
   await read()
-  await expect(apply(two, 'bad')).rejects.toThrow('the release was taken back')
+  await expect(apply(two, 'bad')).rejects.toThrow('the release was rolled back')
   expect(await read()).toEqual(['1 db1'])
   await apply(two, 'db2')
-  await expect(apply(two, 'bad')).rejects.toThrow('the release was taken back')
+  await expect(apply(two, 'bad')).rejects.toThrow('the release was rolled back')
   expect(await read()).toEqual(['2 db2'])
   expect((await a.control.history('app')).revisions.map(({ halt }) => halt !== undefined)).toEqual([false, true, false, true])
   expect(await a.control.rollback('app', { wait: true })).toMatchObject({ to: 3 })
@@ -47,7 +47,7 @@ test('bad settings go back with or without a new program, in all shards, and a r
   expect(await read()).toEqual(['2 other'])
 })
 
-test('settings with which calls fail reach one workload, and stay taken back through a move', LONG, async () => {
+test('settings with which calls fail reach one workload, and stay rolled back through a move', LONG, async () => {
   const members = new Members('a', 'b')
   const a = await members.start('a')
   await members.start('b')
@@ -61,11 +61,11 @@ test('settings with which calls fail reach one workload, and stay taken back thr
   const load = (async () => {
     for (; !isOver; await query()) expect(await call(a, 'app-1', 'read')).toBe('1 db1')
   })()
-  await expect(a.control.apply(specOf(program, 'bad', keys), { wait: true })).rejects.toThrow(/app-0 does worse .* was taken back/)
+  await expect(a.control.apply(specOf(program, 'bad', keys), { wait: true })).rejects.toThrow(/app-0 has regressed .* was rolled back/)
   isOver = true
   await load
   await a.node.fleet.migrate('app-0', a.node.ownership.known('app-0')?.owner === 'a' ? 'b' : 'a')
-  await eventually(async () => expect(await stateOf(a, 'app')).toMatch(/^halted: .* was taken back/))
+  await eventually(async () => expect(await stateOf(a, 'app')).toMatch(/^halted: .* was rolled back/))
   expect(await call(a, 'app-0', 'read')).toBe('1 db1')
 })
 

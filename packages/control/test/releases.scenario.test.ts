@@ -37,7 +37,7 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
     for (; !isOver; acknowledged++) await Promise.all([call(a, 'cart-0', 'add'), callOften(3, a, 'cart-0', 'version')])
   })()
   await expect(a.control.apply(bad, { wait: true })).rejects.toThrow(
-    /cart-0 does worse after its upgrade: \d+ of \d+ calls .* was taken back/,
+    /cart-0 has regressed after its upgrade: \d+ of \d+ calls .* was rolled back/,
   )
   expect(await call(a, 'cart-0', 'version')).toBe(1)
   isOver = true
@@ -52,7 +52,7 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
   )
   await eventually(() => expect(call(a, 'cart-0', 'version')).rejects.toThrow('broken'))
   await callOften(50, a, 'cart-0', 'version')
-  await reaches(a, /^halted: .*cart-0 cannot go back, and keeps the new program: the new program has converted count/)
+  await reaches(a, /^halted: .*cart-0 cannot be rolled back, and keeps the new program: the new program has converted count/)
   expect(await call(a, 'cart-0', 'add')).toBe(100 * (acknowledged + 1) + 1)
 })
 
@@ -71,7 +71,7 @@ test('a release that has converted a field does not go back, although its report
   await a.control.apply(await specsOf(members, `${BAD}; upgraded(former) { this.count = former.count * 100 }`))
   await eventually(() => expect(call(a, 'cart', 'version')).rejects.toThrow('broken'))
   await callOften(50, a, 'cart', 'version')
-  await reaches(a, /cannot go back, and keeps the new program: the new program has converted count/)
+  await reaches(a, /cannot be rolled back, and keeps the new program: the new program has converted count/)
   expect(await call(a, 'cart', 'add')).toBe(101)
 })
 
@@ -95,7 +95,7 @@ test('later failures take all shards back, through a change of the owner and of 
   await leader.control.close()
   for (const object of objects) await call(other, 'cart', 'add', object)
   await callOften(100, other, 'cart', 'version')
-  await reaches(other, /^halted: cart does worse .* 0 of 40 .* was taken back/)
+  await reaches(other, /^halted: cart has regressed .* 0 of 40 .* was rolled back/)
   for (const object of objects)
     expect([await call(other, 'cart', 'version', object), await call(other, 'cart', 'add', object)]).toEqual([1, 2])
 })
@@ -110,16 +110,16 @@ test('a health method decides in place of the calls', LONG, async () => {
     'only for machines',
   )
   await apply(`${GOOD}; isWell() { return this.count === 0 }`)
-  expect((await a.control.explain('cart')).health).toBe('the method isWell says that it is well')
-  await expect(apply(BAD)).rejects.toThrow(/cart is not well after its upgrade: the method isWell has failed: .*isWell.*was taken back/)
+  expect((await a.control.explain('cart')).health).toBe('the method isWell says that it is healthy')
+  await expect(apply(BAD)).rejects.toThrow(/cart is not healthy after its upgrade: the method isWell has failed: .*isWell.*was rolled back/)
   expect(await call(a, 'cart', 'version')).toBe(1)
 
   await apply(`${BAD}; isWell() { return this.count === 0 }`)
   await callOften(100, a, 'cart', 'version')
   members.skip(3_600_000)
   await call(a, 'cart', 'add')
-  await reaches(a, /^degraded: it is not well: the method isWell has returned false/)
-  await expect(apply(`${GOOD}; isWell() { return false }`)).rejects.toThrow('is not well after its upgrade, and was not before it')
+  await reaches(a, /^degraded: it is not healthy: the method isWell has returned false/)
+  await expect(apply(`${GOOD}; isWell() { return false }`)).rejects.toThrow('is not healthy after its upgrade, and was not before it')
   expect(await call(a, 'cart', 'version')).toBe(1)
 })
 
@@ -127,7 +127,7 @@ test('a machine whose port does not answer is degraded', OPTIONS, async () => {
   const a = await startHost(new Members('a'), 'a')
   a.define({ ports: [] })
   await eventually(() => a.control.apply([{ kind: 'workload', name: 'cart', machine: 'db', health: { port: 80, timeout: '100ms' } }]))
-  await reaches(a, /^degraded: it is not well: the port 80 has not answered within 0.1 s/)
+  await reaches(a, /^degraded: it is not healthy: the port 80 has not answered within 0.1 s/)
 })
 
 test.runIf(IS_WHOLE)('a release stays whose calls have given a field another type', LONG, async () => {
@@ -138,7 +138,7 @@ test.runIf(IS_WHOLE)('a release stays whose calls have given a field another typ
   await a.control.apply(await specsOf(members, `${BAD}; items = new Set(); fill() { this.items = new Map() }`), { wait: true })
   await call(a, 'cart', 'fill')
   await callOften(50, a, 'cart', 'version')
-  await reaches(a, /^halted: .*cannot go back, .* expects another type in items/)
+  await reaches(a, /^halted: .*cannot be rolled back, .* expects another type in items/)
 })
 
 // An upgrade waits for 10 s before it ends a call.
@@ -151,6 +151,6 @@ test.runIf(IS_WHOLE).each([
   const keys = { health: { method: 'isWell' } }
   await a.control.apply(await specsOf(members, `${GOOD}; isWell() {}`, keys), { wait: true })
   const hanging = await specsOf(members, `${BAD}; isWell() { return ${answer} }`, keys)
-  await expect(a.control.apply(hanging, { wait: true })).rejects.toThrow(/isWell has not answered within 2 s; the release was taken back/)
+  await expect(a.control.apply(hanging, { wait: true })).rejects.toThrow(/isWell has not answered within 2 s; the release was rolled back/)
   expect(await call(a, 'cart', 'version')).toBe(1)
 })

@@ -105,7 +105,7 @@ class Fleet {
 
 const programsOf = ({ programs }: Fleet): readonly string[] => [...new Set(programs.values())]
 
-test('none of 100 good releases is taken back, with 1 % of failing calls before and after', { timeout: 120_000 }, () => {
+test('none of 100 good releases is rolled back, with 1 % of failing calls before and after', { timeout: 120_000 }, () => {
   const outcomes = Array.from({ length: 100 }, (_, index) => {
     const fleet = new Fleet(5, { calls: [0, 30, 300, 3000, 30_000][index % 5] ?? 0, share: 0.01 }, 1000 * SEED + index)
     const calls = [2, 10, 50, 250][index % 4] ?? 0
@@ -127,7 +127,9 @@ test.each([
   expect([[...fleet.reached], programsOf(fleet)]).toEqual([['w-0'], ['v1']])
   expect(workloads.get('w-19')).toMatchObject({
     state: 'halted',
-    why: expect.stringMatching(/^w-0 does worse after its upgrade: \d+ of \d+ calls .* of 1000 .* before it; the release was taken back$/),
+    why: expect.stringMatching(
+      /^w-0 has regressed after its upgrade: \d+ of \d+ calls .* of 1000 .* before it; the release was rolled back$/,
+    ),
   })
 })
 
@@ -154,12 +156,12 @@ test('without calls the rollout goes on and says so, and later failures take all
   expect(programsOf(fleet)).toEqual(['v1'])
 })
 
-test('a release that cannot go back halts and says so, and stays once it is no longer watched', () => {
+test('a release that cannot be rolled back halts and says so, and stays once it is no longer watched', () => {
   const fleet = new Fleet(2, { calls: 100, share: 0 })
   fleet.refusal = new Error('the state does not fit')
   expect(fleet.run(5000, 50, 1).workloads.get('w-1')).toMatchObject({
     state: 'halted',
-    why: expect.stringContaining('w-0 cannot go back, and keeps the new program: the state does not fit'),
+    why: expect.stringContaining('w-0 cannot be rolled back, and keeps the new program: the state does not fit'),
   })
   expect(programsOf(fleet)).toEqual(['v2', 'v1'])
   fleet.spec = { ...fleet.spec, health: { watch: '0s' } }
@@ -209,8 +211,8 @@ const isUnchecked = ({ memos, programs, revision, spec }: Fleet): boolean =>
   [...declaredBy([{ spec, revision }]).values()].every((one) => isBeingReplaced(memos.get(one.name), one, programs.get(one.name)))
 
 test.each([
-  ['the loop', 2, 'v1', /was taken back$/],
-  ['the loop', 3, 'v2', /cannot go back/],
+  ['the loop', 2, 'v1', /was rolled back$/],
+  ['the loop', 3, 'v2', /cannot be rolled back/],
   ['a rollback', 2, 'v1', /as declared/],
   ['a rollback', 3, 'v2', /could not be upgraded/],
 ])('%s goes back without checks meanwhile, and after %i traps %s runs', (who, traps, program, why) => {
@@ -255,4 +257,16 @@ test('a halt names the workloads that were started with the new program, and is 
   expect(withOneHalt(reports, () => 'w')).toMatchObject([
     { workload: 'w', why: expect.stringMatching(/before it; the new program still runs in those that were started with it: w-2$/) },
   ])
+})
+
+test('a rollout to more than 100 workloads gains a turn for each ten that have passed, up to eight', () => {
+  const upgradesPerLook = (count: number): readonly number[] => {
+    const fleet = new Fleet(count, { calls: 0, share: 0 })
+    fleet.apply({ upgradePause: '0s' })
+    return Array.from({ length: 40 }, () => fleet.run(0, 0, 0).actions.length)
+  }
+  expect(new Set(upgradesPerLook(100))).toEqual(new Set([1]))
+  const wide = upgradesPerLook(101)
+  expect(wide.slice(0, 11)).toEqual([...Array(10).fill(1), 2])
+  expect([Math.max(...wide), wide.reduce((sum, count) => sum + count)]).toEqual([8, 101])
 })

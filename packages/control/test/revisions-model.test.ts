@@ -59,7 +59,8 @@ class Cluster {
     const store = {
       get: (key: string) => this.#entries.get(key),
       under,
-      clock: { nowMs: () => time.nowMs + skewMs },
+      versionOf: () => this.#revision,
+      clock: { nowMs: () => time.nowMs + skewMs, monotonicMs: () => time.nowMs },
       valuesUnder: (prefix: string) => new Map(under(prefix).map(([key, { value }]) => [key, value])),
     } as unknown as Store
     Object.defineProperty(store, 'revision', { get: () => this.#revision })
@@ -67,6 +68,7 @@ class Cluster {
       Array.from(this.running, ([id, { program }]) => ({ id, node: 'a', durable: { program: `sha-256:${program.slice(7)}` } }))
     const node = {
       id: 'a',
+      group: { status: () => ({ members: { incoming: ['a'], learners: [] } }) },
       fleet: { nodes: () => [], workloads: published },
       ownership: { known: (name: string) => (this.running.has(name) ? {} : undefined) },
     }

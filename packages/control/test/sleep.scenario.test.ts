@@ -1,7 +1,9 @@
+import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { setTimeout as sleep } from 'node:timers/promises'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE } from '@dwcp/sim'
-import { expect, test } from 'vitest'
+import { expect, test, vi } from 'vitest'
 import type Greeter from './greeter.ts'
 import { eventually, Members, stateOf, type TestMember } from './members.ts'
 
@@ -27,16 +29,30 @@ test.runIf(IS_WHOLE)(
     const second = await start()
     await asleep(second)
     const { node } = second
-    const sleep = node.workload('app')?.sleep
+    const before = node.workload('app')?.sleep
     await eventually(async () => expect(await stateOf(second, 'app')).toMatch(/^running/))
     await node.operations.call('backup.run', { to: join(members.home, 'backup') })
     const lines: string[] = []
     for await (const { text } of node.logs('app')) lines.push(text)
-    expect([lines, slices, node.workload('app')?.sleep === sleep]).toEqual([['a line'], 0, true])
+    expect([lines, slices, node.workload('app')?.sleep === before]).toEqual([['a line'], 0, true])
 
     await declare(second, 'hi')
-    await eventually(() => expect(node.workload('app')?.sleep?.note ?? sleep?.note).not.toBe(sleep?.note))
+    await eventually(() => expect(node.workload('app')?.sleep?.note ?? before?.note).not.toBe(before?.note))
     await node.env.setSecrets('app', { KEY: 'k' })
     expect(await node.program<Greeter>('app').read()).toEqual({ GREETING: 'hi', KEY: 'k' })
   },
 )
+
+test('the watch over a release leaves the module of a sleeper on the disk', { timeout: 60_000 }, async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a', { wasm: { sleepAfterMs: 100 } })
+  for (const version of [1, 2]) {
+    const file = join(members.home, `app-${version}.js`)
+    writeFileSync(file, `export default class App { version() { return ${version} } }`)
+    await control.apply([{ kind: 'workload', name: 'app', program: await buildProgram(file), upgradePause: '0s' }], { wait: true })
+  }
+  await eventually(() => expect(node.workload('app')?.sleep).toBeDefined())
+  const reads = vi.spyOn(node.workload('app') as { module: Uint8Array }, 'module', 'get')
+  await sleep(1100)
+  expect(reads.mock.calls.length).toBeLessThan(2)
+})

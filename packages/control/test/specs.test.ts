@@ -56,7 +56,7 @@ test.for<[string, string]>([
   [`${CART}demand:\n\tcpu: 1`, ':5: Tabs are not allowed'],
   [CART.replace('kv', './kart.wasm'), ':3: there is no file'],
   [CART.replace('kv', 'notes.txt'), 'notes.txt is no WebAssembly module'],
-  ['kind: workload\nname: cart', ':1: "program" or "machine" is missing'],
+  ['kind: workload\nname: cart', ':1: "program" or "machine" is missing, or "image"'],
   ['\nkind: node', ':2: "name" is missing'],
   ['name: a\nkind: Nodes', ':2: there is no kind "Nodes": did you mean "node"?'],
   ['[\n{"kind": "node", "name": "a"},\n{"kind": "node", "name": "b",\n"drian": true}]', ':4: "drian" is unknown: did you mean "drain"?'],

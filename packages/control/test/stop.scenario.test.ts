@@ -118,6 +118,7 @@ test('the key and the order each lift only their own stop, for all workloads of 
     await expect(order(a, operation, name, stranger)).rejects.toThrow(`there is no workload ${name}`)
   expect(await order(a, 'stop', name, acme)).toMatchObject({ workloads: [`${name}-0`, `${name}-1`] })
   expect(stops()).toEqual(['order', 'order'])
+  await eventually(async () => expect((await control.get({ name })).specs[0]?.why).toContain(`"dwcp start ${name}"`))
   await order(a, 'start', name, acme)
   expect(await ask(a, `${name}-1`)).toEqual([2, 1])
 

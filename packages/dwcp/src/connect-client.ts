@@ -1,5 +1,5 @@
 import { randomUUID, X509Certificate } from 'node:crypto'
-import { keyExchangeOptions } from '@dwcp/amst'
+import { keyExchangeOptions } from '@dwcp/amst/sessions'
 import {
   checkArray,
   checkInteger,

@@ -150,6 +150,8 @@ export type {
   HostedWorkload,
   HostingDriver,
   HostingTarget,
+  HostTraits,
+  ImageStatus,
   IncomingObject,
   KeyId,
   Lanes,
@@ -178,6 +180,7 @@ export type {
   PlacedGuest,
   PrimaryReplica,
   Principal,
+  PublishedPortStatus,
   Quantiles,
   Region,
   ReplicaDisk,
@@ -226,6 +229,7 @@ export type {
   WorkloadEnd,
   WorkloadRequest,
 } from '@dwcp/migration'
+export type { LogShipping } from '@dwcp/migration/durable'
 export {
   createPrecopyPolicy,
   /** @deprecated Import it from `@dwcp/core/samples`. */
@@ -245,8 +249,7 @@ export {
   simulation,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   workloadPath,
-} from '@dwcp/migration'
-export type { LogShipping } from '@dwcp/migration/durable'
+} from '@dwcp/migration/host'
 export {
   /** @deprecated Import it from `@dwcp/core/security`. */
   type Authority,
@@ -329,6 +332,7 @@ export type { BackupCopy, CopiesReport, CopyFinding, CopyStatus } from './durabl
 export type { CoreErrorCode, DwcpErrorCode } from './errors.js'
 export type { BackupAccess, CheckpointReport, CopyOptions, MachineBackups } from './extensions/backup-types.js'
 export type { ArrivalOptions, CarryToCluster, Departure, HandOverAccess, Overflow } from './extensions/hand-over-types.js'
+export type { ImageAccess } from './extensions/image-types.js'
 export type { NodeExtensions } from './extensions/node-extensions.js'
 export type { FlagChanges, FlagOrder } from './flags/flag-orders.js'
 export { FLAG_DEFAULTS, type FlaggedComponent, type Flags, parseFlags, rolloutBucket, usesV3 } from './flags/flags.js'
@@ -349,9 +353,11 @@ export type {
   NodeResources,
   PlacementChoice,
   RelayedLink,
+  StopOptions,
   UnreachablePair,
 } from './fleet/fleet-types.js'
 export type { NodeRights, Right, RightHolders } from './fleet/rights.js'
+export type { ImageHealth, ImageUpgradeOptions } from './kinds/image-upgrade.js'
 export type { KindOptions } from './kinds/kinds.js'
 export { allowedHosts } from './kinds/programs/calls/allowed-hosts.js'
 export type {

@@ -4,7 +4,9 @@ export {
   createQemuDriver,
   findKernel,
   type ImageKernel,
+  type ImageReach,
   type ImageSecrets,
+  imageReach,
   inspectHost,
   type LibvirtProgress,
   type LibvirtReport,
@@ -13,5 +15,7 @@ export {
   machineDirectory,
   openImage,
   type QemuDriverOptions,
+  readOffer,
   type SecretsOf,
 } from '@dwcp/migration/qemu'
+export { uploadImage } from './kinds/image-upgrade.js'

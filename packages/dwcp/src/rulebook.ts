@@ -27,6 +27,8 @@ export interface DeclaredWorkload {
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
   /** The method of its health check. A call of it that hangs must not hold up the upgrade that mends it. */
   readonly healthMethod?: string | undefined
+  /** Whether it is a container image. Only the loop changes its version, and may stop it for that. */
+  readonly isImage?: boolean | undefined
 }
 
 /** What the specs say about the `env` of a workload. */

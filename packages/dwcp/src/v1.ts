@@ -15,7 +15,7 @@ export {
   type V1ServerStats,
   type V1Terms,
   type V1Transfer,
-} from '@dwcp/amst'
+} from '@dwcp/amst/sessions'
 export type { V1Baseline, V1DecodeOptions, V1EncodeOptions, V1Object, V1Tier } from '@dwcp/hde'
 export {
   createV1Decoder,

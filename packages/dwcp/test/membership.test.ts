@@ -1,3 +1,4 @@
+import { createHash } from 'node:crypto'
 import { join } from 'node:path'
 import { type AmstTransport, createTransport } from '@dwcp/amst'
 import { type ByteSource, type PeerTrust, silentLogger } from '@dwcp/interface'
@@ -13,6 +14,7 @@ import {
   rotateAuthority,
   startNode,
 } from '../src/index.ts'
+import type { Health } from '../src/workloads/health-types.ts'
 import { type ClusterMember, createCluster } from './cluster.ts'
 
 async function node({ home, identity, trust }: ClusterMember, more: Partial<NodeOptions> = {}): Promise<DwcpNode> {
@@ -74,6 +76,19 @@ test('who is admitted, revoked or a new authority is known to nodes that never m
   await vi.waitFor(() => expect(b.trust.authorities()).toEqual(op.trust.authorities()), POLL)
   expect(b.trust.authorities()).toHaveLength(2)
   expect(second.links().every(({ peer, up }) => up || peer === 'c')).toBe(true)
+})
+
+test('a node that is gone is a problem until it is revoked', async () => {
+  const [op, a] = await createCluster(7 * DAY_MS, 'a')
+  if (!op || !a) throw new RangeError('two')
+  const first = await node(op)
+  const second = await node(a, { join: [first.address] })
+  await vi.waitFor(() => expect(first.fleet.nodes('a')).toMatchObject([{ state: 'alive' }]), POLL)
+  await second.close()
+  const missed = async () => ((await first.operations.call('fleet')) as Health).problems.filter(({ kind }) => kind === 'node')
+  await vi.waitFor(async () => expect(await missed()).toMatchObject([{ node: 'a' }]), POLL)
+  await revokeMember(op.home, 'a')
+  await vi.waitFor(async () => expect(await missed()).toEqual([]), POLL)
 })
 
 test('who was let in by a token, and signed for only later, is known to the others too', async () => {
@@ -172,4 +187,30 @@ test('a member that lies, floods or asks for what is not its own gets nothing, a
   expect(op.trust.statements()).toEqual(before.statements)
   expect(op.trust.list()).toEqual(before.issued)
   expect(first.links().find(({ peer }) => peer === 'b')).toMatchObject({ up: true })
+})
+
+test('a peer that knows the former statements is sent only the new one, whether or not it takes news', async () => {
+  const [op, a, b] = await createCluster(7 * DAY_MS, 'a', 'b')
+  if (!op || !a || !b) throw new RangeError('three')
+  const peer = await stranger(b, await node(op))
+  const heard = { digests: [] as Uint8Array[], news: [] as string[], objects: [] as string[] }
+  peer.receive('trust-state', (_from, digest) => void heard.digests.push(Uint8Array.from(digest)))
+  peer.receive('trust-news', (_from, news) => void heard.news.push(Buffer.from(news).toString()))
+  peer.receiveObject('trust-statements', async (_from, { stream }) => {
+    let text = ''
+    for await (const piece of stream) text += Buffer.from(piece).toString()
+    heard.objects.push(text)
+  })
+  const former = op.trust.statements()
+  const digest = createHash('sha256').update(former.toSorted().join('\n')).digest()
+  peer.send('op', 'trust-state', digest)
+  await vi.waitFor(() => expect(heard.digests).toHaveLength(1), POLL)
+
+  await revokeMember(op.home, 'a')
+  const added = op.trust.statements().filter((text) => !former.includes(text))
+  expect(added).toHaveLength(1)
+  await vi.waitFor(() => expect(heard.news).toEqual(added), POLL)
+  // A release up to 3.1.0 ignores the news, and answers the new digest with its own.
+  peer.send('op', 'trust-state', digest)
+  await vi.waitFor(() => expect(heard.objects).toEqual(added), POLL)
 })

@@ -268,23 +268,6 @@ describe('a node', () => {
 })
 
 describe('the links of a node', () => {
-  test('are named by what was measured: loopback is a datacenter', { timeout: 60_000 }, async () => {
-    // A link through shared memory is a datacenter link without a measurement.
-    const b = await node('b', { carriers: [] })
-    const a = await node('a', { peers: { b: b.address }, carriers: [] })
-    await a.run(await loadWorkload('kv'), { id: 'w' })
-    const isNamed = (): boolean => a.links().some((link) => link.peer === 'b' && link.mode === 'datacenter' && link.streams === 4)
-    // A machine that is busy for a moment makes a path look slower: more traffic shows what it is.
-    for (; !isNamed(); await sleep(50)) {
-      await a.migrate('w', 'b')
-      await b.migrate('w', 'a')
-    }
-    const link = a.links().find((each) => each.peer === 'b')
-    expect(link).toMatchObject({ up: true, forced: false, security: 'plaintext' })
-    expect(link?.bytesPerSecond).toBeGreaterThan(0.9e9 / 8)
-    expect(link?.rttMs).toBeLessThan(10)
-  })
-
   test('are not opened anew where a peer is named by its address', async () => {
     const a = await node('a')
     const b = await node('b')

@@ -4,7 +4,7 @@ import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import { type Cluster, Clusters, eventually } from './clusters.ts'
 
-test('the newest revision wins when shards come back, and one that was taken back does not go along', { timeout: 300_000 }, async () => {
+test('the newest revision wins when shards come back, and one that was rolled back does not go along', { timeout: 300_000 }, async () => {
   const clusters = new Clusters()
   const [lab, paris] = await Promise.all([clusters.start('lab'), clusters.start('paris')])
   await clusters.link(lab, paris, { quota: { workloads: 2 } })
@@ -25,7 +25,7 @@ test('the newest revision wins when shards come back, and one that was taken bac
   const hand = (from: Cluster, to: Cluster) => eventually(() => from.first.node.fleet.migrate('app', `cluster:${to.name}`))
 
   await apply(lab, 0, 'first')
-  await expect(apply(lab, 0, 'bad')).rejects.toThrow('was taken back')
+  await expect(apply(lab, 0, 'bad')).rejects.toThrow('was rolled back')
   await hand(lab, paris)
   await expectToRun(paris, 'running', '0 first')
 

@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process'
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
 import { once } from 'node:events'
 import { mkdtemp, rm, writeFile } from 'node:fs/promises'
@@ -43,7 +44,7 @@ function read<Event>(feed: AsyncIterable<Event>): Event[] {
 }
 
 async function plain(url: string, headers = {}) {
-  const socket = new WebSocket(url, { headers })
+  const socket = new WebSocket(url, { headers, rejectUnauthorized: false })
   const frames: unknown[] = []
   socket.on('message', (data: Buffer, isBinary) => frames.push(isBinary ? [...data] : String(data)))
   await once(socket, 'open')
@@ -119,6 +120,28 @@ test('checks the origin and the number of sockets', async () => {
     await expect(plain(url, { origin })).rejects.toThrow('403')
   for (const origin of ['https://friend.example', 'http://localhost:5173']) await plain(url, { origin })
   await expect(plain(url)).rejects.toThrow('503')
+})
+
+test('refuses a page of plain HTTP where the browser is known to reach the port over TLS', async () => {
+  const words = 'req -x509 -newkey ec -pkeyopt ec_paramgen_curve:P-256 -nodes -keyout - -subj /CN=shop.example'
+  const pem = execFileSync('openssl', words.split(' '), { encoding: 'utf8', stdio: 'pipe' })
+  const options = { hosts: ['shop.example'], sockets: { method: 'join' } }
+  await using clear = await serveProgram(pair.b, 'chat', options)
+  await using secure = await serveProgram(pair.b, 'chat', { ...options, tls: { cert: pem, key: pem } })
+  for (const [{ url }, told, takesHttp] of [
+    [clear, {}, true],
+    [clear, { 'x-forwarded-proto': 'http' }, true],
+    [clear, { 'x-forwarded-proto': 'https, http' }, false],
+    [clear, { 'x-forwarded-proto': 'wss' }, false],
+    [clear, { forwarded: 'for=192.0.2.1;proto=https' }, false],
+    [secure, {}, false],
+    [secure, { 'x-forwarded-proto': 'http' }, true],
+  ] as const) {
+    const from = (origin: string) => plain(`${url}/sockets/tls?name=ann`, { ...told, host: 'shop.example', origin })
+    await from('https://shop.example')
+    if (takesHttp) await from('http://shop.example')
+    else await expect(from('http://shop.example')).rejects.toThrow('403')
+  }
 })
 
 test.each([
@@ -311,6 +334,9 @@ test('answers other requests as before, and serves a client of less than 10 KB',
   const { url } = await serve()
   const sent = request(url, { method: 'POST', headers: { connection: 'upgrade', upgrade: 'h2c' }, agent: false }).end('body')
   expect(await text((await once(sent, 'response'))[0])).toBe('<p>body')
+  const headers = { connection: 'upgrade', upgrade: 'websocket', 'content-length': 4 }
+  const [withBody] = await once(request(`${url}/sockets?name=ann`, { headers, agent: false }).end('body'), 'response')
+  expect([withBody.statusCode, await text(withBody)]).toEqual([200, '<p>'])
   const script = await (await fetch(`${url}/sockets.js`)).text()
   expect(script).not.toContain('node:')
   expect(gzipSync(script).length).toBeLessThan(10_000)

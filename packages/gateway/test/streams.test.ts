@@ -1,5 +1,6 @@
 import { once } from 'node:events'
 import type { ServerResponse } from 'node:http'
+import { connect } from 'node:net'
 import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type NodeOptions, startNode } from '@dwcp/core'
@@ -175,6 +176,21 @@ describe.each([
     await expect(whole).rejects.toThrow('1048576 are allowed')
   })
 
+  test('has a streamed response counted as one call, which fails if the stream does', async () => {
+    const { node, streamer } = await openStage(module)
+    const counts = () => {
+      const { calls, failures } = node.figures()[0] ?? expect.fail()
+      return [calls, failures]
+    }
+    await (await streamer.fetch(`/bytes?bytes=${3 * MIB}`)).text()
+    expect(counts()).toEqual([1, 0])
+    const failed = errorOf((await streamer.fetch('/said')).text())
+    await streamer.say('one')
+    await streamer.say('fail')
+    await failed
+    expect(counts()).toEqual([4, 1])
+  })
+
   test('is told of each limit of time, and of what a crash has cut off, in a test without a node', async () => {
     const sources: ReadableStreamDefaultController<Uint8Array>[] = []
     let cancelled = 0
@@ -203,6 +219,14 @@ describe.each([
     await program.advance(60)
     await expect(main.piece()).rejects.toThrow('has not ended within 3600000 ms (streamTimeoutMs)')
     expect(cancelled).toBe(3)
+
+    // Nobody reads this one, and its server goes on sending.
+    await main.open('http://model.test/')
+    for (let count = 0; count < 5 && cancelled === 3; count++) {
+      sources.at(-1)?.enqueue(Buffer.from('one'))
+      await program.advance(30_000)
+    }
+    expect(cancelled).toBe(4)
 
     const unread = await program.fetch('/said')
     await program.advance(79_999)
@@ -241,6 +265,16 @@ describe.each([
     await program.advance(21_000)
     expect(await cut).toMatchObject({ code: 'ERR_PROGRAM_INTERRUPTED' })
   })
+})
+
+test('a stream that fails resets a connection of HTTP/1.0, where a close would end it well', async () => {
+  const { node, streamer } = await openStage(shared)
+  await using web = await serveProgram(node, 'streamer', { objects: 'admit' })
+  const { host, hostname, port } = new URL(web.url)
+  const socket = connect(Number(port), hostname)
+  socket.write(`GET /objects/ann/said HTTP/1.0\r\nHost: ${host}\r\n\r\n`)
+  await once(socket, 'data')
+  await Promise.all([streamer.say('fail'), expect(once(socket, 'end')).rejects.toThrow('ECONNRESET')])
 })
 
 test('a response may have as many bytes as the limits say, and no more', async () => {

@@ -17,7 +17,7 @@ export const CONTROL_METRICS: readonly Metric[] = [
         for: '10m',
         severity: 'warning',
         summary: '{{ $value }} workloads are not as declared, and "dwcp specs" says why.',
-        section: 'A workload is not well',
+        section: 'A workload is unhealthy',
       },
     ],
   },
@@ -39,7 +39,7 @@ export const CONTROL_METRICS: readonly Metric[] = [
   {
     name: 'dwcp_backup_failed',
     type: 'gauge',
-    help: 'Is 1 if the last drill, the last backup that was ordered, or the last one of any schedule has failed. The tenant is empty for the whole cluster.',
+    help: 'Is 1 if the last drill, the last backup that was requested, or the last one of any schedule has failed. The tenant is empty for the whole cluster.',
     labels: ['kind', 'tenant'],
     read: ({ control }) => control?.backups?.map(({ hasFailed, kind, tenant }) => [hasFailed, kind, tenant]),
     alerts: [
@@ -97,7 +97,7 @@ export const CONTROL_METRICS: readonly Metric[] = [
         for: '15m',
         severity: 'warning',
         summary: 'The store is {{ $value | humanizePercentage }} full.',
-        section: 'The loop does not work',
+        section: 'The control loop does not work',
       },
     ],
   },

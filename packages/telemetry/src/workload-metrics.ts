@@ -46,7 +46,7 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
         for: '5m',
         severity: 'warning',
         summary: '{{ $value | humanizePercentage }} of the calls of {{ $labels.workload }} fail.',
-        section: 'A workload is not well',
+        section: 'A workload is unhealthy',
       },
     ],
   },
@@ -82,6 +82,13 @@ export const WORKLOAD_METRICS: readonly Metric[] = [
     labels: ['workload'],
     read: each(({ cpuMs }) => cpuMs && cpuMs / 1000),
     panel: graph('Cores by workload', top(rate('dwcp_workload_cpu_seconds_total', 'workload')), 'workload'),
+  },
+  {
+    name: 'dwcp_workload_restarts_total',
+    type: 'counter',
+    help: 'How often the command of each image with `--restart` was started again since its machine was last off.',
+    labels: ['workload'],
+    read: ({ node }) => node.workloads().flatMap(({ id, restarts }): Series[] => (restarts === undefined ? [] : [[restarts, id]])),
   },
   {
     name: 'dwcp_workloads_unlisted',

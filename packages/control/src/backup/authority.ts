@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
-import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory } from '@dwcp/base'
+import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
@@ -83,7 +83,6 @@ export async function restoreAuthority(
   checkString('passphraseFile', passphraseFile)
   if (existsSync(directory) && (await readdir(directory)).length > 0)
     throw backupError(`${directory} is not empty: an identity is never replaced`)
-  const parent = dirname(resolve(directory))
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
   await using backup = await new Place(from, { work, signal }).open(at)
@@ -92,12 +91,25 @@ export async function restoreAuthority(
     throw backupError(`the backup ${id} was taken without a passphrase, so it has no authority: use dwcp trust init`)
   for (const { name } of parts) await backup.file(name)
   const files = await openAuthority(await backup.file('authority'), passphraseFile)
-  await mkdir(parent, { recursive: true })
-  const draft = await mkdtemp(join(parent, '.identity-'))
-  for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
-  await renameOver(draft, directory)
-  await syncDirectory(parent)
+  await writeIdentity(directory, files)
   return { id, node }
+}
+
+/** A failure leaves none of the keys behind. */
+async function writeIdentity(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
+  const parent = dirname(resolve(directory))
+  // Windows cannot rename onto a folder, and the one that the user has made may have the access list that guards the keys.
+  const isInPlace = !system().hasModes && existsSync(directory)
+  if (!isInPlace) await mkdir(parent, { recursive: true })
+  const draft = isInPlace ? directory : await mkdtemp(join(parent, '.identity-'))
+  try {
+    for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
+    if (!isInPlace) await renameOver(draft, directory)
+  } catch (error) {
+    for (const path of isInPlace ? FILES.map((name) => join(draft, name)) : [draft]) await rm(path, { recursive: true, force: true })
+    throw error
+  }
+  await syncDirectory(parent)
 }
 
 /** The passphrase is the first line of the file, whichever editor has written it. */

@@ -264,7 +264,7 @@ export class Backups {
     const spec = await this.#onlySpec(order.tenant, signal)
     if (spec === undefined) throw backupError('no single spec says where the backup is to go: give --to')
     if ((spec.node ?? this.#parts.node.id) !== this.#parts.node.id)
-      throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: give the order there`)
+      throw backupError(`the backups of the spec ${spec.name} are written by ${spec.node}: run the command there`)
     return [spec.to, { ...spec, ...withoutUndefined(order), spec }]
   }
 

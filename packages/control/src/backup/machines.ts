@@ -22,7 +22,7 @@ export function whyNotHome(
   jurisdictions: readonly string[] | undefined,
   jurisdiction: string | undefined,
 ): string | undefined {
-  const refuse = (what: string): string => `is a machine, so give the order on a node that ${what}`
+  const refuse = (what: string): string => `is a machine, so run the command on a node that ${what}`
   if (!node.fleet.nodes().some(({ isSelf, kinds }) => isSelf && kinds?.includes(MACHINE))) return refuse('was started with --machines')
   return jurisdictions?.includes(jurisdiction ?? '') === false ? refuse(`is declared to be in ${jurisdictions.join(' or ')}`) : undefined
 }

@@ -9,6 +9,7 @@ import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { checkBasis } from '../operations/basis.js'
 import { whoIs, writeSpecs } from '../operations/write-specs.js'
+import { isMachine } from '../specs/image-specs.js'
 import { namesOf, type Spec, type WorkloadSpec } from '../specs/spec.js'
 import { Contents } from '../store/contents.js'
 import { NO_RECORD, reportFor } from '../store/hand-over-record.js'
@@ -110,7 +111,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
   // The loop would start a workload empty whose spec came back without its state.
   const isWhole = (spec: Spec): boolean =>
     spec.kind !== 'workload' ||
-    (spec.machine === undefined && !(spec.durable ?? spec.program !== undefined)) ||
+    (!isMachine(spec) && !(spec.durable ?? spec.program !== undefined)) ||
     namesOf(spec).every((name) => workloads.includes(name))
   const specs = saved.specs.filter(isWhole)
   for (const { name } of saved.specs.filter((spec) => !isWhole(spec)))
@@ -122,7 +123,7 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
       .map((spec) => ({
         subject: spec.name,
         what: `the deleted ${kind} spec ${spec.name}`,
-        run: () => writeSpecs(parts, { specs: [spec] }, call),
+        run: () => writeSpecs(parts, { specs: [spec], isRestored: true }, call),
       }))
   const keys = workload === undefined ? await keySteps(parts, order.tenant ?? '', saved.keys, signal) : []
   const steps = [...declaring('tenant'), ...keys, ...restored, ...declaring('workload')]
@@ -188,7 +189,7 @@ function whyNotRestored(
   if (part.kind === MACHINE) {
     if (spec === undefined)
       return 'it is a machine without a spec; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
-    if (spec.machine === undefined || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
+    if (!isMachine(spec) || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
       return 'what has that name now is no machine; delete that first, or restore a copy with --as'
     return whyNoHome(parts, part)
   }

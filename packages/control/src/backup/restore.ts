@@ -112,7 +112,7 @@ export async function restoreCluster(
     const [why, where] = isDwcpError(error, 'ERR_ASS_FULL')
       ? [`${node.id} has written its share of the shared state`, ' on another member']
       : [messageOf(error), '']
-    throw backupError(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it goes on`)
+    throw backupError(`the restore of ${id} is not finished: ${why}. Repeat the command${where}, and it resumes`)
   }
   await store.sync(signal)
   return { workloads: ready.map((workload) => workload.id), notes }

@@ -72,7 +72,7 @@ export function rolloutOperations({ audit, node, store }: Parts): Readonly<Recor
   const ordering = { right: 'administer', role: 'admin', isChange: false, result: Result } as const
   return {
     'flags.rollout': defineOperation({
-      summary: 'Begins to raise the share of the nodes that use v3, step by step. It goes back if these do worse than the others.',
+      summary: 'Begins to raise the share of the nodes that use v3, step by step. It is rolled back if these regress.',
       ...ordering,
       args: v.object({
         steps: v.pipe(v.array(Percentage), v.minLength(1), v.maxLength(100)),
@@ -84,7 +84,7 @@ export function rolloutOperations({ audit, node, store }: Parts): Readonly<Recor
           if (!steps.every((step, at) => step > (steps[at - 1] ?? 0)))
             throw refuse(`the steps must rise from above 0, not ${steps.join(', ')}`)
           if (present?.state === 'running') throw refuse('a rollout is running; "dwcp flags rollout --stop" ends it')
-          if (fleet.forceV1Mode) throw refuse('the kill switch is on; "dwcp flags restore" undoes it')
+          if (fleet.forceV1Mode) throw refuse('the kill switch is on; "dwcp flags unkill" undoes it')
           const { v3RolloutPercentage: now = 100 } = fleet
           const backTo = now < (steps[0] ?? 0) ? now : 0
           const names = nodes.flatMap(({ id, state }) => (state === 'older' ? [] : [id]))

@@ -110,9 +110,11 @@ export function checkManifest(manifest: unknown): Incoming {
   const workload = typeof shard === 'number' ? namesOf(spec)[shard] : undefined
   if (workload === undefined) throw handOverRefusal('the spec has no such shard')
   if ((spec.shards ?? 1) > 1 && identity === undefined) throw handOverRefusal('a shard must come with the identity of its program')
+  // A spec with a program has no image.
+  const { image: _image, ...keys } = spec
   return {
     workload,
-    spec: { ...spec, program: spec.program },
+    spec: { ...keys, program: spec.program },
     appliedMs: typeof appliedMs === 'number' && Number.isSafeInteger(appliedMs) ? appliedMs : undefined,
     tenant: typeof tenant === 'string' ? tenant : undefined,
     identity,

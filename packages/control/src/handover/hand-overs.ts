@@ -41,10 +41,11 @@ export interface Admitted extends Disposable {
 }
 
 const TIDY_MS = 500
+const SPARE = { looks: 20, lookMs: 100 }
 const WHY: Readonly<Record<HandOverEvent, string>> = {
   offer: 'it is paused, and offered to',
   give: 'it was taken by',
-  keep: 'it goes on here, since it was not taken by',
+  keep: 'it resumes here, since it was not taken by',
   arrive: 'it is arriving from',
   accept: 'it was taken from',
   refuse: 'it was not taken from',
@@ -92,6 +93,11 @@ export class HandOvers {
     await requireAbleGroup(this.#parts, undefined)
     requireShardSupport(this.#parts, manifest)
     for (const shard of namesOf(manifest.spec)) await this.tidy(shard)
+    // The copy of an attempt that has just failed may still be loading or ending, and can be deleted only afterwards.
+    for (let look = 0; look < SPARE.looks && this.#parts.contents.handOvers.get(name)?.open?.step === 'spare'; look++) {
+      await sleepUntilAborted(store.clock, SPARE.lookMs, store.closing)
+      await this.tidy(name)
+    }
     await this.#specSteps(attempt, manifest)
     if ((await node.ownership.current(name))?.ended === undefined && node.ownership.known(name) !== undefined)
       throw handOverRefusal(`it has a workload named ${name} already`)

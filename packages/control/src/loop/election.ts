@@ -25,6 +25,8 @@ const ELECTION = 'dwcp/control'
 const TTL_MS = 2000
 const RETRY_MS = 1000
 const RESIGN_MS = 500
+/** All voters stand for election, and learners only up to this many members. Each candidate keeps renewing a lease in the log. */
+const CANDIDATES_MAX = 5
 
 export const dutyKey = (name: string): string => `${LIVE}duties/${name}`
 
@@ -56,11 +58,29 @@ export class Election {
     const { node, store } = this.#parts
     // A rented machine would take the leader's work with it whenever it is given back.
     if (node.fleet.nodes().some(({ isSelf, labels }) => isSelf && POOL_LABEL in labels)) return Promise.resolve()
+    let isCandidate = this.#isCandidate
+    const followMembers = async (): Promise<void> => {
+      for await (const _ of node.group.changes()) {
+        if (store.closing.aborted) return
+        if (isCandidate === this.#isCandidate) continue
+        isCandidate = !isCandidate
+        store.wake()
+      }
+    }
+    // This ends with the group, so nothing waits for it.
+    followMembers().catch(this.#parts.report)
     return this.#while(
-      () => this.hasWork,
+      () => isCandidate && this.hasWork,
       store.closing,
       (signal) => this.#campaign(signal),
     )
+  }
+
+  get #isCandidate(): boolean {
+    const { group, id } = this.#parts.node
+    const { incoming, learners } = group.status().members
+    const place = learners.includes(id) ? learners.indexOf(id) : learners.length
+    return incoming.includes(id) || incoming.length + place < CANDIDATES_MAX
   }
 
   async #campaign(wanted: AbortSignal): Promise<void> {

@@ -21,6 +21,7 @@ export class HealthCheck {
   readonly #stop: LinkedAbort
   readonly #beganMs: number
   #failingSinceMs: number | undefined
+  #hasPassed = false
   #askedMs: number | undefined
   #answeredMs = Number.NEGATIVE_INFINITY
   /** How many checks in a row were never answered. Each may wait in the program for ever, so they become rarer. */
@@ -69,7 +70,8 @@ export class HealthCheck {
       if (fault !== undefined) this.#fail(workload, `${check} ${fault}`)
       else if (clock.monotonicMs() - this.#askedMs < timeoutMs) {
         this.#failingSinceMs = undefined
-        this.result = { subject: this.subject, status: 'well', why: `${check} says that it is well` }
+        this.#hasPassed = true
+        this.result = { subject: this.subject, status: 'well', why: `${check} says that it is healthy` }
       }
     } catch (error) {
       const why = late.signal.aborted ? `has not answered within ${timeoutMs / 1000} s` : `has failed: ${messageOf(error)}`
@@ -111,7 +113,8 @@ export class HealthCheck {
   #fail({ spec }: Declared, why: string, isMissing = false): void {
     const nowMs = this.#parts.store.clock.monotonicMs()
     this.#failingSinceMs ??= nowMs
-    const status = nowMs - this.#failingSinceMs >= healthRulesOf(spec).graceMs ? 'unwell' : 'failing'
+    const { graceMs, startMs } = healthRulesOf(spec)
+    const status = nowMs - this.#failingSinceMs >= Math.max(graceMs, this.#hasPassed ? 0 : startMs) ? 'unwell' : 'failing'
     this.result = { subject: this.subject, status, why: why.slice(0, WHY_LENGTH_MAX), ...(isMissing && { isMissing }) }
   }
 }

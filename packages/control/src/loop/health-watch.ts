@@ -30,7 +30,7 @@ type Mark = WorkloadFigures['release']
 /** Runs the health checks of the declared workloads on this node, and counts their calls after an upgrade. The leader judges both. */
 export class HealthWatch {
   readonly #parts: Parts
-  /** What the status of a workload calls each module. */
+  /** What the status of a workload calls each module, by its outline. The module of one that sleeps would be read from the disk each time. */
   readonly #names = new WeakMap<Uint8Array, string>()
   #checks = new Map<string, HealthCheck>()
   #marks = new Map<string, readonly Mark[]>()
@@ -51,7 +51,8 @@ export class HealthWatch {
 
   async #tick(): Promise<void> {
     const { contents, node, store } = this.#parts
-    const here = contents.declared.size === 0 ? [] : node.workloads().filter(({ id }) => this.#isOwn(id))
+    const owned = contents.declared.size === 0 ? [] : node.ownership.allKnown(node.id)
+    const here = owned.flatMap(({ ended, workload }) => (ended === undefined ? node.workloads(workload) : []))
     const isMarkDue = here.length > 0 && store.clock.monotonicMs() - this.#markedMs >= MARK_MS
     const checks = new Map<string, HealthCheck>()
     const notes: (readonly [key: string, note: CallsNote | CheckNote | string | undefined])[] = []
@@ -103,7 +104,8 @@ export class HealthWatch {
     if (!isAnswering || leadOf(workload) !== name) return undefined
     // Its answers also wait for a replica that has fallen silent, until that is replaced.
     if (this.#parts.node.fleet.nodes().some(({ id, state }) => state !== 'alive' && keepers.includes(id))) return undefined
-    const program = status.durable && workload.spec.program && this.#programOf(name)
+    const program =
+      workload.spec.image === undefined ? status.durable && workload.spec.program && this.#programOf(name) : status.image?.label
     // A check that never returns would make each attempt to replace its program fail.
     if (isBeingReplaced(this.#parts.contents.memo(name), workload, program)) return undefined
     const subject = checkSubject(workload, status.epoch, program, settings)
@@ -168,17 +170,15 @@ export class HealthWatch {
     this.#marks = new Map([...figures].map(([id, { release }]) => [id, [...(this.#marks.get(id) ?? []), release].slice(-MARKS)]))
   }
 
-  #isOwn(name: string): boolean {
-    const { node } = this.#parts
-    const { ended, owner } = node.ownership.known(name) ?? {}
-    return owner === node.id && ended === undefined
-  }
-
   #programOf(name: string): string | undefined {
-    const { module } = this.#parts.node.workload(name) ?? {}
-    if (module === undefined) return undefined
-    const named = this.#names.get(module) ?? `${digestOf(module).replace('sha256', 'sha-256')};source=${moduleTraits(module).source ?? ''}`
-    this.#names.set(module, named)
+    const workload = this.#parts.node.workload(name)
+    const outline = workload?.outline ?? workload?.module
+    if (outline === undefined) return undefined
+    const named = this.#names.get(outline) ?? nameOf(workload?.module ?? outline)
+    this.#names.set(outline, named)
     return programOf(this.#parts, name, named)
   }
 }
+
+const nameOf = (module: Uint8Array): string =>
+  `${digestOf(module).replace('sha256', 'sha-256')};source=${moduleTraits(module).source ?? ''}`

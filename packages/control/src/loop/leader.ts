@@ -14,6 +14,8 @@ import { Tidier } from './tidy.js'
 const TICK_MS = 500
 /** Changes come in bursts, for which one plan is made. */
 const COLLECT_MS = 10
+/** The loop rests so many times as long as a plan has taken, up to `TICK_MS`. Its node is a voter, and the group needs it too. */
+const REST_RATIO = 3
 /** How many orders are under way at most. Each start holds a module in memory. */
 const ORDERS_MAX = 16
 const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move', 'end']
@@ -33,6 +35,7 @@ export class Leader {
   /** The modules that the orders under way have read. */
   readonly #modules = new Map<string, Promise<Uint8Array>>()
   #since: History['since'] = new Map()
+  #planMs = 0
 
   constructor(parts: Parts, leads: Condition, signal: AbortSignal, onDecision: (action: string) => void) {
     this.#parts = parts
@@ -70,7 +73,8 @@ export class Leader {
         report(error)
         await sleepUntilAborted(store.clock, TICK_MS, signal)
       }
-      await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
+      const restMs = Math.min(REST_RATIO * this.#planMs, TICK_MS)
+      await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, restMs, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
       await unlessAborted(signal, woken).catch(() => undefined)
     }
     await Promise.all(this.#orders)
@@ -83,7 +87,9 @@ export class Leader {
     if (contents.isPaused) this.#since = new Map()
     if (contents.isPaused || version !== store.get('version')?.revision) return
     const { declared } = contents
+    const beganMs = store.clock.monotonicMs()
     const { actions, since } = planNow(this.#parts, this.history)
+    this.#planMs = store.clock.monotonicMs() - beganMs
     this.#since = since
     // Many starts must not hold up the healing of what runs.
     const chosen = actions
@@ -126,7 +132,7 @@ export class Leader {
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
-      if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's order to ${action.action} it has failed`)
+      if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's command to ${action.action} it has failed`)
       const lost = losses === undefined ? [] : [{ ...entryOf(action), what: 'upgraded', why: losses }]
       const release = memo.release && { ...changes, ...memo.release }
       await this.#remember(action.subject, { ...memo, release, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)

@@ -3,6 +3,7 @@
 import { backupInWords } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
+import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
 import { deleteLive, putLive } from '../store/store.js'
@@ -31,12 +32,12 @@ export function lostWorkloads(
     // The reason names the replica that was buried last, which need not be the owner.
     let why = cause !== 'node-dead' ? undefined : grant?.keepers?.includes(grant.owner) === false ? ownerIsDead(grant.owner) : reason
     if (grant === undefined || NEVER_RAN.includes(cause)) why = typeof noted === 'string' ? noted : undefined
-    else if (spec.machine !== undefined) why ??= 'no node has its newest disks'
+    else if (isMachine(spec)) why ??= 'no node has its newest disks'
     if (why === undefined) continue
     off ??= node.fleet.off()
     // A node that is only silent may come back with the disks, and one that was buried all the same counts again when it does.
     const isThere = off.some((one) => one.id === name && (cause !== 'node-dead' || isAlive(node, one.node)))
-    if (spec.machine === undefined || !isThere) lost.set(name, why)
+    if (!isMachine(spec) || !isThere) lost.set(name, why)
   }
   return lost
 }
@@ -55,7 +56,7 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
   const holders = (node.fleet.reportedProblems?.() ?? []).flatMap((one) =>
     one.kind === 'leftover' && one.workload === name ? [one.node] : [],
   )
-  const revive = holders.length === 0 ? '' : `go on from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
+  const revive = holders.length === 0 ? '' : `resume from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
   const left = [...(copies === undefined ? [] : [copies]), backupInWords(name, backup)].join('; ')
   const inPlace = (machine ?? program) === undefined ? '' : ' --in-place'
   // A tenant is not told where the cluster keeps its backups.
@@ -65,7 +66,7 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
     copies === undefined
       ? `let it begin anew without its state (dwcp end ${name})`
       : 'start it with --force-disks on the node with the newest old copy, or with --blank-disks'
-  return `its state is lost (${cause}), and it waits for an order: ${revive}${restore}, or ${anew}; ${left}`
+  return `its state is lost (${cause}), and it waits for a command: ${revive}${restore}, or ${anew}; ${left}`
 }
 
 /** The steps that bring the notes up to date. A note stays during a restore, until the workload runs. */

@@ -1,8 +1,10 @@
 import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
+import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
+import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { lostOf } from './lost-state.js'
@@ -55,6 +57,7 @@ export class Member {
       every(() => this.#drainCopies()),
       every(() => this.#drainDisks()),
       every(() => this.#replaceVoter()),
+      every(() => this.#tendImages()),
     ])
   }
 
@@ -62,7 +65,9 @@ export class Member {
   async #reportUsage(): Promise<void> {
     const { contents, node, store } = this.#parts
     const usage = new Map<string, NodeResources>()
-    for (const { demand, name } of contents.declared.values()) {
+    for (const { workload: name } of node.ownership.allKnown(node.id)) {
+      const { demand } = contents.declared.get(name) ?? {}
+      if (demand === undefined) continue
       const { cpuMilli = 0, memoryBytes = 0 } = node.usageOf(name) ?? {}
       const use = {
         cpuMilli: cpuMilli > Math.max(demand.cpuMilli, IDLE_CPU_MILLI) ? cpuMilli : 0,
@@ -76,6 +81,15 @@ export class Member {
     await store.use(undefined, (kv, options) => kv.txn([step], options))
   }
 
+  /** A transfer that has failed is not repeated at each tick. */
+  async #tendImages(): Promise<void> {
+    const { report, store } = this.#parts
+    await tendImages(this.#parts).catch((error: unknown) => {
+      report(error)
+      return sleepUntilAborted(store.clock, RETRY_MS, store.closing)
+    })
+  }
+
   async #drainCopies(): Promise<void> {
     const { node, store } = this.#parts
     if (this.#isDrained) await node.drain({ only: 'copies', timeoutMs: DRAIN_MS, signal: store.closing })
@@ -85,7 +99,7 @@ export class Member {
   async #drainDisks(): Promise<void> {
     const { audit, contents, node, store } = this.#parts
     for (const [name, atMs] of this.#retryMs) if (atMs <= store.clock.monotonicMs()) this.#retryMs.delete(name)
-    for (const { id, node: there } of node.fleet.off()) {
+    for (const { id, node: there } of this.#isDrained ? node.fleet.off() : []) {
       if (!this.#isDrained || there !== node.id || !contents.declared.has(id) || this.#retryMs.has(id)) continue
       const entry = {
         who: 'loop',
@@ -163,7 +177,9 @@ export function nodeRules(parts: Parts): NodeRules {
     },
     declaredOf(workload) {
       const { spec } = contents.declared.get(workload) ?? {}
-      return spec && { stopped: spec.stopped, replicas: spec.replicas, nodeLabels: spec.nodeLabels, healthMethod: spec.health?.method }
+      if (spec === undefined) return undefined
+      const { health, image, nodeLabels, replicas, stopped } = spec
+      return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...(image !== undefined && { isImage: true }) }
     },
     isSplit: (program) =>
       [...contents.handOvers].some(([name, { awayAt, open }]) => programOfShard(name) === program && (awayAt ?? open) !== undefined),
@@ -187,8 +203,8 @@ export function nodeRules(parts: Parts): NodeRules {
     lostOf: (workload) => lostOf(parts, workload),
     machineOf(workload) {
       const declared = contents.declared.get(workload)
-      if (declared?.spec.machine === undefined || declared.isDeleted) return undefined
-      const { machine, nodeLabels = {}, domain = 'trusted', durable, replicas, whenFewer } = declared.spec
+      if (declared === undefined || !isMachine(declared.spec) || declared.isDeleted) return undefined
+      const { machine = workload, nodeLabels = {}, domain = 'trusted', durable, replicas, whenFewer } = declared.spec
       const kept = withoutUndefined({ durable: durable && withoutUndefined({ replicas, whenFewer }) })
       return { machine, nodeLabels, domain, demand: declared.demand, ...kept }
     },

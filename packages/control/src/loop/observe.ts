@@ -3,6 +3,7 @@ import { NOTHING } from '../plan/node-load.js'
 import { plan } from '../plan/plan.js'
 import type { History, Memo, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import { leadOf, settingsIn } from '../plan/releases.js'
+import { UNKNOWN_VERSION } from '../specs/image-specs.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { splitShards } from '../store/awaited-shards.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
@@ -50,7 +51,7 @@ export function observe(parts: Parts): Observed {
     // A report of another epoch may be about a former workload of that name.
     const report = said?.epoch === epoch ? reportOf(parts, said) : undefined
     const declared = watching.has(owner) ? contents.declared.get(workload) : undefined
-    const program = declared?.spec.program && report?.program
+    const program = declared?.program && report?.program
     const memo = declared?.spec.health && !isMixed ? contents.memo(leadOf(declared)) : undefined
     const settings = settingsIn(memo, (one) => one === (program ?? declared?.spec.program))
     const health = declared && healthOf(parts.store, declared, checkSubject(declared, epoch, program, settings))
@@ -90,11 +91,12 @@ export function programOf({ contents, store }: Parts, id: string, program: strin
   return former.findLast(isSame) ?? `sha256:${hash}`
 }
 
-function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkload): ObservedWorkload['report'] {
+function reportOf(parts: Parts, said: FleetWorkload): ObservedWorkload['report'] {
+  const { demand, durable, id, image, migration, restarts } = said
   const { condition = 'running', lastTrap, program = '', reason, stoppedBy } = durable ?? {}
   const digest = programOf(parts, id, program)
   // One that is being ended or handed over has a reason too, which must not halt an upgrade.
-  return {
+  const report = {
     condition,
     trap: lastTrap ?? (condition === 'failed' ? reason : undefined),
     hasTrapped: lastTrap !== undefined,
@@ -104,6 +106,15 @@ function reportOf(parts: Parts, { demand, durable, id, migration }: FleetWorkloa
     demand,
     stoppedBy,
   }
+  if (parts.contents.declared.get(id)?.spec.image === undefined) return report
+  // Which version it has is open until its guest has booted it, and has ended its trial.
+  if (image === undefined || image.trialId !== undefined) return undefined
+  const loop = said.condition?.name === 'crash-loop' && {
+    condition: 'failed' as const,
+    trap: `it ${said.condition.problem}`,
+    hasTrapped: true,
+  }
+  return { ...report, program: image.label ?? UNKNOWN_VERSION, restarts, ...loop }
 }
 
 function nodeOf(id: string, isVoter: boolean, member: FleetMember | undefined): ObservedNode {

@@ -8,6 +8,7 @@ import { releaseTakenBack } from '../plan/outcome.js'
 import type { Action } from '../plan/plan-types.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { changesIn, whyUnfit } from './going-back.js'
+import { startImage, upgradeImage } from './image-orders.js'
 import type { Parts } from './parts.js'
 import { settingsNamed } from './released-settings.js'
 
@@ -37,6 +38,16 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   ownCallers.add(caller)
   const call = (operation: string, args?: object): Promise<unknown> =>
     node.operations.call(operation, { workload: name, epoch, ...args }, caller)
+  const { domain = 'trusted', nodeLabels = {}, replicas, whenFewer } = spec
+  const durable = isDurable && withoutUndefined({ replicas, whenFewer })
+  const options = { id: name, on: order.node, demand, nodeLabels, domain, durable, signal }
+  if (spec.image !== undefined && (action === 'start' || action === 'upgrade')) {
+    const give = (operation: string, args?: object): Promise<unknown> =>
+      node.operations.call(operation, { workload: name, ...args }, caller)
+    await (action === 'start' ? startImage : upgradeImage)(parts, { ...order, options, call: give })
+    await node.ownership.current(name)
+    return {}
+  }
   const back = releaseTakenBack(order)
   if (back !== undefined && settingsNamed(parts, workload, back.fromSettings) === undefined)
     throw controlError('ERR_CONTROL_FAILED', 'its former settings are not stored: apply a spec with those settings')
@@ -58,12 +69,8 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
     if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
   }
   let answer: unknown
-  if (action === 'start') {
-    const { domain = 'trusted', nodeLabels = {}, replicas, whenFewer } = spec
-    const what = await runnableOf(order)
-    const durable = isDurable && withoutUndefined({ replicas, whenFewer })
-    await node.run(what, { id: name, on: order.node, demand, nodeLabels, domain, durable, signal })
-  } else if (action === 'upgrade')
+  if (action === 'start') await node.run(await runnableOf(order), options)
+  else if (action === 'upgrade')
     answer = await call('upgrade', { module: Buffer.from(await order.module()).toString('base64'), isDeclared: true })
   // A longer pause is better than staying on a node that is too full or about to stop.
   else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: !order.isOptional })

@@ -102,7 +102,9 @@ export class Problems {
 
   /** The conditions that take a look at the store. */
   async #ofStore(): Promise<readonly Condition[]> {
-    const { contents, store } = this.#parts
+    const { contents, node, store } = this.#parts
+    if (node.group.status().members.incoming.length === 0)
+      return [{ kind: 'membership', message: `it waits to be added to the group: dwcp cluster add ${node.id}`, graceMs: SHORT_GRACE_MS }]
     const { settings, storeBytes } = await store.use(undefined, (kv, options) => kv.status(options))
     this.storeUse = settings && { bytes: storeBytes, bytesMax: settings.storeBytesMax }
     const conditions: Condition[] = []

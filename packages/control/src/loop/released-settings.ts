@@ -11,12 +11,20 @@ import type { Parts } from './parts.js'
 type SettingsParts = Pick<Parts, 'contents' | 'node' | 'store'>
 type Settings = Readonly<Record<string, string>>
 
+/** A large group gives the same list of members until that changes. A look at all of them then counts for this long. */
+const LOOK_MS = 10_000
+const looks = new WeakMap<object, { readonly atMs: number; readonly hasOlder: boolean }>()
+
 /** An older leader would never release new settings, so all classes follow their specs while the group has such a member. */
-export function hasOlderMembers({ node }: SettingsParts): boolean {
+export function hasOlderMembers({ node, store }: SettingsParts): boolean {
+  const { members } = node.group.status()
+  const atMs = store.clock.monotonicMs()
+  const last = looks.get(members)
+  if (last !== undefined && atMs - last.atMs < LOOK_MS) return last.hasOlder
   const older = node.fleet.nodes().filter(({ id, isSelf, kinds }) => !isSelf && kinds && !node.fleet.supports(id, 'released-settings'))
-  if (older.length === 0) return false
-  const { incoming, learners } = node.group.status().members
-  return older.some(({ id }) => incoming.includes(id) || learners.includes(id))
+  const hasOlder = older.some(({ id }) => members.incoming.includes(id) || members.learners.includes(id))
+  if (Object.isFrozen(members)) looks.set(members, { atMs, hasOlder })
+  return hasOlder
 }
 
 /** The digest of the settings that were released to a workload. Undefined if it just follows its spec. */

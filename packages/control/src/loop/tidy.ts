@@ -6,6 +6,7 @@ import type { AuditEntry } from '../store/audit-log.js'
 import { LAST_BACKUPS } from '../store/backup-outcomes.js'
 import { specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
+import { IMAGE_NOTES } from '../store/image-copies.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, LIVE, NEW_VERSION, putLive } from '../store/store.js'
 import { collectProgram, unusedPrograms } from '../store/stored-programs.js'
@@ -98,7 +99,7 @@ export class Tidier {
       ...keysUnder(LEFT_NOTES, (name) => store.get(`specs/workload/${name}`) === undefined),
       ...keysUnder('backups/spec/', (name) => store.get(`specs/backup/${name}`) === undefined),
       ...keysUnder(LAST_BACKUPS, (name) => !contents.declared.has(name) && this.#wasGivenUp(name)),
-      ...keysUnder('usage/', (id) => ![...incoming, ...outgoing, ...learners].includes(id)),
+      ...['usage/', IMAGE_NOTES].flatMap((prefix) => keysUnder(prefix, (id) => ![...incoming, ...outgoing, ...learners].includes(id))),
     ]
     if (keys.length > 0) return this.#commit([], keys.slice(0, STEPS_MAX).map(deleteLive), store.unchanged())
     const surplus = await this.#formerPrograms.surplus(this.#signal)

@@ -6,5 +6,5 @@ import { controlError } from '../errors.js'
 export function checkBasis(subject: string, facts: unknown, confirmed: string | undefined): string {
   const basis = createHash('sha256').update(JSON.stringify(facts)).digest('hex')
   if (basis === (confirmed ?? basis)) return basis
-  throw controlError('ERR_CONTROL_REPLACED', `${subject} has changed since you were asked, so nothing was done: give the order again`)
+  throw controlError('ERR_CONTROL_REPLACED', `${subject} has changed since you were asked, so nothing was done: run the command again`)
 }

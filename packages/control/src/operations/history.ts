@@ -4,6 +4,7 @@ import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
 import type { Spec, SpecName } from '../specs/spec.js'
+import { holdersOf } from '../store/image-copies.js'
 import { isSameRelease, type Revision, releaseOf } from '../store/revisions.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { isOwnSpec } from '../tenants/rules.js'
@@ -15,7 +16,7 @@ export interface SpecRevision extends Omit<Revision, 'appliedMs' | 'haltedWith' 
   readonly isCurrent: boolean
   /** What it has changed against the revision before it. The oldest one that is kept has none. */
   readonly changes: readonly SpecDifference[]
-  /** Set if its program was deleted to make room, so that only `apply` can bring it back. */
+  /** Set if its program or its image was deleted to make room, so that only `apply` can bring it back. */
   readonly isProgramGone?: boolean | undefined
 }
 
@@ -38,16 +39,17 @@ export function historyOf(parts: Parts, { kind, name }: SpecName, tenant: string
   const all = isOwnSpec(tenant, { kind, name }) ? contents.revisions({ kind, name }) : []
   if (all.length === 0) throw unknownSpec(parts, kind, name, tenant)
   const revisions = all.map(({ appliedMs: _appliedMs, haltedWith, isNeeded: _isNeeded, ...revision }, index): SpecRevision => {
-    const { program } = revision.spec
+    const { image, program } = revision.spec
     return {
       ...revision,
       ...(haltedWith !== undefined && {
         halt:
           revision.halt ??
-          `its program has done badly${revision.spec['env'] ? ' with these settings' : ''}, as revision ${haltedWith} has shown`,
+          `its ${image === undefined ? 'program' : 'image'} has done badly${revision.spec['env'] ? ' with these settings' : ''}, as revision ${haltedWith} has shown`,
       }),
       isCurrent: index === all.length - 1,
       changes: differencesOf(releaseOf((all[index - 1] ?? revision).spec), releaseOf(revision.spec)),
+      ...(typeof image === 'string' && holdersOf(parts, image).length === 0 && { isProgramGone: true }),
       ...(typeof program === 'string' && sourceOf(store, storedAs(store, { name, program })) === undefined && { isProgramGone: true }),
     }
   })
@@ -68,8 +70,8 @@ export async function rollBack(
   await parts.store.sync(call.signal)
   const { revisions } = historyOf(parts, { kind, name }, call.tenant)
   const stored = parts.contents.spec(kind, name)
-  if (stored === undefined) throw refusal([`${name} was applied by a later version: give the order on a member that has it`])
-  if (stored.isDeleted) throw refusal([`${name} is being deleted: only dwcp apply takes that back`])
+  if (stored === undefined) throw refusal([`${name} was applied by a later version: run the command on a member that has it`])
+  if (stored.isDeleted) throw refusal([`${name} is being deleted: only dwcp apply cancels that`])
   const target = rollbackTarget(revisions, stored.spec, to)
   if (target === undefined) {
     const kept = `its revisions are ${revisions.map(({ number }) => number).join(', ')}`
@@ -77,8 +79,9 @@ export async function rollBack(
     const advice = to === undefined && revisions.length > 1 ? ` that differs and has not halted; ${kept}, so choose one with --to` : ''
     throw controlError('ERR_CONTROL_UNKNOWN', `the ${kind} spec ${name} has ${why}${advice}`)
   }
+  const code = 'image' in target.spec ? 'image' : 'program'
   if (target.isProgramGone)
-    throw refusal([`${name}: the program of revision ${target.number} is no longer stored: apply a file that has that program`])
+    throw refusal([`${name}: the ${code} of revision ${target.number} is no longer stored: apply a file that has that ${code}`])
   // Workloads that a lower count left behind would keep the bad release, and a tenant may not lower it at all.
   const count = 'count' in stored.spec ? stored.spec.count : undefined
   const keepsCount = Number(count) > Number(target.spec['count']) && (call.tenant !== undefined || revisions.at(-1)?.halt !== undefined)

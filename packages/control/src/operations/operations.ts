@@ -109,7 +109,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     }),
 
     'spec.list': defineOperation({
-      summary: 'Lists the specs, and says how each does. `left` has the workloads that a lower `count` has left behind.',
+      summary: 'Lists the specs, with the status of each. `left` has the workloads that a lower `count` has left behind.',
       ...confined,
       args: v.object({ kind: v.optional(Text), name: v.optional(Text) }),
       result: v.object({
@@ -145,7 +145,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
 
     'spec.wait': defineOperation({
       summary:
-        'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another order undoes that one. Events tell each change of their states.',
+        'Waits until these specs are fulfilled or gone, and fails if the loop gives one up. With the `digest` from `spec.apply`, or with `isDeleted`, it also fails if another command undoes that one. Events tell each change of their states.',
       ...confined,
       args: v.object({ specs: v.array(v.object({ ...Named, digest: Maybe, isDeleted: Flag })) }),
       result: v.object({}),
@@ -187,7 +187,7 @@ export function controlOperations(parts: Parts, election: Election): Readonly<Re
     }),
 
     'control.pause': defineOperation({
-      summary: 'Stops the loop from deciding anything, or lets it go on.',
+      summary: 'Stops the loop from deciding anything, or resumes it.',
       right: 'administer',
       role: 'admin',
       isChange: false,

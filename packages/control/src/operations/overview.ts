@@ -8,7 +8,15 @@ import { isOwnName } from '../tenants/rules.js'
 import { Status } from './read-status.js'
 
 const Maybe = v.optional(v.string())
-const Workload = v.object({ name: v.string(), spec: v.string(), status: Maybe, state: v.string(), why: v.string(), node: Maybe })
+const Workload = v.object({
+  name: v.string(),
+  spec: v.string(),
+  status: Maybe,
+  state: v.string(),
+  why: v.string(),
+  node: Maybe,
+  program: Maybe,
+})
 const Off = v.object({ id: v.string(), node: v.string(), status: v.string(), kind: Maybe })
 /** It names its fields, since the others may tell of the nodes, as the reason for too few copies does. */
 const Hosted = v.object({
@@ -53,7 +61,7 @@ export function overviewOperation(parts: Parts, election: Election, problems: Pr
       const declared = [...parts.contents.declared.values()].filter(({ name }) => isOwnName(tenant, name))
       const workloads = declared.map(({ name, spec }) => {
         const { status, state, why, node } = now.ofWorkload(name)
-        return { name, spec: spec.name, status, state, why, node }
+        return { name, spec: spec.name, status, state, why, node, program: now.plan.programOf?.(name) }
       })
       if (tenant === undefined) return { workloads, backups: backupsOf(parts), store: problems.storeUse }
       const isOwn = ({ id }: { readonly id: string }): boolean => isOwnName(tenant, id)

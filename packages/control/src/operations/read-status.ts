@@ -5,6 +5,7 @@ import type { Parts } from '../loop/parts.js'
 import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
 import { useOf } from '../plan/declared.js'
 import type { History, Plan, WorkloadReport, WorkloadState } from '../plan/plan-types.js'
+import { stoppedUntil } from '../plan/stops.js'
 import { type BackupSpec, namesOf, type Spec, type TenantSpec, type WorkloadSpec } from '../specs/spec.js'
 import type { AuditRecord } from '../store/audit-log.js'
 import { splitShards } from '../store/awaited-shards.js'
@@ -21,7 +22,7 @@ export interface SpecStatus {
   readonly spec: Spec<string>
   /** How its workloads do: the most urgent of their statuses. Absent for other kinds, and from a member of an older version. */
   readonly status?: WorkloadStatusName | undefined
-  /** How many of them have that status. */
+  /** How many of them have that status. Those that sleep count as running. */
   readonly inStatus?: number | undefined
   /** How far the spec is fulfilled. A node is `alive`, `suspect`, `gone`, `draining`, `drained` or `unknown`. */
   readonly state: string
@@ -119,7 +120,9 @@ export class Status {
     const status = WORKLOAD_STATUSES.find((each) => reports.some((one) => one.status === each))
     const running = reports.filter(({ state }) => state === 'running').length
     const isAboutOne = reports.length > 1 && worst.state !== 'halted'
-    const why = !isAboutOne ? worst.why : running === reports.length ? 'all run as declared' : `${worst.name}: ${worst.why}`
+    const isAboutSpec = inState > 1 || reports.length === 1
+    const reason = isAboutSpec ? worst.why.replace(stoppedUntil(worst.name), () => stoppedUntil(name)) : worst.why
+    const why = !isAboutOne ? reason : running === reports.length ? 'all run as declared' : `${worst.name}: ${reason}`
     const node = reports.length === 1 ? worst.node : undefined
     const left = leftBy(this.#parts, name)
     return {
@@ -127,7 +130,7 @@ export class Status {
       name,
       spec,
       status,
-      inStatus: reports.filter((one) => one.status === status).length,
+      inStatus: reports.filter((one) => one.status === status || (status === 'running' && one.status === 'sleeping')).length,
       state: worst.state,
       why,
       node,
@@ -188,7 +191,7 @@ export class Status {
 
   #programsOf(spec: WorkloadSpec<string>): Pick<SpecStatus, 'programs'> {
     const programs = [...new Set(namesOf(spec).flatMap((one) => this.plan.programOf?.(one) ?? []))]
-    return programs.some((one) => one !== spec.program) ? { programs } : {}
+    return spec.image === undefined && programs.some((one) => one !== spec.program) ? { programs } : {}
   }
 
   #lossesOf(spec: Spec<string>): Pick<SpecStatus, 'losses'> {
@@ -204,7 +207,20 @@ export class Status {
     const of = (limit: string | number | undefined): string => (limit === undefined ? '' : ` of ${limit}`)
     const bytes = this.#parts.quota.usedBytes(name)
     const store = bytes === undefined ? '' : `, store: ${Math.ceil(bytes / 1024)}KiB${of(quota.store)}`
-    return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}${store}`
+    return `workloads: ${workloads}${of(quota.workloads)}, cores: ${cpuMilli / 1000}${of(quota.cpu)}, memory: ${Math.ceil(memoryBytes / 2 ** 20)}MiB${of(quota.memory)}${store}${this.#describeLeft(name)}`
+  }
+
+  /** Only an administrator can lower a `count`, and so free a part of the quota while the workloads run on. */
+  #describeLeft(tenant: string): string {
+    const { contents, node } = this.#parts
+    const left = contents
+      .specs()
+      .flatMap(({ spec }) => (spec.kind === 'workload' && isOwnName(tenant, spec.name) ? leftBy(this.#parts, spec.name) : []))
+    if (left.length === 0) return ''
+    const demands = node.fleet.workloads().flatMap(({ demand, id }) => (left.includes(id) ? [demand] : []))
+    const sum = (what: 'cpuMilli' | 'memoryBytes'): number => demands.reduce((total, demand) => total + demand[what], 0)
+    const use = `cores: ${sum('cpuMilli') / 1000}, memory: ${Math.ceil(sum('memoryBytes') / 2 ** 20)}MiB`
+    return `; left by a lower count, beside the quota: ${some(left)} (${use})`
   }
 
   ofWorkload(name: string): ShownReport {

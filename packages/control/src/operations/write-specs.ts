@@ -11,10 +11,12 @@ import { declaredBy } from '../plan/declared.js'
 import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
+import { isMachine } from '../specs/image-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
 import { digestOfSpec, specKey } from '../store/contents.js'
 import { forgetting } from '../store/hand-over-record.js'
+import { checkImages, takeImages } from '../store/image-copies.js'
 import { leftoversOf, some, whatStays } from '../store/leftovers.js'
 import { entryFor } from '../store/revisions.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
@@ -62,6 +64,8 @@ interface Order {
   readonly specs: readonly unknown[]
   readonly dryRun?: boolean | undefined
   readonly retry?: boolean | undefined
+  /** Set for the specs of a backup, whose machines need no image. */
+  readonly isRestored?: boolean
   /** The revision that the one spec is a copy of, and the stored spec that it must replace. */
   readonly rollback?: { readonly to: number; readonly from: StoredSpec }
 }
@@ -82,7 +86,7 @@ export const whoIs = ({ principal, user }: Pick<OperationCall, 'principal' | 'us
 /** Checks all specs, and then writes those that differ from the stored ones. */
 export async function writeSpecs(
   parts: Parts,
-  { specs: given, dryRun = false, retry = false, rollback }: Order,
+  { specs: given, dryRun = false, isRestored = false, retry = false, rollback }: Order,
   call: OperationCall,
 ): Promise<ApplyReport> {
   const { audit, contents, store } = parts
@@ -92,6 +96,7 @@ export async function writeSpecs(
   const foreign = checked.find(({ name }) => !isOwnName(tenant, name))
   if (foreign !== undefined) throw refusal([`${foreign.name}: the names of the tenant ${tenant} begin with "${tenant}/"`])
   requireSupport(parts, checked)
+  await checkImages(parts, checked)
   const specs = await withDigests(parts, checked, dryRun, call)
   const written = new Set<string>()
   let report: ApplyReport | undefined
@@ -104,6 +109,7 @@ export async function writeSpecs(
       throw controlError('ERR_CONTROL_REPLACED', `the ${kind} spec ${name} was changed meanwhile: see dwcp history ${name}`)
     await checkTenants(parts, specs, call)
     const changes = changesOf(parts, specs, { dryRun, retry, tenant })
+    if (!dryRun && !isRestored) await takeImages(parts, specs, signal)
     const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
     if (report === undefined || written.size === 0)
       report = {
@@ -163,7 +169,8 @@ export async function deleteSpec(parts: Parts, order: DeleteOrder, call: Operati
     const left = kind === 'workload' ? leftBy(parts, name) : []
     const stays = [left.length > 0 && leftInWords(left), whatStays(parts, { kind, name })].filter(Boolean).join('; ') || undefined
     const basis = checkBasis(`the ${kind} spec ${name}`, [revision, running, kind === 'pool' && stays], order.basis)
-    const deletion = { stays, destroys: describeState(parts, running), running, basis }
+    const keepsDisks = spec?.kind === 'workload' && isMachine(spec)
+    const deletion = { stays, destroys: keepsDisks ? undefined : describeState(parts, running), running, basis }
     if (isDeleted && !isInDoubt) return deletion
     const unchanged = store.unchanged()
     const inUse = kind === 'tenant' ? await nameInUse(parts, name, signal) : undefined
@@ -187,7 +194,7 @@ export async function previewDeletion(parts: Parts, order: DeleteOrder, call: Op
   const spec = parts.contents.spec(kind, name)?.spec
   const effects = [
     spec === undefined ? `the hand-over of ${name} would be forgotten` : `the ${kind} spec ${name} would be deleted`,
-    ...(running.length > 0 ? [`${some(running)} would end, and all their state would be deleted: ${destroys}`] : []),
+    ...(running.length > 0 ? [`${some(running)} would end${destroys ? `, and all their state would be deleted: ${destroys}` : ''}`] : []),
     ...(stays === undefined ? [] : [stays]),
   ]
   return { effects, basis }
@@ -241,7 +248,7 @@ function requireRole(kind: string, { role, tenant }: OperationCall): void {
   if (kind === 'workload') return
   if (tenant !== undefined) throw denied('a tenant can change only the specs of its workloads')
   if (kind === 'backup' && role !== undefined)
-    throw denied("a backup spec names paths, so it cannot be changed from afar: give the order on a member's machine")
+    throw denied("a backup spec names paths, so it cannot be changed from afar: run the command on a member's machine")
   if (role !== undefined && role !== 'admin') throw denied(`a ${kind} spec needs the role admin`)
 }
 
@@ -329,7 +336,7 @@ function changesOf(
     const left = before.filter((name) => !names.has(name))
     const own = new Set([...before, ...leftBy(parts, spec.name)])
     const adopted = [...names].filter((name) => runs(name) && !own.has(name))
-    if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is taken back' }
+    if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is cancelled' }
     if (left.length > 0) return { spec, change, note: leftInWords(left) }
     const away = change === 'changed' ? [...names].filter((name) => contents.handOvers.get(name)?.awayAt !== undefined) : []
     if (away.length > 0) return { spec, change, note: `in another cluster, and getting this revision only on coming back: ${some(away)}` }
@@ -365,6 +372,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.stopped !== undefined) requireFeature(parts, 'stopped-programs', `${spec.name}: "stopped"`)
     if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
     if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
+    if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }
@@ -385,6 +393,7 @@ function changedAndFollowed(former: WorkloadSpec<string>, next: WorkloadSpec<str
 }
 
 function changedButFixed(former: WorkloadSpec<string>, next: WorkloadSpec<string>): string | undefined {
+  if ((former.image === undefined) !== (next.image === undefined)) return 'image'
   const [one, other] = [former, next].map((spec) => ({
     durable: spec.program !== undefined,
     shards: 1,

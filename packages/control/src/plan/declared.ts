@@ -1,5 +1,6 @@
 import type { NodeResources } from '@dwcp/core'
 import type { NodeRequirements } from '@dwcp/core/placement'
+import { isMachine, programIn } from '../specs/image-specs.js'
 import { digestOfSettings } from '../specs/settings.js'
 import { bytesIn, namesOf, type SpecResources, type WorkloadSpec } from '../specs/spec.js'
 import { Rules } from '../tenants/rules.js'
@@ -9,6 +10,8 @@ import type { StoredSpec } from './plan-types.js'
 export interface Declared extends Omit<StoredSpec, 'spec'> {
   readonly name: string
   readonly spec: WorkloadSpec<string>
+  /** What its rollouts release: the digest of its program, or the version of its image. */
+  readonly program: string | undefined
   /** The digest of the spec's `env`. */
   readonly settings: string
   readonly isDurable: boolean
@@ -35,7 +38,8 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
     if (spec.kind !== 'workload') continue
     const demand = resourcesOf({ cpu: spec.demand?.cpu ?? DEMAND.cpu, memory: spec.demand?.memory ?? DEMAND.memory })
     const isDurable = spec.durable ?? spec.program !== undefined
-    const kind = spec.driver ?? (spec.machine === undefined ? 'wasm' : 'qemu')
+    const kind = spec.driver ?? (isMachine(spec) ? 'qemu' : 'wasm')
+    const program = programIn(spec)
     const requirements = { kind, domain: spec.domain ?? 'trusted', nodeLabels: spec.nodeLabels }
     for (const name of namesOf(spec))
       declared.set(name, {
@@ -44,6 +48,7 @@ export function declaredBy(specs: readonly StoredSpec[]): ReadonlyMap<string, De
         isInDoubt,
         name,
         spec,
+        program,
         settings: digestOfSettings(spec.env),
         isDurable,
         demand,
@@ -63,4 +68,4 @@ export function useOf(declared: ReadonlyMap<string, Declared>, tenant: string): 
 }
 
 /** One tenant's failed upgrade must not halt that of another. */
-export const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.program}`
+export const rolloutOf = ({ spec, tenant = '' }: Declared): string => `${tenant}/${spec.image ?? spec.program}`

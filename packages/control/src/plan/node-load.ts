@@ -1,6 +1,7 @@
 import type { NodeResources } from '@dwcp/core'
 import { type PlacementNode, siteOf, whyForbidden, whyIneligible } from '@dwcp/core/placement'
 import { POOL_LABEL, SPOT_LABEL } from '@dwcp/interface'
+import { isMachine } from '../specs/image-specs.js'
 import type { NodeSpec } from '../specs/spec.js'
 import { type Declared, resourcesOf } from './declared.js'
 import type { ObservedNode } from './plan-types.js'
@@ -120,7 +121,7 @@ export class NodeLoad implements PlacementNode {
     const { id, kinds, state } = this.node
     if (state === 'alive') {
       if (kinds.length === 0) return 'its version takes no declared workloads'
-      if (workload.spec.machine !== undefined && !kinds.includes(workload.requirements.kind)) return 'it was started without --machines'
+      if (isMachine(workload.spec) && !kinds.includes(workload.requirements.kind)) return 'it was started without --machines'
       if (this.spec?.drain) return 'its spec drains it'
     }
     const why = whyIneligible(this.node, workload.requirements) ?? workload.rules.whyNotOn(workload.name, id)

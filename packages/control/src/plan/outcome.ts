@@ -1,5 +1,6 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
+import { isImageVersion } from '../specs/image-specs.js'
 import type { Release } from './health-types.js'
 import type { Action, Memo } from './plan-types.js'
 
@@ -28,10 +29,13 @@ export const releaseTakenBack = ({ action, memo }: Pick<Action, 'action' | 'memo
 export function memoAfter({ action, memo, node, subject }: Action, error: unknown, nowMs: number): Memo | undefined {
   if (memo === undefined) return undefined
   const back = releaseTakenBack({ action, memo })
+  const image = memo.release && isImageVersion(memo.release.to) ? memo.release : undefined
   if (error === undefined) {
     const done = { ...memo, errors: undefined, settings: memo.next?.settings ?? memo.settings, next: undefined }
-    if (back) return { ...done, halt: `${back.worse}; ${subject} has gone back`, release: { ...back, isBack: true } }
-    if (action === 'upgrade') return { ...done, upgradedMs: nowMs }
+    if (back) return { ...done, halt: `${back.worse}; ${subject} was rolled back`, release: { ...back, isBack: true } }
+    // An image may have taken long to arrive, and its watch begins only now.
+    if (action === 'upgrade') return { ...done, upgradedMs: nowMs, ...(image && { release: { ...image, atMs: nowMs } }) }
+    if (action === 'start' && image && memo.version === image.from) return { ...done, release: { ...image, isBack: true } }
     return memo.errors && { ...memo, errors: undefined }
   }
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
@@ -41,10 +45,22 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   const { hadTrapped, unfit, wasUnwell } = memo.release ?? {}
   const mayPass = Boolean(back || hadTrapped || wasUnwell || unfit) && TRAPS.test(code) && count + 1 < TRIES_MAX
   const isFinal = action === 'upgrade' && !mayPass && !isPassing(error) && !(isDwcpError(error) && error.retryable)
-  if (isFinal && back) return { ...memo, halt: `${back.worse}; ${subject} cannot go back: ${reason}`, release: { ...back, stuck: reason } }
-  if (isFinal) return { ...memo, upgradedMs: undefined, halt: `${subject} could not be upgraded, and keeps its program: ${reason}` }
+  if (isFinal && back)
+    return { ...memo, halt: `${back.worse}; ${subject} cannot be rolled back: ${reason}`, release: { ...back, stuck: reason } }
+  if (isFinal)
+    return {
+      ...memo,
+      upgradedMs: undefined,
+      halt: `${subject} could not be upgraded, and keeps its ${image ? 'version' : 'program'}: ${reason}`,
+    }
   const refusals = [...(nowMs < retryMs ? Object.entries(byNode) : []), [node, reason] as const].slice(-REFUSALS_KEPT)
-  const errors = { count: count + 1, byNode: Object.fromEntries(refusals), retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX) }
+  // A new leader is refused while the start of the former one is under way, which must not count against the image.
+  const most = image && isPassing(error) ? TRIES_MAX - 1 : Number.POSITIVE_INFINITY
+  const errors = {
+    count: Math.min(count + 1, most),
+    byNode: Object.fromEntries(refusals),
+    retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX),
+  }
   // A move that has not happened needs no rest.
   return { ...memo, errors, ...(action === 'move' && { movedMs: undefined }) }
 }

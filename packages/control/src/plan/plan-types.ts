@@ -48,6 +48,8 @@ export interface ObservedWorkload {
         readonly trap?: string | undefined
         /** Whether `trap` is a fault of the program, and not another reason why it has failed. */
         readonly hasTrapped?: boolean | undefined
+        /** How often the command of an image was started again. */
+        readonly restarts?: number | undefined
         /** Why it is held up. */
         readonly reason?: string | undefined
         readonly program?: string | undefined
@@ -110,7 +112,7 @@ export interface Observed {
 
 /** What the loop has done to a workload. It is kept in the store, for the next leader. */
 export interface Memo {
-  /** The revision of the spec that it is about. After a change of the spec, only moves, `use`, settings and `release` still hold. */
+  /** The revision of the spec that it is about. After a change of the spec, only moves, `use`, settings, `version` and `release` still hold. */
   readonly revision: number
   /** The epoch that the name had before the loop last started it. */
   readonly epoch?: number | undefined
@@ -123,6 +125,8 @@ export interface Memo {
   readonly settings?: string | undefined
   /** The settings that hold instead as soon as it runs this program, so that both change in one step. */
   readonly next?: { readonly program: string; readonly settings: string } | undefined
+  /** The version with which the machine of an image was last started, or that it had when its spec changed. */
+  readonly version?: string | undefined
   /** When it last moved for room, and what it used then. */
   readonly movedMs?: number | undefined
   readonly use?: NodeResources | undefined
@@ -151,7 +155,7 @@ export interface Action {
   readonly why: string
   /** Set for a move that nothing forces. It is given up if it would pause the workload for longer than usual. */
   readonly isOptional?: boolean
-  /** Set for an `upgrade` that changes only settings. It needs no order, since the owner follows the memo. */
+  /** Set for an `upgrade` of settings alone, which the owner takes from the memo, and for a `start` that needs no image. */
   readonly keepsProgram?: boolean
   /** What to remember of the workload from now on. */
   readonly memo?: Memo

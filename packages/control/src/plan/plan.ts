@@ -3,6 +3,7 @@ import type { OffWorkload } from '@dwcp/core'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
+import { planImageStart } from './image-starts.js'
 import { Moves, type MovesRound, type Placed } from './moves.js'
 import { Placement } from './placement.js'
 import type {
@@ -157,7 +158,8 @@ class Planner {
       return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
     if (seen.whyDown !== undefined) return this.#tell(name, 'failed', seen.whyDown)
-    if (report === undefined) return this.#tell(name, 'starting', `${node} has not loaded it yet; if that lasts, dwcp ps there says why`)
+    const lack = workload.spec.image === undefined ? 'has not loaded it yet' : 'is booting it, or trying its new version'
+    if (report === undefined) return this.#tell(name, 'starting', `${node} ${lack}; if that lasts, dwcp ps there says why`)
     if (isStopped(workload, seen)) {
       // It can still move, once it has stopped.
       if (report.stoppedBy !== undefined) this.#idle.set(name, { workload, seen })
@@ -208,13 +210,17 @@ class Planner {
     const why = `${cause}, and ${to.id} ${home === undefined ? placement.whyChosen(workload, to) : 'has its newest disks'}`
     const hasSettings = workload.spec.program !== undefined && leadOf(workload) === name && !this.#observed.hasOlderMembers
     const settings = { settings: hasSettings ? workload.settings : undefined, next: undefined }
-    this.#act({ action: 'start', subject: name, node: to.id, why, memo: { ...memo, ...attempt, ...settings, epoch } })
+    const last = { ended, epoch }
+    const { changes, ...image } = workload.spec.image === undefined ? { changes: {} } : planImageStart(workload, memo, last, this.#nowMs)
+    this.#act({ action: 'start', subject: name, node: to.id, why, ...image, memo: { ...memo, ...attempt, ...settings, ...changes, epoch } })
   }
 
   #revive({ seen, workload }: Placed): void {
     const { gaveUp } = this.#memo(workload)
     const reason = seen.report?.trap ?? 'its node does not say why'
     if (gaveUp !== undefined) return this.#tell(workload.name, 'failed', gaveUp)
+    // Its guest goes on trying by itself.
+    if (workload.spec.image !== undefined && seen.report?.hasTrapped) return this.#tell(workload.name, 'failed', reason)
     const attempt = this.#attempt(workload, reason)
     if (attempt !== undefined) this.#order(workload, 'revive', `it has failed: ${reason}`, attempt)
   }
@@ -251,7 +257,7 @@ class Planner {
     const node = this.#observed.workloads.get(workload.name)?.node ?? ''
     const { refused } = this.#placement.claim(workload)
     const mustWait = action !== 'halt' && action !== 'give up' && Object.hasOwn(refused, node)
-    if (mustWait) this.#tell(workload.name, STATE_DURING[action], `${why}; the last order to ${node} has failed: ${refused[node]}`)
+    if (mustWait) this.#tell(workload.name, STATE_DURING[action], `${why}; the last command to ${node} has failed: ${refused[node]}`)
     else
       this.#act({
         action,

@@ -3,6 +3,7 @@ import { namesOf } from '../specs/spec.js'
 import type { Declared } from './declared.js'
 import { addCounts, type Comparison, findWorse, NO_CALLS, toleratedShare } from './failure-test.js'
 import type { Release } from './health-types.js'
+import { versionIn } from './image-starts.js'
 import type { Memo, ObservedWorkload } from './plan-types.js'
 
 /** Why a release does worse, and the workload that shows it. Unless the former program did better, the rollout only halts. */
@@ -16,6 +17,8 @@ export interface Verdict {
 const COUNTS_WAIT_MS = 5000
 /** How long it waits while calls fail, but too few to be sure. */
 const DOUBT_WAIT_MS = 30_000
+/** Once an image has been rolled out, a single restart of its command may have any cause. */
+const RESTARTS_MAX = 2
 
 /** The names of a workload and of those that are upgraded together with it, the first shard first. */
 export const shardsOf = ({ name, spec }: Declared): readonly string[] => ((spec.shards ?? 1) > 1 ? namesOf(spec) : [name])
@@ -30,18 +33,24 @@ export const settingsIn = (memo: Memo | undefined, runs: (program: string) => bo
 export const changesSettings = (release: Release | undefined): boolean => release?.fromSettings !== release?.toSettings
 
 /** What outlasts a change of the spec. One that keeps program and settings does not end the watch, but the release is judged anew. */
-export function carriedRelease(memo: Memo | undefined, workload: Declared): Pick<Memo, 'next' | 'release' | 'settings'> {
+export function carriedRelease(memo: Memo | undefined, workload: Declared): Pick<Memo, 'next' | 'release' | 'settings' | 'version'> {
   const { next, release, settings } = memo ?? {}
-  const isSame = release?.to === workload.spec.program && (release?.toSettings ?? workload.settings) === workload.settings
-  return { settings, next, ...(release && isSame && !release.isBack && { release: { ...release, worse: undefined, stuck: undefined } }) }
+  const isSame = release?.to === workload.program && (release?.toSettings ?? workload.settings) === workload.settings
+  const image = memo && workload.spec.image !== undefined && { version: versionIn(memo) }
+  return {
+    settings,
+    next,
+    ...image,
+    ...(release && isSame && !release.isBack && { release: { ...release, worse: undefined, stuck: undefined } }),
+  }
 }
 
 /** Whether the loop has ordered that a workload gives up `program`, and has not given that order up. */
-export function isBeingReplaced(memo: Memo | undefined, { revision, spec }: Declared, program: string | undefined): boolean {
+export function isBeingReplaced(memo: Memo | undefined, { program: declared, revision }: Declared, program: string | undefined): boolean {
   if (memo?.revision !== revision || program === undefined) return false
   const { halt, release, upgradedMs } = memo
   if (release?.worse !== undefined) return program === release.to && program !== release.from && release.stuck === undefined
-  return program !== spec.program && upgradedMs !== undefined && halt === undefined
+  return program !== declared && upgradedMs !== undefined && halt === undefined
 }
 
 /** If a release replaces one that is failing and could still have gone back, it takes over that way back. */
@@ -90,7 +99,7 @@ export class Upgraded implements Comparison {
   }
 
   get isCompared(): boolean {
-    return this.#rules.check === undefined
+    return this.#rules.check === undefined && this.workload.spec.image === undefined
   }
 
   /** The shard whose new program has trapped, if the former one had not. */
@@ -104,9 +113,12 @@ export class Upgraded implements Comparison {
     const isFresh = this.#ageMs < this.#rules.watchMs
     if (trapped !== undefined && (isRollingOut || (isFresh && trapped.report?.condition === 'failed')))
       return { workload, why: `${trapped.name} has failed after its upgrade: ${trapped.report?.trap}`, goesBack: true }
+    const { restarts = 0 } = (!release.hadTrapped && this.shards[0]?.report) || {}
+    if (isFresh && restarts > RESTARTS_MAX)
+      return { workload, why: `the command of ${workload.name} has ended ${restarts} times since its upgrade`, goesBack: true }
     const check = this.#check()
     if (check?.status !== 'unwell' || !(isFresh || isRollingOut)) return undefined
-    const why = `${workload.name} is not well after its upgrade${release.wasUnwell ? ', and was not before it' : ''}: ${check.why}`
+    const why = `${workload.name} is not healthy after its upgrade${release.wasUnwell ? ', and was not before it' : ''}: ${check.why}`
     return { workload, why, goesBack: !release.wasUnwell }
   }
 
@@ -116,8 +128,9 @@ export class Upgraded implements Comparison {
     const { check, pauseMs } = this.#rules
     if (check !== undefined) {
       const isDue = this.#ageMs < this.#rules.watchMs && this.#check()?.status !== 'well'
-      return isDue ? `${check} has yet to say that it is well after its upgrade` : undefined
+      return isDue ? `${check} has yet to say that it is healthy after its upgrade` : undefined
     }
+    if (!this.isCompared) return undefined
     const isAwaited = (shard: ObservedWorkload): boolean => shard.health !== undefined && (this.#callsOf(shard)?.watchedMs ?? 0) < pauseMs
     if (overMs < COUNTS_WAIT_MS && shards.some(isAwaited)) return 'it is watched for a moment after its upgrade'
     const isInDoubt = overMs < DOUBT_WAIT_MS && after.failures > 0 && after.failures > after.calls * toleratedShare(before)
@@ -139,7 +152,7 @@ export function judge(all: readonly Upgraded[], count: number, isRollingOut: boo
   const compared = all.filter(({ isCompared }) => isCompared)
   const worse = findWorse(compared, count)
   const [first] = worse
-  const who = worse.length > 1 ? `${worse.length} workloads do worse after their` : `${first?.workload.name} does worse after its`
+  const who = worse.length > 1 ? `${worse.length} workloads have regressed after their` : `${first?.workload.name} has regressed after its`
   if (first !== undefined) verdicts.push({ workload: first.workload, why: `${who} upgrade: ${figuresOf(worse)}`, goesBack: true })
   return verdicts.find(({ goesBack }) => goesBack) ?? verdicts[0]
 }
@@ -150,10 +163,10 @@ export function describeCalls(all: readonly Upgraded[], isRollingOut: boolean): 
   if (compared.length === 0) return undefined
   const older = new Set(compared.flatMap(({ shards }) => shards.flatMap(({ health, node }) => (health === undefined ? [node] : []))))
   const isEnough = compared.reduce((sum, { after }) => sum + after.calls, 0) >= ENOUGH_CALLS
-  const meanwhile = isRollingOut ? 'so the rollout goes on, and' : 'but'
+  const meanwhile = isRollingOut ? 'so the rollout continues, and' : 'but'
   return [
     figuresOf(compared),
-    ...(isEnough ? [] : [`these are too few calls to judge, ${meanwhile} later failures still take it back`]),
+    ...(isEnough ? [] : [`these are too few calls to judge, ${meanwhile} later failures still roll it back`]),
     ...(older.size > 0 ? [`the older version of ${[...older].slice(0, 5).join(', ')} counts no calls`] : []),
   ].join('; ')
 }

@@ -1,4 +1,5 @@
 import { healthRulesOf } from '../specs/health.js'
+import { isImageVersion } from '../specs/image-specs.js'
 import { type Declared, rolloutOf } from './declared.js'
 import type { Release } from './health-types.js'
 import { TRIES_MAX } from './outcome.js'
@@ -62,9 +63,9 @@ export class Rollouts {
       if (halted === undefined) going.push(rollout)
       else halts.push(...halted)
     }
-    const turns = new Map<string, string | undefined>()
-    for (const rollout of going) turns.set(rollout.program, rollout.watch() ?? turns.get(rollout.program))
-    for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program)))
+    const turns = new Map<string, readonly string[]>()
+    for (const rollout of going) turns.set(rollout.program, [...(turns.get(rollout.program) ?? []), ...rollout.watch()])
+    for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program) ?? []))
     return new Map(halts)
   }
 
@@ -77,6 +78,8 @@ export class Rollouts {
   }
 
   #keyOf(workload: Declared): string {
+    // The machines of one image take turns, but each version of it is judged by itself.
+    if (workload.spec.image !== undefined) return `${rolloutOf(workload)} ${workload.program}`
     return this.#resetting.has(workload.spec.name) ? `${rolloutOf(workload)} ${workload.settings}` : rolloutOf(workload)
   }
 }
@@ -88,8 +91,8 @@ function versionOf(
   name = workload.name,
 ): { program?: string | undefined; settings?: string | undefined } {
   const { report } = round.live(name) ?? {}
-  if (report === undefined || workload.spec.program === undefined) return {}
-  const { program = workload.spec.program } = report
+  if (report === undefined || workload.program === undefined) return {}
+  const { program = workload.program } = report
   return { program, settings: settingsIn(round.history.memos.get(leadOf(workload)), (one) => one === program) }
 }
 
@@ -100,8 +103,10 @@ const lacksSettings = (round: Round, workload: Declared): boolean =>
 type Halt = readonly [workload: string, why: string]
 
 const NAMES_SHOWN = 5
+/** A rollout to more workloads than `from` would take hours in single turns. It gains a turn for each `step` that have passed, up to `most`. */
+const WIDE = { from: 100, step: 10, most: 8 }
 
-const partOf = ({ from, to }: Release): string => (from === to ? 'settings' : 'program')
+const partOf = ({ from, to }: Release): string => (from === to ? 'settings' : isImageVersion(to) ? 'version' : 'program')
 
 const listed = (names: readonly string[]): string => `${names.slice(0, NAMES_SHOWN).join(', ')}${names.length > NAMES_SHOWN ? ', …' : ''}`
 
@@ -177,10 +182,10 @@ class Rollout {
       : describeCalls(this.#judged(), this.#isRollingOut)
   }
 
-  /** @returns the workload for which the others must wait. */
-  watch(): string | undefined {
+  /** @returns the workloads that have a turn. */
+  watch(): readonly string[] {
     const round = this.#round
-    let turn: string | undefined
+    const turns: string[] = []
     for (const workload of this.#workloads) {
       const { name } = workload
       const upgraded = this.#upgraded.get(name)
@@ -190,18 +195,20 @@ class Rollout {
       const { report } = round.live(name) ?? {}
       const isDown = report === undefined || (report.condition === 'failed' && report.hasTrapped === false)
       const isUnproven = Number.isFinite(overMs) && round.live(name) !== undefined && isDown
-      if (hold !== undefined || isUnproven || round.history.busy.get(name)?.action === 'upgrade') turn = name
+      if (hold !== undefined || isUnproven || round.history.busy.get(name)?.action === 'upgrade') turns.push(name)
       if (hold !== undefined && round.isIdle(name)) round.tell(name, 'upgrading', hold)
     }
-    return turn
+    return turns
   }
 
-  /** Gives the next workload its release, unless it is another's turn. @returns whose turn it is then. */
-  upgrade(taken: string | undefined): string | undefined {
+  /** Gives the next workloads their release, as far as turns are free. @returns those that have a turn then. */
+  upgrade(taken: readonly string[]): readonly string[] {
     const round = this.#round
-    let turn = taken
+    const turns = [...taken]
+    const width = this.#width(taken)
     for (const workload of this.#workloads) {
       const { name, spec } = workload
+      const turn = turns.length >= width || turns.includes(name) ? turns.at(-1) : undefined
       if (this.#isCurrent(workload) || !this.#isFree(name) || turn === name) continue
       // The shards that are in another cluster could not follow.
       if (shardsOf(workload).some((shard) => round.isAway(shard))) continue
@@ -213,15 +220,29 @@ class Rollout {
         round.tell(name, 'upgrading', `it waits for the upgrade of ${awaited}`)
         continue
       }
+      const other =
+        spec.image === undefined
+          ? `names another program, ${spec.program?.slice(0, 19)}`
+          : `has another version, of the image ${spec.image.slice(0, 19)}`
       const news = [
-        ...(versionOf(round, workload).program === spec.program ? [] : [`names another program, ${spec.program?.slice(0, 19)}`]),
+        ...(versionOf(round, workload).program === workload.program ? [] : [other]),
         ...(lacksSettings(round, workload) ? ['has other settings'] : []),
       ]
       const changes = { upgradedMs: round.nowMs, release: first ? undefined : this.#releaseOf(workload) }
-      if (this.#give(workload, { program: spec.program ?? '', settings: workload.settings }, `its spec ${news.join(', and ')}`, changes))
-        turn = name
+      if (
+        this.#give(workload, { program: workload.program ?? '', settings: workload.settings }, `its spec ${news.join(', and ')}`, changes)
+      )
+        turns.push(name)
     }
-    return turn
+    return turns
+  }
+
+  /** How many workloads may have a turn at once. Machines reboot, and shards serve one class together, so those go one by one. */
+  #width(taken: readonly string[]): number {
+    const all = this.#workloads
+    if (all.length <= WIDE.from || all.some(({ spec }) => spec.program === undefined || (spec.shards ?? 1) > 1)) return 1
+    const passed = all.filter(({ name }) => this.#upgraded.get(name)?.shards.length === 1 && !taken.includes(name))
+    return Math.min(WIDE.most, 1 + Math.floor(passed.length / WIDE.step))
   }
 
   /** Orders a program together with its settings. */
@@ -248,7 +269,7 @@ class Rollout {
   #releaseOf(workload: Declared): Release | undefined {
     const { health } = this.#round.live(workload.name) ?? {}
     const { program: from, settings: fromSettings } = versionOf(this.#round, workload)
-    const to = workload.spec.program
+    const to = workload.program
     if (from === undefined || to === undefined) return undefined
     const { history, nowMs } = this.#round
     const { errors, release: tried } = this.#round.memo(workload)
@@ -271,18 +292,19 @@ class Rollout {
     for (const { release, shards, workload } of this.#upgraded.values()) {
       const { name } = workload
       isUnderWay ||= shards.length === 0 && this.#isTakingSettings(workload)
+      isUnderWay ||= workload.spec.image !== undefined && round.stateOf(name) === 'starting'
       if (release.isBack) continue
       const isBusy = shardsOf(workload).some((shard) => round.history.busy.has(shard))
       const isSilent = round.live(name) !== undefined && round.live(name)?.report === undefined
-      if (release.stuck !== undefined) stuck.push(`${name} cannot go back, and keeps the new ${partOf(release)}: ${release.stuck}`)
+      if (release.stuck !== undefined) stuck.push(`${name} cannot be rolled back, and keeps the new ${partOf(release)}: ${release.stuck}`)
       else if (isBusy) isUnderWay = true
       else if (shards.length > 0 && this.#isFree(name)) {
         const { from: program, fromSettings: settings } = release
         const former = [
-          ...(program === release.to ? [] : [program.slice(0, 19)]),
+          ...(program === release.to ? [] : [isImageVersion(program) ? 'its former version' : program.slice(0, 19)]),
           ...(changesSettings(release) ? ['its former settings'] : []),
         ]
-        const why = `it goes back to ${former.join(' and ')}, since ${worse}`
+        const why = `it is rolled back to ${former.join(' and ')}, since ${worse}`
         const isOrdered = this.#give(workload, { program, settings }, why, { halt: worse, release: { ...release, worse } })
         const { byNode = {}, count = 0 } = round.memo(workload).errors ?? {}
         if (isOrdered || count < TRIES_MAX) isUnderWay = true
@@ -293,14 +315,14 @@ class Rollout {
     const born = this.#workloads.filter((one) => !this.#upgraded.has(shardsOf(one)[0] ?? '') && this.#runsIt(one))
     const outcomes = [
       ...stuck.slice(0, 1).map((first) => (stuck.length > 1 ? `${first}; nor can ${stuck.length - 1} more` : first)),
-      ...(left.length > 0 ? [`still to go back: ${listed(left)}`] : []),
+      ...(left.length > 0 ? [`still to roll back: ${listed(left)}`] : []),
       ...(born.length > 0
         ? [
             `the new ${[...this.#upgraded.values()].some(({ release }) => changesSettings(release)) ? 'release' : 'program'} still runs in those that were started with it: ${listed(born.map(({ name }) => name))}`,
           ]
         : []),
     ]
-    const why = `${worse}; ${outcomes.join('; ') || 'the release was taken back'}`
+    const why = `${worse}; ${outcomes.join('; ') || 'the release was rolled back'}`
     // A spec that has had this program from its start has no rollout to halt.
     const specs = new Set(Array.from(this.#upgraded.values(), ({ workload }) => workload.spec.name))
     return [...this.#halted(why), ...born.flatMap(({ name, spec }) => (specs.has(spec.name) ? [[name, why] as const] : []))]
@@ -310,7 +332,7 @@ class Rollout {
   #tellGoingBack(worse: string): readonly Halt[] {
     for (const [name] of this.#halted(worse))
       if (this.#round.isIdle(name) || this.#halts.has(name))
-        this.#round.tell(name, 'upgrading', `${worse}; the release is being taken back`)
+        this.#round.tell(name, 'upgrading', `${worse}; the release is being rolled back`)
     return []
   }
 
@@ -327,8 +349,8 @@ class Rollout {
     const { check } = healthRulesOf(spec)
     const found = round.live(name)?.health?.check
     if (check === undefined || found?.status === 'well') return
-    if (found === undefined) round.tell(name, 'starting', `${check} has yet to say that it is well`)
-    else round.tell(name, 'degraded', `it is not well: ${found.why}`)
+    if (found === undefined) round.tell(name, 'starting', `${check} has yet to say that it is healthy`)
+    else round.tell(name, 'degraded', `it is not healthy: ${found.why}`)
   }
 
   #judged(): readonly Upgraded[] {
@@ -345,13 +367,13 @@ class Rollout {
 
   #runsIt(workload: Declared): boolean {
     const { program, settings = workload.settings } = versionOf(this.#round, workload)
-    return program === workload.spec.program && settings === workload.settings
+    return program === workload.program && settings === workload.settings
   }
 
   /** A workload of which its owner says nothing counts as current. */
   #isCurrent(workload: Declared): boolean {
-    const { program = workload.spec.program } = versionOf(this.#round, workload)
-    return program === workload.spec.program && !lacksSettings(this.#round, workload)
+    const { program = workload.program } = versionOf(this.#round, workload)
+    return program === workload.program && !lacksSettings(this.#round, workload)
   }
 
   /** For how long the pause after its upgrade has been over. It is infinite without an upgrade. */

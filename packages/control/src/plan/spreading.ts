@@ -1,4 +1,5 @@
 import { programOfShard } from '@dwcp/core'
+import { isMachine } from '../specs/image-specs.js'
 import type { Moves, MovesRound, Placed } from './moves.js'
 import type { Claim, NodeLoad } from './node-load.js'
 import type { Placement } from './placement.js'
@@ -125,7 +126,7 @@ export class Spreading {
     // Shards gather on a border node on their way to another cluster, and a move would make the order fail that takes the rest there.
     const handedOver = new Set([...(this.#round.observed.handOvers?.keys() ?? [])].map(programOfShard))
     const isMovable = ({ seen, workload: { spec } }: Placed): boolean =>
-      spec.machine === undefined && seen.report?.condition === 'running' && !((spec.shards ?? 1) > 1 && handedOver.has(spec.name))
+      !isMachine(spec) && seen.report?.condition === 'running' && !((spec.shards ?? 1) > 1 && handedOver.has(spec.name))
     return this.#moves.restedBy((placed) => (isMovable(placed) ? keyOf(placed) : undefined))
   }
 

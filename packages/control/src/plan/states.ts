@@ -25,7 +25,8 @@ export function whyWait({ keepers = [], node }: ObservedWorkload, nodes: Readonl
   const keeper = keepers.find((id) => nodes.get(id)?.node.state === 'alive')
   const voters = [...nodes.values()].filter((one) => one.node.isVoter)
   const hasMajority = 2 * voters.filter((one) => one.node.state !== 'gone').length > voters.length
-  if (keeper !== undefined && !hasMajority) return `it is down until the group has a majority, without which ${keeper} cannot take it over`
-  if (keeper !== undefined) return `its keeper ${keeper} is to take it over`
+  if (keeper !== undefined && !hasMajority)
+    return `it is down until the group has a majority, without which it cannot fail over to ${keeper}`
+  if (keeper !== undefined) return `it is about to fail over to its replica on ${keeper}`
   return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
 }

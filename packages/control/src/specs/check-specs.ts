@@ -1,11 +1,12 @@
 import { X509Certificate } from 'node:crypto'
 import { isUint8Array } from 'node:util/types'
 import { isAbsoluteAnywhere, isRecord, readAddress, similarWord } from '@dwcp/base'
-import { readCores } from '@dwcp/interface'
+import { readCores, type WorkloadImage } from '@dwcp/interface'
 import { whyEnvIsTooLarge, whyNoEnvName } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import { DriverConfig, driverContradictions } from './driver-specs.js'
+import { isMachine, strayImageKeys } from './image-specs.js'
 import { bytesIn, millisecondsIn, namesOf, type PeerSpec, type PoolSpec, type Quota, type Spec } from './spec.js'
 import { storedBytes, storedDuration } from './stored-amounts.js'
 
@@ -171,6 +172,12 @@ const PeerSchema = fields({
   prices: v.optional(fields({ usdPerCoreHour: v.optional(Usd), usdPerGibHour: v.optional(Usd) })),
 })
 const isProgram = (value: unknown): boolean => isUint8Array(value) || (typeof value === 'string' && value !== '')
+const isImage = (value: unknown): boolean =>
+  isRecord(value) ? typeof value['stream'] === 'function' : typeof value === 'string' && value !== ''
+/** The node checks the options of an image. YAML reads a port alone as a number. */
+const Option = textThat((text) => text.length <= 300, 'a short text')
+const Port = v.pipe(v.union([Option, integer(1, 65_535)], must("a port such as 5432 or '8080:80'")), v.transform(String))
+const Argument = textThat((text) => text.length <= 8192 && !text.includes('\0'), 'a text of up to 8192 characters (write it in quotes)')
 
 /** The schema of each kind of spec. */
 export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
@@ -179,6 +186,15 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     name: Name,
     program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
     machine: v.optional(Name),
+    image: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file or the folder of an image'))),
+    ports: v.optional(v.pipe(v.array(Port, must('a list such as [5432]')), v.maxLength(256, 'is too long'))),
+    command: listOf(Argument, 'redis-server, --appendonly, "yes"'),
+    volumes: listOf(Option, '"data:/data"'),
+    restart: v.optional(Option),
+    memory: Bytes,
+    cpus: v.optional(integer(1, 255)),
+    cpu: v.optional(Option),
+    disk: Bytes,
     driver: v.optional(Name),
     config: v.optional(DriverConfig),
     count: v.optional(integer(1, WORKLOADS_MAX)),
@@ -206,6 +222,7 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
         port: v.optional(integer(1, 65_535)),
         timeout: v.optional(durationThat((ms) => ms >= 100 && ms <= 600_000, 'a duration from 100ms to 10min')),
         grace: Duration,
+        start: v.optional(durationThat((ms) => ms >= 1000 && ms <= 86_400_000, 'a duration from 1s to 24h')),
         watch: Duration,
       }),
     ),
@@ -349,23 +366,28 @@ function contradictions(spec: Spec): readonly Mistake[] {
     return mistakeAt('to', '"node" is missing: say on which machine this directory is')
   if (spec.kind !== 'workload') return []
   if (spec.driver !== undefined || spec.config !== undefined) return driverContradictions(spec)
-  const { program, machine, durable = machine === undefined } = spec
-  if (program === undefined && machine === undefined) return [{ path: [], message: '"program" or "machine" is missing' }]
+  const { image, machine, program, durable = !isMachine(spec) } = spec
+  if (program === undefined && !isMachine(spec)) return [{ path: [], message: '"program" or "machine" is missing, or "image"' }]
+  if (image !== undefined && (program ?? machine) !== undefined) return mistakeAt('image', 'give one of "program", "machine" and "image"')
+  const stray = strayImageKeys(spec).flatMap((key) => mistakeAt(key, `"${key}" is only for a workload with "image"`))
+  if (stray.length > 0) return stray
+  if (spec.health?.start !== undefined && image === undefined) return mistakeAt('health', '"health.start" is only for images')
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
   if (spec.count !== undefined && spec.shards !== undefined) return mistakeAt('shards', 'give "count" or "shards", not both')
   if (spec.peers !== undefined && (spec.shards ?? 1) > 1)
-    return mistakeAt('peers', '"peers" is not for shards, which only an order hands over')
+    return mistakeAt('peers', '"peers" is not for shards, which only a command hands over')
   if (spec.health?.method !== undefined && program === undefined) return mistakeAt('health', '"health.method" is only for classes')
-  if (spec.health?.port !== undefined && machine === undefined) return mistakeAt('health', '"health.port" is only for machines')
+  if (spec.health?.port !== undefined && !isMachine(spec)) return mistakeAt('health', '"health.port" is only for machines')
   const onlyFor = (key: string): string => {
     if (key === 'stopped') return 'durable programs and machines, since others would lose their state'
     if (['count', 'shards', 'env'].includes(key)) return 'programs'
-    return machine !== undefined && ['replicas', 'whenFewer'].includes(key) ? 'durable machines' : 'durable programs'
+    return isMachine(spec) && ['replicas', 'whenFewer'].includes(key) ? 'durable machines' : 'durable programs'
   }
   const unfit = [
-    ...(durable ? [] : ['replicas', 'whenFewer', 'peers', 'upgradePause']),
-    ...(durable || machine !== undefined ? [] : ['stopped']),
-    ...(machine === undefined ? [] : ['count', 'shards', 'env', 'peers', 'upgradePause']),
+    ...(durable ? [] : ['replicas', 'whenFewer', 'peers']),
+    ...(durable || isMachine(spec) ? [] : ['stopped', 'upgradePause']),
+    ...(isMachine(spec) ? ['count', 'shards', 'peers'] : []),
+    ...(machine === undefined ? [] : ['env', 'upgradePause']),
   ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)

@@ -31,6 +31,6 @@ function describe(schema: unknown): object {
   if (type === 'literal') return { const: literal }
   if (type === 'picklist') return { enum: options }
   if (type === 'union' && Array.isArray(options)) return { anyOf: options.map(describe) }
-  // The only custom type is a program, which is a text in JSON.
+  // The only custom types are a program and an image, which are texts in JSON.
   return { type: type === 'custom' ? 'string' : type }
 }

@@ -6,6 +6,8 @@ interface HealthRules {
   readonly check: string | undefined
   readonly timeoutMs: number
   readonly graceMs: number
+  /** How long the check may fail before it has passed once. */
+  readonly startMs: number
   readonly pauseMs: number
   /** For how long a release is watched, and for how long at most while it has too few calls. */
   readonly watchMs: number
@@ -16,14 +18,18 @@ interface HealthRules {
 export const ENOUGH_CALLS = 100
 const DAY_MS = 86_400_000
 
-export function healthRulesOf({ health = {}, upgradePause = '2s' }: WorkloadSpec<string>): HealthRules {
-  const { grace = '3s', method, port, timeout = '2s', watch } = health
-  const watchMs = millisecondsIn(watch ?? '10min')
+export function healthRulesOf({ health = {}, image, upgradePause }: WorkloadSpec): HealthRules {
+  const { grace = '3s', method, port, start = image === undefined ? '0s' : '5min', timeout = '2s', watch } = health
+  const startMs = millisecondsIn(start)
+  const afterStartMs = millisecondsIn(watch ?? '10min')
+  const watchMs = afterStartMs === 0 ? 0 : startMs + afterStartMs
   return {
     check: method !== undefined ? `the method ${method}` : port !== undefined ? `the port ${port}` : undefined,
     timeoutMs: millisecondsIn(timeout),
     graceMs: millisecondsIn(grace),
-    pauseMs: millisecondsIn(upgradePause),
+    startMs,
+    // Without a port, nothing says when a guest has booted.
+    pauseMs: millisecondsIn(upgradePause ?? (image !== undefined && port === undefined ? '30s' : '2s')),
     watchMs,
     watchMsMax: watch === undefined ? DAY_MS : watchMs,
   }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import type { WorkloadImage } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 
 /** The largest module that a node runs by default. */
@@ -11,6 +12,13 @@ export const DIGEST: RegExp = /^sha256:[0-9a-f]{64}$/
 export const isBundled = (text: string): boolean => BUNDLED.some((name) => name === text)
 export const isDigest = (text: string): boolean => DIGEST.test(text)
 export const digestOf = (bytes: Uint8Array | string): string => `sha256:${createHash('sha256').update(bytes).digest('hex')}`
+
+/** The SHA-256 of an image in hexadecimal digits, as `image.upload` takes it. */
+export async function digestOfImage(image: WorkloadImage): Promise<string> {
+  const hash = createHash('sha256')
+  for await (const piece of image.stream()) hash.update(piece)
+  return hash.digest('hex')
+}
 
 export async function loadBundled(name: string): Promise<Uint8Array | undefined> {
   const bundled = BUNDLED.find((one) => one === name)

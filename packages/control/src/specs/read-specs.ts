@@ -14,8 +14,8 @@ const HINTS: Readonly<Record<string, string>> = {
 }
 
 /**
- * Reads the specs of a YAML or JSON file, or of the standard input for `-`. The programs that it names are read or built, with paths
- * relative to the file. Each document of the file is one spec or a list of them.
+ * Reads the specs of a YAML or JSON file, or of the standard input for `-`. The programs that it names are read or built, and its
+ * images opened, with paths relative to the file. Each document of the file is one spec or a list of them.
  *
  * @throws `ERR_CONTROL_SPEC` with the file and line of each mistake.
  */
@@ -32,6 +32,12 @@ export async function readSpecs(file: string): Promise<readonly Spec[]> {
   const modules = new Map<string, Uint8Array>()
   const specs: Spec[] = []
   for (const [index, spec] of checkSpecs(values, placeOf).entries()) {
+    if (spec.kind === 'workload' && typeof spec.image === 'string' && !isDigest(spec.image)) {
+      const { openImage } = await import('@dwcp/core/machines')
+      const refuse = (error: unknown): Promise<never> => Promise.reject(refusal([`${placeOf([index, 'image'])}: ${messageOf(error)}`]))
+      specs.push({ ...spec, image: await openImage(resolve(dirname(file), spec.image)).catch(refuse) })
+      continue
+    }
     if (spec.kind !== 'workload' || typeof spec.program !== 'string' || isDigest(spec.program) || isBundled(spec.program)) {
       specs.push(spec)
       continue

@@ -1,4 +1,4 @@
-import { readBytes, readDuration } from '@dwcp/interface'
+import { readBytes, readDuration, type WorkloadImage } from '@dwcp/interface'
 
 /** Cores and memory, such as `{ cpu: 0.5, memory: '256MiB' }`. */
 export interface SpecResources {
@@ -6,7 +6,7 @@ export interface SpecResources {
   readonly memory?: string | undefined
 }
 
-/** Declares a workload, or several equal ones. It has one of `program`, `machine` and `driver`. */
+/** Declares a workload, or several equal ones. It has one of `program`, `machine`, `image` and `driver`. */
 export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly kind: 'workload'
   readonly name: string
@@ -14,6 +14,24 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly program?: Program | undefined
   /** The name of a virtual machine that the nodes have a definition of. */
   readonly machine?: string | undefined
+  /** A container image: what `openImage` returns, or `sha256:` and the digest of an uploaded tar file. In a file it may also be a path. */
+  readonly image?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
+  /** The published ports of an image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
+  readonly ports?: readonly string[] | undefined
+  /** Takes the place of the `Cmd` of an image. */
+  readonly command?: readonly string[] | undefined
+  /** The disks that outlive each version of an image, as `NAME:PATH[:SIZE]`. @defaultValue one for each `VOLUME` of the image */
+  readonly volumes?: readonly string[] | undefined
+  /** When the command of an image is started again, as with `--restart`. @defaultValue 'no' */
+  readonly restart?: string | undefined
+  /** The memory of an image's machine. @defaultValue '256MiB' */
+  readonly memory?: string | undefined
+  /** How many processors it has. @defaultValue 1 */
+  readonly cpus?: number | undefined
+  /** Their model, as with `--cpu`. @defaultValue the best that its hosts share */
+  readonly cpu?: string | undefined
+  /** The size of the disk that holds the image. @defaultValue '8GiB' */
+  readonly disk?: string | undefined
   /** The kind of a driver that an application has given its nodes. Only nodes with that driver get the workload, which is not durable. */
   readonly driver?: string | undefined
   /** The fields that the `driver` gets. Every viewer can read them. */
@@ -32,7 +50,7 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly whenFewer?: 'go on' | 'wait' | undefined
   /** What it reserves of its node. @defaultValue a tenth of a core and 64 MiB */
   readonly demand?: SpecResources | undefined
-  /** The settings that a class reads as `env`. Every viewer can read a spec, so secrets belong into `dwcp secret set`. */
+  /** The settings that a class reads as `env`, or the variables of an image. Every viewer can read a spec, so secrets belong into `dwcp secret set`. */
   readonly env?: Readonly<Record<string, string>> | undefined
   /** The labels that its node and its keepers must have. */
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
@@ -44,7 +62,7 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly peers?: readonly string[] | undefined
   /** Lists it in the catalogue that all peers get. */
   readonly export?: boolean | undefined
-  /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s' */
+  /** How long it must run after an upgrade before the next workload gets that program. @defaultValue '2s', and '30s' for an image without `health.port` */
   readonly upgradePause?: string | undefined
   /** What says whether it is well. @defaultValue its share of failed calls, compared with that before an upgrade */
   readonly health?: HealthSpec | undefined
@@ -60,6 +78,8 @@ export interface HealthSpec {
   readonly timeout?: string | undefined
   /** For how long the checks must fail before a release is taken back. @defaultValue '3s' */
   readonly grace?: string | undefined
+  /** How long an image may take until it first listens on `port`. @defaultValue '5min' */
+  readonly start?: string | undefined
   /** For how long after an upgrade it can be taken back. @defaultValue 10 minutes, and up to a day until it has had 100 calls */
   readonly watch?: string | undefined
 }

@@ -25,6 +25,7 @@ const MemoSchema = v.object({
   upgradedMs: Ms,
   release: v.optional(ReleaseSchema),
   settings: v.optional(v.string()),
+  version: v.optional(v.string()),
   next: v.optional(v.object({ program: v.string(), settings: v.string() })),
   movedMs: Ms,
   spreadMs: Ms,
@@ -54,11 +55,17 @@ export class Contents {
   readonly #parsed = new WeakMap<LiveEntry, readonly StoredSpec[]>()
   #derived: {
     revision?: number
-    declared?: Contents['declared']
     handOvers?: Contents['handOvers']
-    rules?: Rules
     formerPrograms?: ReadonlyMap<string, number>
   } = {}
+  #fromSpecs: {
+    version?: string
+    specs?: readonly StoredSpec[]
+    declared?: Contents['declared']
+    rules?: Rules
+    imageSpecs?: readonly string[]
+  } = {}
+  readonly #memos = new WeakMap<LiveEntry, readonly Memo[]>()
 
   constructor(store: Store) {
     this.#store = store
@@ -76,7 +83,7 @@ export class Contents {
   }
 
   get declared(): ReadonlyMap<string, Declared> {
-    return (this.#current().declared ??= declaredBy(this.specs()))
+    return (this.#ofSpecs().declared ??= declaredBy(this.specs()))
   }
 
   /** The record of each workload that has been part of a hand-over between clusters. */
@@ -85,15 +92,22 @@ export class Contents {
   }
 
   get rules(): Rules {
-    return (this.#current().rules ??= new Rules([...this.#written('bindings/'), ...this.#written()]))
+    return (this.#ofSpecs().rules ??= new Rules([...this.#written('bindings/'), ...this.#written()]))
   }
 
   /** Sorted, so that all members make the same plan. */
   specs(): readonly StoredSpec[] {
-    return this.#store
+    return (this.#ofSpecs().specs ??= this.#store
       .under('specs/')
       .toSorted(([one], [other]) => (one < other ? -1 : 1))
-      .flatMap(([, entry]) => this.#parse(entry))
+      .flatMap(([, entry]) => this.#parse(entry)))
+  }
+
+  /** The names of the workload specs of which a kept revision has an image. */
+  imageSpecs(): readonly string[] {
+    return (this.#ofSpecs().imageSpecs ??= this.#store
+      .under('specs/workload/')
+      .flatMap(([name, entry]) => (revisionsIn(entry).some(({ spec }) => 'image' in spec) ? [name] : [])))
   }
 
   spec(kind: string, name: string): StoredSpec | undefined {
@@ -128,12 +142,12 @@ export class Contents {
   }
 
   memo(name: string): Memo | undefined {
-    const memo = this.#store.get(`memos/${name}`)?.value
-    return v.is(MemoSchema, memo) ? memo : undefined
+    const entry = this.#store.get(`memos/${name}`)
+    return entry && this.#parseMemo(entry)[0]
   }
 
   memos(): ReadonlyMap<string, Memo> {
-    return this.#store.valuesUnder('memos/', MemoSchema)
+    return new Map(this.#store.under('memos/').flatMap(([name, entry]) => this.#parseMemo(entry).map((memo) => [name, memo] as const)))
   }
 
   /** What the workloads of a node use, where that is more than their demands. */
@@ -157,6 +171,19 @@ export class Contents {
     return this.#derived
   }
 
+  /** The loop writes its notes all the time. What follows from the specs alone outlasts those, since each member works it out. */
+  #ofSpecs() {
+    const version = `${this.#store.versionOf('specs/')} ${this.#store.versionOf('bindings/')}`
+    if (this.#fromSpecs.version !== version) this.#fromSpecs = { version }
+    return this.#fromSpecs
+  }
+
+  #parseMemo(entry: LiveEntry): readonly Memo[] {
+    const parsed = this.#memos.get(entry) ?? (v.is(MemoSchema, entry.value) ? [entry.value] : [])
+    this.#memos.set(entry, parsed)
+    return parsed
+  }
+
   /** Under `bindings/` are the rules for restored workloads that have no spec yet. The loop does not act on them. */
   #written(prefix = 'specs/'): readonly unknown[] {
     return this.#store.under(prefix).map(([, { value }]) => isRecord(value) && value['spec'])
@@ -175,4 +202,5 @@ export class Contents {
   }
 }
 
-const isStorable = (spec: Spec): spec is Spec<string> => spec.kind !== 'workload' || typeof spec.program !== 'object'
+const isStorable = (spec: Spec): spec is Spec<string> =>
+  spec.kind !== 'workload' || (typeof spec.program !== 'object' && typeof spec.image !== 'object')

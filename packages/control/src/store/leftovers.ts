@@ -2,6 +2,7 @@
 import { programOfShard, SECRETS_PREFIX } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
+import { isMachine } from '../specs/image-specs.js'
 import { namesOf, type SpecName } from '../specs/spec.js'
 import { outcomeKey } from './backup-outcomes.js'
 import type { Contents } from './contents.js'
@@ -47,7 +48,7 @@ export function whatStays(
     (names.has(one) || programOfShard(one) === name) && awayAt !== undefined ? [`${one} in ${awayAt}`] : [],
   )
   if (away.length > 0) return `nothing is deleted in other clusters, where these were last: ${some(away)}`
-  return spec?.kind === 'workload' && spec.machine !== undefined ? 'the disks of the machine stay on its node' : undefined
+  return spec?.kind === 'workload' && isMachine(spec) ? 'the disks of the machine stay on its node' : undefined
 }
 
 /** Lists the first few of some names. */

@@ -3,6 +3,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { isRecord } from '@dwcp/base'
 import * as v from 'valibot'
 import type { Memo } from '../plan/plan-types.js'
+import { programIn } from '../specs/image-specs.js'
 import { digestOfSettings } from '../specs/settings.js'
 import type { Spec } from '../specs/spec.js'
 import type { LiveEntry } from './store.js'
@@ -22,7 +23,7 @@ export interface Revision {
   readonly halt?: string | undefined
   /** The later revision in which its program and settings have done badly. */
   readonly haltedWith?: number | undefined
-  /** Set while a workload has its settings, or may go back to them. It is not stored. */
+  /** Set while a workload has its settings or its image, or may go back to them. It is not stored. */
   readonly isNeeded?: boolean | undefined
   /** It is not checked, since a later version may have written it. */
   readonly spec: Readonly<Record<string, unknown>>
@@ -74,17 +75,19 @@ export const appliedMsOf = (revision: Pick<Revision, 'appliedMs' | 'time'> | und
 export const hasRelease = (
   { spec }: Pick<Revision, 'spec'>,
   { program, settings }: { program: unknown; settings: string | undefined },
-): boolean => spec['program'] === program && (settings === undefined || settings === digestOfSettings(spec['env']))
+): boolean => programIn(spec) === program && (settings === undefined || settings === digestOfSettings(spec['env']))
 
 const releaseIn = ({ spec }: Revision): Parameters<typeof hasRelease>[1] => ({
-  program: spec['program'],
+  program: programIn(spec),
   settings: digestOfSettings(spec['env']),
 })
 
-/** Marks the revisions that must be kept, since memos name settings only by their digests. */
+/** Marks the revisions that must be kept, since memos name settings and the versions of images only by their digests. */
 export function withNeeds(revisions: readonly Revision[], memos: readonly Memo[]): readonly Revision[] {
   const digests = new Set(memos.flatMap(({ next, release, settings }) => [settings, next?.settings, release?.fromSettings]))
   const needed = [...digests].map((digest) => digest && revisions.findLast(({ spec }) => digestOfSettings(spec['env']) === digest))
+  for (const version of memos.flatMap(({ release, version: last }) => [last, release?.from, release?.to]))
+    needed.push(revisions.findLast(({ spec }) => 'image' in spec && programIn(spec) === version))
   return revisions.map((one) => (needed.includes(one) ? { ...one, isNeeded: true } : one))
 }
 

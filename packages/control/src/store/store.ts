@@ -23,6 +23,16 @@ export interface LiveEntry {
   readonly createRevision: number
 }
 
+/** The entries whose keys are equal up to the first slash. */
+interface Folder {
+  readonly entries: Map<string, LiveEntry>
+  /** The mirror's count of changes at the last change of these entries. */
+  changeNumber: number
+}
+
+/** The start of a key up to its first slash, or '' if it has none. */
+const folderOf = (key: string): string => key.slice(0, key.indexOf('/') + 1)
+
 export const putLive = (key: string, value: unknown): TransactionStep => ({ put: LIVE + key, value: JSON.stringify(value) })
 export const deleteLive = (key: string): TransactionStep => ({ delete: LIVE + key })
 
@@ -60,7 +70,8 @@ export class Store {
   readonly #changed = new Notifier()
   readonly #open: () => Promise<Kv>
   #kv: Promise<Kv> | undefined
-  #entries = new Map<string, LiveEntry>()
+  #folders = new Map<string, Folder>()
+  #changeCount = 0
 
   constructor(open: () => Promise<Kv>, clock: Clock, closing: AbortSignal) {
     this.#open = open
@@ -77,17 +88,30 @@ export class Store {
   }
 
   get(key: string): LiveEntry | undefined {
-    return this.#entries.get(key)
+    return this.#folders.get(folderOf(key))?.entries.get(key)
   }
 
   has(prefix: string): boolean {
-    for (const key of this.#entries.keys()) if (key.startsWith(prefix)) return true
+    for (const { entries } of this.#foldersWith(prefix)) for (const key of entries.keys()) if (key.startsWith(prefix)) return true
     return false
   }
 
   /** The entries with a prefix, by the rest of their keys. */
   under(prefix: string): readonly (readonly [string, LiveEntry])[] {
-    return [...this.#entries].flatMap(([key, entry]) => (key.startsWith(prefix) ? [[key.slice(prefix.length), entry] as const] : []))
+    const found: (readonly [string, LiveEntry])[] = []
+    for (const { entries } of this.#foldersWith(prefix))
+      for (const [key, entry] of entries) if (key.startsWith(prefix)) found.push([key.slice(prefix.length), entry])
+    return found
+  }
+
+  /** A number that stays the same as long as no key changes that begins with `folder`, which is a name and a slash. */
+  versionOf(folder: string): number {
+    return this.#folders.get(folder)?.changeNumber ?? 0
+  }
+
+  /** Makes the readers of {@link Store.changes} look again. */
+  wake(): void {
+    this.#changed.notify()
   }
 
   /** The same for the values that fit a schema. One that this version cannot read is left out, and so is left alone. */
@@ -165,7 +189,7 @@ export class Store {
   /** Reads the whole mirror once. @returns its revision */
   async load(): Promise<number> {
     const { entries, revision } = await this.readAll(LIVE)
-    this.#entries = new Map()
+    this.#folders = new Map()
     this.#apply(entries, revision)
     return revision
   }
@@ -186,13 +210,23 @@ export class Store {
     }
   }
 
+  #foldersWith(prefix: string): Iterable<Folder> {
+    if (!prefix.includes('/')) return this.#folders.values()
+    const folder = this.#folders.get(folderOf(prefix))
+    return folder === undefined ? [] : [folder]
+  }
+
   #apply(
     changes: readonly (Pick<KvEntry, 'key' | 'revision' | 'createRevision'> & { readonly value?: Uint8Array | undefined })[],
     to: number,
   ): void {
     for (const { createRevision, key, revision, value } of changes) {
-      if (value === undefined) this.#entries.delete(key.slice(LIVE.length))
-      else this.#entries.set(key.slice(LIVE.length), { value: parseJson(value), revision, createRevision })
+      const name = key.slice(LIVE.length)
+      const folder = this.#folders.get(folderOf(name)) ?? { entries: new Map<string, LiveEntry>(), changeNumber: 0 }
+      this.#folders.set(folderOf(name), folder)
+      folder.changeNumber = ++this.#changeCount
+      if (value === undefined) folder.entries.delete(name)
+      else folder.entries.set(name, { value: parseJson(value), revision, createRevision })
     }
     this.revision = to
     this.#changed.notify()

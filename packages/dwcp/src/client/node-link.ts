@@ -1,4 +1,4 @@
-import { type ConnectOptions, connect, type Session } from '@dwcp/amst'
+import { type ConnectOptions, connect, type Session } from '@dwcp/amst/sessions'
 import { LinkedAbort } from '@dwcp/base'
 import type { Address, NodeId } from '@dwcp/interface'
 import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'

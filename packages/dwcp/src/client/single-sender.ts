@@ -1,5 +1,5 @@
 import { DwcpError, olderMessages, type WorkloadId } from '@dwcp/interface'
-import { laneName } from '@dwcp/migration'
+import { laneName } from '@dwcp/migration/host'
 import type { Result } from '../workloads/batch-types.js'
 import { encodeMessage, MAX_SINGLE_BYTES, type SingleResult, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 import type { KnownNode, KnownNodes } from './known-nodes.js'

@@ -34,7 +34,7 @@ const LOOK_REST_MS = 1
 const STALL_MS = { files: 10_000, bytes: 60_000 } as const
 
 const leftInWords = (id: WorkloadId): string =>
-  `${id} was lost, and this copy is left: "dwcp revive ${id}" goes on from it, and "dwcp end ${id}" gives it up`
+  `${id} was lost, and this copy is left: "dwcp revive ${id}" resumes from it, and "dwcp end ${id}" gives it up`
 
 /**
  * Checks the copies on this node in the background, whatever their kind. A frequent round looks for files that are gone or cut, and a paced

@@ -1,6 +1,6 @@
 import { DwcpError, LOST_WITH_PROCESS, type WorkloadId } from '@dwcp/interface'
-import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration'
 import type { StoredWorkload } from '@dwcp/migration/durable'
+import { DURABLE_LINEAGE, type OwnershipRecord } from '@dwcp/migration/host'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
 
@@ -77,6 +77,6 @@ function isDurable({ lineage }: { readonly lineage: string }): boolean {
 }
 
 function setAside(workload: WorkloadId): DwcpError {
-  const message = `an older version has run another workload named ${workload} on this node; revive ${workload} to go on from its state before that, or end it to delete that state`
+  const message = `an older version has run another workload named ${workload} on this node; revive ${workload} to resume from its state before that, or end it to delete that state`
   return new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { workload } })
 }

@@ -145,7 +145,7 @@ export class DurableWorkloads implements AsyncDisposable {
     const error = this.#marks.show(replica, mark)
     if (error === undefined) return
     this.loaded.failures.set(id, error)
-    this.#parts.logger.error({ workload: id, error }, 'the workload cannot go on from the disk of this node')
+    this.#parts.logger.error({ workload: id, error }, 'the workload cannot resume from the disk of this node')
     const released = this.loaded.release(id)
     this.#inBackground(
       id,

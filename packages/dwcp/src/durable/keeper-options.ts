@@ -23,13 +23,13 @@ export function keeperOptions(
     ownership,
     candidates: able,
     // A copy that shares its site with another goes to a site that has none. Each answer would wait for the relay of a hidden node.
-    betterKeeper(workload, keepers) {
+    betterKeeper(workload, keepers, mayTry = () => true) {
       const sites = [siteOf(room), ...keepers.map(siteOfPeer)]
       const from = keepers.find((node, at) => sites.indexOf(siteOfPeer(node)) <= at)
       const isElsewhere = (node: NodeId): boolean =>
         peers.labelsOf(node) !== undefined && !sites.includes(siteOfPeer(node)) && !peers.isHidden(node)
       if (from === undefined || !membersOf(group).some(isElsewhere)) return undefined
-      const to = able(workload).find(isElsewhere)
+      const to = able(workload).find((node) => isElsewhere(node) && mayTry(node))
       return to === undefined ? undefined : { from, to }
     },
     replicasOf: (workload) => loaded.replicasOf(workload),
@@ -45,7 +45,7 @@ export function keeperOptions(
     isOldCopy,
     members: () => membersOf(group),
     onWaiting(workload, reason) {
-      const message = `${workload} does not go on after a restart, because ${reason}`
+      const message = `${workload} does not resume after a restart, because ${reason}`
       if (reason === undefined) failures.delete(workload)
       else failures.set(workload, new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { workload } }))
       onChange(workload)

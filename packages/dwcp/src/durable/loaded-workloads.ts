@@ -16,7 +16,7 @@ import { isOldCopy } from './workload-marks.js'
 
 const WAITS_FOR: Readonly<Record<'copies' | 'group' | 'disk', string>> = {
   copies: 'it answers nothing while it is short of copies ("whenFewer: wait"); start or add a member, or lower "replicas"',
-  group: 'it answers nothing, since a keeper is gone and no majority of the group can drop it; start the missing members',
+  group: 'it answers nothing, since a replica is gone and no majority of the group can drop it; start the missing members',
   disk: WAITS_FOR_DISK,
 }
 /** For so many members at most, the status says why they have no copy. */
@@ -126,7 +126,7 @@ export class LoadedWorkloads {
       const isHosted = !outlivesNode(workload)
       if (end.kind === 'failed') this.failures.set(id, isDwcpError(end.error.cause) ? end.error.cause : end.error)
       if (end.kind === 'closed' && isHosted)
-        this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it goes on at the next start of its node`))
+        this.failures.set(id, new DwcpError('ERR_WORKLOAD_STATE', `${id} was closed; it resumes at the next start of its node`))
       if (end.kind === 'exited' && isHosted) this.#life.end(id, reasonFor(end)).catch((error: unknown) => this.#report(id, error))
       this.#remove(id)
     })
@@ -247,7 +247,7 @@ export class LoadedWorkloads {
     const nowMs = clock.nowMs()
     const isLoading = (id: WorkloadId): boolean =>
       table.find(id) === undefined && table.isDurable(id) && !this.failures.has(id) && table.status(id).status === 'recovering'
-    const loading = ownership.allKnown().flatMap(({ workload }) => (isLoading(workload) ? [workload] : []))
+    const loading = ownership.allKnown(this.#parts.self).flatMap(({ workload }) => (isLoading(workload) ? [workload] : []))
     this.#loadingSinceMs = new Map(loading.map((id) => [id, this.#loadingSinceMs.get(id) ?? nowMs]))
     return [...this.#loadingSinceMs].flatMap(([id, sinceMs]) =>
       nowMs - sinceMs < LOAD_MS

@@ -82,7 +82,8 @@ export class ReplicaStores implements AsyncDisposable {
         for (const { id } of store.list()) {
           const { ended, keepers, owner } = ownership.known(id) ?? {}
           const why = ended === undefined && owner !== self && keepers?.includes(self) ? await store.whyUnfit?.(id) : undefined
-          if (why !== undefined) problems.push({ kind: 'copy', workload: id, message: `this keeper may not be able to boot ${id}: ${why}` })
+          if (why !== undefined)
+            problems.push({ kind: 'copy', workload: id, message: `this replica may not be able to boot ${id}: ${why}` })
         }
       this.problems = problems
       await sleepUntilAborted(clock, INSPECT_MS, signal)

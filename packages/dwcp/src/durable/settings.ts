@@ -7,7 +7,14 @@ import type { DurableOptions } from '../workloads/durable-types.js'
 
 /** The needs are stored with the settings, so that they hold after a restart or a take-over too. @throws RangeError */
 export function settingsFor(options: DurableOptions, needs: Needs): DurableSettings {
-  return durableSettings({ ...options, note: JSON.stringify(needs) })
+  return durableSettings({ ...withStoredNames(options), note: JSON.stringify(needs) })
+}
+
+/** Disks and other nodes know `failoverAfterMs` by its first name. @throws RangeError */
+export function withStoredNames({ failoverAfterMs, ...options }: DurableOptions): DurableOptions {
+  if (failoverAfterMs === undefined) return options
+  if (options.takeOverMs !== undefined) throw new RangeError('takeOverMs is the deprecated name of failoverAfterMs: give only one')
+  return { ...options, takeOverMs: failoverAfterMs }
 }
 
 /** How many replicas a workload gets for which nobody has named a number. */

@@ -28,7 +28,7 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   const refusal = (problem: string): DwcpError => new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}`)
   if (stored !== clusterOf(group) && stored !== (group?.recoverFromCluster ?? group?.successorOf)) {
     if (stored === NO_GROUP) throw refusal('that ran without a group: start the node as before')
-    const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group goes on from that one`
+    const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group succeeds that one`
     throw refusal(`that ran in the group of the cluster "${stored}": start the node as before, with its --group and --cluster${along}`)
   }
   const records = join(dataDirectory, stored === NO_GROUP ? 'ownership/ownership.journal' : 'consensus')

@@ -188,6 +188,6 @@ function readMark(life: string | undefined, text: string): Mark | undefined {
 }
 
 function oldCopy(workload: WorkloadId, witness: string): DwcpError {
-  const message = `the copy of ${workload} on this disk is an old one, since ${witness} has seen a later state; put the newer disk back, or revive ${workload} to go on without its last answers`
+  const message = `the copy of ${workload} on this disk is an old one, since ${witness} has seen a later state; put the newer disk back, or revive ${workload} to resume without its last answers`
   return new DwcpError('ERR_CORE_STORED_WORKLOAD', message, { details: { workload, isOldCopy: true } })
 }

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { type FileHandle, open, readdir, rm, stat, statfs } from 'node:fs/promises'
 import { join } from 'node:path'
+import { performance } from 'node:perf_hooks'
 import { Worker } from 'node:worker_threads'
 import { HANG_MS, HangWatch, isSystemError, messageOf, withoutUndefined } from '@dwcp/base'
 import { Broadcast } from '../broadcast.js'
@@ -20,6 +21,8 @@ const OVERDUE_MS = 3_000
 const FULL_BYTES = 256 << 10
 /** A disk is slow when so many syncs in a row have each taken this long. */
 const SLOW = { syncs: 8, ms: 400 }
+/** An event loop that is busier than this is late to see the end of a sync, so its time says nothing about the disk. */
+const BUSY_RATIO = 0.95
 const PROBE_NAME = '.disk-probe'
 const BYTE = Uint8Array.of(1)
 const SYNC_IN_THREAD = `
@@ -128,10 +131,12 @@ class DiskProbe implements Disposable {
     if (performance.now() < this.#doneMs + (isUrgent ? PAUSE_MS.inUse : PAUSE_MS.idle)) return
     let isFull = false
     this.#beganMs = performance.now()
+    const loopBefore = performance.eventLoopUtilization()
     try {
       await this.#sync()
       this.#syncMs = performance.now() - this.#beganMs
-      this.#slowSyncs = this.#syncMs >= SLOW.ms ? this.#slowSyncs + 1 : 0
+      if (this.#syncMs < SLOW.ms) this.#slowSyncs = 0
+      else if (performance.eventLoopUtilization(loopBefore).utilization < BUSY_RATIO) this.#slowSyncs += 1
     } catch (error) {
       isFull = isSystemError(error, 'ENOSPC', 'EDQUOT')
       this.#error = error

@@ -65,6 +65,10 @@ const FEATURES = [
   'shard-reserve',
   // Its loop releases the `env` of a spec like a program, and it gives classes the settings that were released to them.
   'released-settings',
+  // It knows the options of an image that 3.1.0 lacks, such as `restart`.
+  'image-options',
+  // Its control plane reads specs with `image`, and it keeps their images.
+  'declared-images',
 ] as const
 
 /** Something that a node understands from some version on. */

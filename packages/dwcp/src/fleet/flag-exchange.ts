@@ -77,7 +77,7 @@ export class FlagExchange {
     if (domains.isUntrusted(self))
       throw new DwcpError(
         'ERR_CORE_DENIED',
-        `${self} is not in the trusted domain, so no node would obey it: give the order on one that is`,
+        `${self} is not in the trusted domain, so no node would obey it: run the command on one that is`,
       )
     const serial = Math.max(Math.floor(clock.nowMs()), (flags.orders.at(-1)?.serial ?? 0) + 1)
     const stored = flags.obey([{ serial, node: self, ...note, flags: changes }])

@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import type { Address, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
+import type { Address, HostTraits, MemberState, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import type { EnvChange, LogLevel } from '@dwcp/program/wire'
 import * as v from 'valibot'
 import type { FlagOrder } from '../flags/flag-orders.js'
@@ -74,6 +74,7 @@ export type FleetRecord =
   | { readonly peer: { readonly id: NodeId; readonly address: Address; readonly state: MemberState } }
   | { readonly warnings: readonly Warning[]; readonly unloaded?: readonly Unloaded[] }
   | { readonly members: readonly NodeId[] }
+  | { readonly traits: Readonly<Record<string, HostTraits>> }
 
 /** A durable workload that a node owns and has not loaded, so that it has no record of its own. */
 export interface Unloaded {
@@ -98,6 +99,8 @@ export type FleetRequest =
   | LogRequest
   | { readonly kind: 'copies' | 'verify-copies'; readonly workload?: WorkloadId; readonly after?: string }
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
+  /** Asks a member to send an image that it keeps for a spec. */
+  | { readonly kind: 'image'; readonly digest: string; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
   | ({ readonly kind: 'reconfigure'; readonly workload?: never } & Readonly<Record<'add' | 'learn' | 'remove', readonly NodeId[]>>)
@@ -108,8 +111,8 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: { readonly since?: string } }
-    /** Has the owner of a durable program go on from the checkpoint of a backup. */
-    | { readonly kind: 'restore'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
+    /** Has the owner of a durable program go on from the checkpoint of a backup, or a machine from a new image. */
+    | { readonly kind: 'restore' | 'upgrade-image'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether the node would carry out the effects that a class uses. */
@@ -178,7 +181,15 @@ export const NeedsSchema: v.GenericSchema<Needs> = v.object({
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())
 
-export const parseMetadata: MessageParser<NodeMetadata> = messageParser(
+/** The bytes of a member's record never change, and placement and each listing ask for those of all members. */
+const parsedMetadata = new WeakMap<Uint8Array, NodeMetadata | undefined>()
+
+export function parseMetadata(bytes: Uint8Array): NodeMetadata | undefined {
+  if (!parsedMetadata.has(bytes)) parsedMetadata.set(bytes, readMetadata(bytes))
+  return parsedMetadata.get(bytes)
+}
+
+const readMetadata: MessageParser<NodeMetadata> = messageParser(
   v.object({
     capacity: Resources,
     free: Resources,
@@ -206,6 +217,14 @@ const Reason = v.pipe(v.string(), v.maxLength(REASON_LENGTH_MAX))
 const Phase = v.picklist(['preparing', 'copying', 'stopped', 'transferring', 'settling', 'starting', 'done'])
 /** A status of a later version is left out, so that it is derived from the other fields. */
 const Status = v.fallback(v.optional(v.picklist(WORKLOAD_STATUSES)), undefined)
+const ImageStatusSchema = v.object({
+  id: Name,
+  label: v.exactOptional(v.string()),
+  trialId: v.exactOptional(Name),
+  formerId: v.exactOptional(Name),
+  failure: v.exactOptional(v.object({ id: Name, reason: v.string() })),
+  volumes: v.array(v.object({ name: Name, path: v.string(), disk: Amount, sizeBytes: Amount })),
+})
 export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({
     workload: v.object({
@@ -239,7 +258,10 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       ),
       kind: v.exactOptional(Name),
       network: v.exactOptional(v.object({ run: Name, definition: v.string(), ports: v.array(Name) })),
+      whyEmulated: v.exactOptional(Reason),
       outlivesNode: v.exactOptional(v.boolean()),
+      image: v.exactOptional(ImageStatusSchema),
+      restarts: v.exactOptional(Amount),
       condition: v.exactOptional(v.object({ name: Name, problem: v.exactOptional(v.string()) })),
     }),
   }),
@@ -263,6 +285,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   }),
   v.object({ disks: DiskRecordSchema }),
   v.object({ members: v.array(Name) }),
+  v.object({ traits: v.record(Name, v.record(Name, v.string())) }),
 ])
 
 export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({

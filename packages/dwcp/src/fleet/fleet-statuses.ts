@@ -43,9 +43,14 @@ export class FleetStatuses {
     })
   }
 
-  /** The workloads of all nodes that are not gone. */
+  /** The workloads of all nodes that are not gone. A frozen owner cannot withdraw its record, so that is left out after a failover. */
   published(): readonly FleetWorkload[] {
-    return this.#parts.view.workloads().map((one) => ({ ...one, status: this.#statusOf(one) }))
+    const { hasGroup, ownership, self, view } = this.#parts
+    const all = view.workloads()
+    const epochs = new Map(all.flatMap(({ epoch, id }) => (ownership.known(id)?.epoch === epoch ? [[id, epoch]] : [])))
+    const isReplaced = ({ durable, epoch, id, node }: PublishedWorkload): boolean =>
+      hasGroup && durable !== undefined && node !== self && epoch < (epochs.get(id) ?? 0) && view.metadata(node)?.isInGroup === true
+    return all.filter((one) => !isReplaced(one)).map((one) => ({ ...one, status: this.#statusOf(one) }))
   }
 
   /** The workloads that are off. One whose disks are moving is also among the published ones, which tell more. */

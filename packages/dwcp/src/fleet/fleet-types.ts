@@ -1,5 +1,18 @@
-import type { Address, HostedWorkload, MemberState, NetworkMode, NodeId, Quantiles, TrustDomain, WorkloadId } from '@dwcp/interface'
+import type {
+  Address,
+  HostedWorkload,
+  HostTraits,
+  ImageStatus,
+  MemberState,
+  NetworkMode,
+  NodeId,
+  Quantiles,
+  TrustDomain,
+  WorkloadId,
+  WorkloadImage,
+} from '@dwcp/interface'
 import type { MigrateOptions, MigrationPhase, MigrationProgress, MigrationReport } from '@dwcp/migration'
+import type { ImageUpgradeOptions } from '../kinds/image-upgrade.js'
 import type { UpgradedWorkload, UpgradeOptions } from '../kinds/programs/calls/upgrade-reports.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import type { DiskFault, ReportedProblem } from '../workloads/health-types.js'
@@ -35,6 +48,8 @@ export interface FleetMember {
   readonly labels: Readonly<Record<string, string>>
   /** The kinds of workloads that it runs. Absent for a node of a version that runs only WebAssembly programs. */
   readonly kinds?: readonly string[]
+  /** What its drivers say of its host, by their kinds. Absent until they have said something, and for a node of 3.1.0 or earlier. */
+  readonly traits?: Readonly<Record<string, HostTraits>>
   /** Its trust domain. Absent without a trust store, and until this node has had a session with it. */
   readonly domain?: TrustDomain
   /** A draining node accepts no workloads. */
@@ -73,6 +88,12 @@ export interface FleetWorkload {
   readonly outlivesNode?: boolean
   /** Present while it stands still, as a machine does that is paused or has crashed. */
   readonly condition?: NonNullable<HostedWorkload['condition']>
+  /** Present for an image that has the option `restart`: how often its command was started again since it was last off. */
+  readonly restarts?: number
+  /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
+  readonly whyEmulated?: string
+  /** Present for the machine of a container image. */
+  readonly image?: ImageStatus
   /** Present for a machine whose definition has `ports`. */
   readonly network?: NonNullable<HostedWorkload['network']>
 }
@@ -150,18 +171,24 @@ export type FleetMigrationReport = Pick<
 /** The options of a migration that any node of the fleet carries out. */
 export type FleetMigrateOptions = Pick<MigrateOptions, 'downtimeMs' | 'exceedDowntime' | 'signal'>
 
-/** The options of an order to the owner of a workload. */
+/** The options of a command to the owner of a workload. */
 export interface FleetOrderOptions {
-  /** Ends the wait for another node, which may carry the order out all the same. */
+  /** Ends the wait for another node, which may carry the command out all the same. */
   readonly signal?: AbortSignal
+}
+
+/** The options of `stop`. */
+export interface StopOptions extends FleetOrderOptions {
+  /** How long the guest of a machine gets to shut down before it is powered off, up to a day. @defaultValue 90000 */
+  readonly timeoutMs?: number
 }
 
 /** What a node knows of its fleet. News of other nodes arrives by gossip, so it may be a moment old. */
 export interface NodeFleet {
   /** Fleets of different names never merge. */
   readonly name: string
-  /** All nodes, this one included, sorted by name. Nodes that are gone stay listed for a while. */
-  nodes(): readonly FleetMember[]
+  /** All nodes, this one included, sorted by name, or `only` that one. Nodes that are gone stay listed for a while. */
+  nodes(only?: NodeId): readonly FleetMember[]
   /** The workloads of all nodes that are not gone, sorted by name. */
   workloads(): readonly FleetWorkload[]
   /** The workloads that are off, such as stopped machines, each with the node that has its newest disks. That node may be gone. */
@@ -183,9 +210,13 @@ export interface NodeFleet {
    * @throws `ERR_CORE_DENIED` if that node does not trust this one, `ERR_CORE_NO_ANSWER`; otherwise as `migrate` of a node.
    */
   migrate(workload: WorkloadId, to: NodeId, options?: FleetMigrateOptions): Promise<FleetMigrationReport>
+  /** The same as `stop` of a node. */
+  stop(workload: WorkloadId, options?: StopOptions): Promise<void>
+  /** The same as `start` of a node. */
+  start(workload: WorkloadId, options?: FleetOrderOptions): Promise<void>
   /**
-   * Ends a workload, on whichever node it runs. The state of a durable one is deleted.
-   * @throws `ERR_CORE_OLDER_NODE` if that node's version takes no such order, `ERR_CORE_DENIED`, `ERR_CORE_NO_ANSWER`; otherwise as `end`
+   * Ends a workload, on whichever node it runs. The state of a program is deleted; `stop` keeps it.
+   * @throws `ERR_CORE_OLDER_NODE` if that node's version takes no such command, `ERR_CORE_DENIED`, `ERR_CORE_NO_ANSWER`; otherwise as `end`
    * of a node.
    */
   end(workload: WorkloadId, options?: FleetOrderOptions & { readonly reason?: string }): Promise<void>
@@ -197,6 +228,17 @@ export interface NodeFleet {
     module: Uint8Array,
     options?: FleetOrderOptions & UpgradeOptions & { readonly env?: Readonly<Record<string, string>> },
   ): Promise<UpgradedWorkload>
+  /**
+   * Reboots the machine of a container image into a new version, with its volumes, and resolves when that is healthy. This node must run
+   * machines too.
+   *
+   * @throws `ERR_MACHINE_UNHEALTHY` if the version was taken back; otherwise as {@link NodeFleet.end}
+   */
+  upgradeImage(
+    workload: WorkloadId,
+    image: Uint8Array | WorkloadImage,
+    options?: FleetOrderOptions & ImageUpgradeOptions,
+  ): Promise<WorkloadStatus>
   /** Tells the fleet whether this node is draining. It then accepts no workloads; those that it runs stay. */
   setDraining(isDraining: boolean): void
 }

@@ -36,6 +36,8 @@ export class FleetView implements Disposable {
   readonly #parts: FleetViewParts
   readonly #self: NodeId
   readonly #records = new Map<NodeId, Map<string, FleetRecord>>()
+  /** The nodes that have a record of each workload's key, so that a question about one workload does not go through all nodes. */
+  readonly #publishers = new Map<string, Set<NodeId>>()
   /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
   readonly #faults = new Map<NodeId, DiskFault>()
   readonly #listeners: readonly Disposable[]
@@ -63,7 +65,8 @@ export class FleetView implements Disposable {
   nodes(): readonly FleetMember[] {
     const { domains, membership, network, ownMetadata, reputation } = this.#parts
     const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
-    for (const [, record] of this.#liveRecords()) {
+    const records = this.#liveRecords()
+    for (const [, record] of records) {
       if (!('peer' in record)) continue
       const { id, state } = record.peer
       const known = nodes.get(id)
@@ -80,9 +83,17 @@ export class FleetView implements Disposable {
       isSelf: true,
       gossips: true,
       ...profileOf(ownMetadata()),
+      ...traitsIn(records.find(([node, record]) => node === this.#self && 'traits' in record)?.[1]),
       reputation: 1,
     })
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
+  }
+
+  /** The entry of `nodes` for one node. For a live member, its cost does not grow with the fleet. */
+  named(node: NodeId): readonly FleetMember[] {
+    const member = node !== this.#self && this.isMember(node) ? this.member(node) : undefined
+    if (member === undefined) return this.nodes().filter(({ id }) => id === node)
+    return [{ ...member, ...withoutUndefined({ domain: this.#parts.domains.of(node) }) }]
   }
 
   /** Another node that takes part in gossip. Unlike `nodes`, this does not ask for this node's records, so those may use it. */
@@ -160,7 +171,8 @@ export class FleetView implements Disposable {
 
   /** What other nodes have published under the name of a workload, whether these are gone or not. */
   publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
-    return this.#corrected([...this.#records].flatMap(([node, records]) => workloadIn(records.get(`workloads/${workload}`), node)))
+    const key = `workloads/${workload}`
+    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => workloadIn(this.#records.get(node)?.get(key), node)))
   }
 
   /** What the other nodes that are not gone have published under the name of a workload. */
@@ -241,6 +253,11 @@ export class FleetView implements Disposable {
     else records.delete(key)
     if (records.size > 0) this.#records.set(owner, records)
     else this.#records.delete(owner)
+    if (key.startsWith('workloads/')) {
+      const publishers = this.#publishers.get(key) ?? new Set()
+      if (result.success) this.#publishers.set(key, publishers.add(owner))
+      else if (publishers.delete(owner) && publishers.size === 0) this.#publishers.delete(key)
+    }
     this.report(key, owner)
   }
 
@@ -265,7 +282,7 @@ export class FleetView implements Disposable {
 
   /** A node that is stopped right after a migration may never tell that the workload has left. */
   #forgetSource(key: string, node: NodeId): void {
-    if (![...this.#records].some(([other, records]) => other !== node && records.has(key))) return
+    if (!this.#publishers.has(key)) return
     const arrived = (node === this.#self ? this.#parts.ownRecords() : this.#records.get(node))?.get(key)
     if (arrived === undefined || !('workload' in arrived)) return
     const source = this.#records.get(arrived.workload.from ?? '')
@@ -292,6 +309,7 @@ export class FleetView implements Disposable {
       isSelf: false,
       gossips: true,
       ...profileOf(parseMetadata(metadata)),
+      ...traitsIn(this.#records.get(id)?.get('traits')),
       reputation: reputation.score(id),
     }
   }
@@ -299,6 +317,8 @@ export class FleetView implements Disposable {
 
 const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly PublishedWorkload[] =>
   record && 'workload' in record ? [{ ...record.workload, node }] : []
+
+const traitsIn = (record: FleetRecord | undefined): Pick<FleetMember, 'traits'> => (record && 'traits' in record ? record : {})
 
 function profileOf(
   metadata: NodeMetadata | undefined,

@@ -35,6 +35,7 @@ export class Publisher implements Disposable {
   readonly #listeners: readonly Disposable[]
   #timer: Disposable | undefined
   #isCollecting = false
+  #hasWritten = false
   #isClosed = false
   /** Since when each due publication has found a migration in progress. */
   #migratingSinceMs: number | undefined
@@ -45,7 +46,8 @@ export class Publisher implements Disposable {
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
     this.#listeners = [
       parts.shared.onChange(({ owner, key, value }) => owner === self && value !== undefined && this.#stored.add(key)),
-      parts.membership.onChange(() => this.publishSoon()),
+      // Nothing is written before there is a member to read it.
+      parts.membership.onChange(() => this.#hasWritten || this.publishSoon()),
     ]
     this.publish()
   }
@@ -110,6 +112,7 @@ export class Publisher implements Disposable {
 
   #write(): void {
     const { network, shared } = this.#parts
+    this.#hasWritten = true
     for (const key of this.#stored) {
       if (this.#records.has(key)) continue
       shared.delete(key)

@@ -1,5 +1,5 @@
 import type { Membership } from '@dwcp/acp/swim'
-import { every } from '@dwcp/base'
+import { everyWhile, type Repetition } from '@dwcp/base'
 import type { Clock, DwcpError, Logger, NodeId } from '@dwcp/interface'
 import type { Network } from '../links/network.js'
 import { type FleetRecord, REACH_LISTED_MAX, REASON_LENGTH_MAX } from './fleet-messages.js'
@@ -10,7 +10,7 @@ interface ReachParts {
     readonly transport: Pick<Network['transport'], 'peers' | 'sessionStats'>
     readonly links: Pick<Network['links'], 'isUsed'>
   }
-  readonly membership: Pick<Membership, 'members' | 'member' | 'neighbours' | 'onChange'>
+  readonly membership: Pick<Membership, 'isStrained' | 'members' | 'member' | 'neighbours' | 'onChange'>
   /** Gives the cause and the remedy. `error` is that of a dial, if one has failed yet. */
   readonly explain: (peer: NodeId, error: DwcpError | undefined) => string
   readonly clock: Clock
@@ -37,6 +37,8 @@ const NEIGHBOURS_MAX = 6
 const LOOKS_UNTIL_UNREACHABLE = 7
 /** Without further dials nothing would show that the pair is mended, so it is forgotten after this many looks. */
 const LOOKS_UNTIL_FORGOTTEN = 30
+/** Every member verifies each report. So a pair is published only when it has failed for one look for each so many members. */
+const MEMBERS_PER_LOOK = 8
 /** In a large fleet, the published lists change at most once in this many looks. */
 const LOOKS_BETWEEN_CHANGES = { unreachable: 5, relayed: 30 }
 
@@ -50,11 +52,13 @@ export class Reach implements Disposable {
   /** The relay of each relayed session, by its peer. */
   readonly #relays = new Map<NodeId, NodeId>()
   readonly #closing = new AbortController()
-  readonly #resources: readonly Disposable[]
+  readonly #looking: Repetition
+  readonly #watch: Disposable
   #relayed: readonly { readonly to: NodeId; readonly relay: NodeId }[] = []
   #unreachable: readonly { readonly to: NodeId; readonly reason: string }[] = []
   #looks = 0
-  #lookedAtMs: number
+  /** Undefined while no look is due. */
+  #lookedAtMs: number | undefined
 
   constructor(parts: ReachParts) {
     const { clock, membership, network } = parts
@@ -62,13 +66,12 @@ export class Reach implements Disposable {
     this.#lookedAtMs = clock.monotonicMs()
     network.failedDials.follow(({ peer, error }) => this.#noteFailure(peer, error))
     this.#followSessions().catch((error: unknown) => parts.logger.error({ error }, 'relayed links are no longer reported'))
-    this.#resources = [
-      every(clock, LOOK_MS, () => this.#look()),
-      // The count begins again for a suspect, which may be dead or restarting. A finding outlasts a suspicion, or it would flicker.
-      membership.onChange(({ id, state }) => {
-        if (state === 'gone' || (state === 'suspect' && !this.isUnreachable(id))) this.#missing.delete(id)
-      }),
-    ]
+    this.#looking = everyWhile(clock, LOOK_MS, () => this.#look())
+    // The count begins again for a suspect, which may be dead or restarting. A finding outlasts a suspicion, or it would flicker.
+    this.#watch = membership.onChange(({ id, state }) => {
+      if (state === 'gone' || (state === 'suspect' && !this.isUnreachable(id))) this.#missing.delete(id)
+      this.#wake()
+    })
   }
 
   /** Whether a member lives, and this node has tried for some seconds in vain to get a session with it. */
@@ -91,7 +94,12 @@ export class Reach implements Disposable {
 
   [Symbol.dispose](): void {
     this.#closing.abort()
-    for (const resource of this.#resources) resource[Symbol.dispose]()
+    for (const resource of [this.#looking, this.#watch]) resource[Symbol.dispose]()
+  }
+
+  #wake(): void {
+    this.#lookedAtMs ??= this.#parts.clock.monotonicMs()
+    this.#looking.wake()
   }
 
   async #followSessions(): Promise<void> {
@@ -100,6 +108,7 @@ export class Reach implements Disposable {
       const relay = transport.sessionStats(peer.nodeId)?.relay
       if (relay === undefined) this.#relays.delete(peer.nodeId)
       else this.#relays.set(peer.nodeId, relay)
+      this.#wake()
     }
   }
 
@@ -110,12 +119,14 @@ export class Reach implements Disposable {
     // A message may contain the time, and each new one would be published.
     if (missing.error?.code !== error.code) missing.error = error
     this.#missing.set(peer, missing)
+    this.#wake()
   }
 
-  #look(): void {
+  /** @returns whether another look is needed although nothing happens. */
+  #look(): boolean {
     const { clock, membership, network } = this.#parts
-    const isOnTime = clock.monotonicMs() - this.#lookedAtMs <= LATE_MS
-    this.#lookedAtMs = clock.monotonicMs()
+    // In an overloaded fleet dials time out although each path works, and every member would have to verify each report of that.
+    const counts = clock.monotonicMs() - (this.#lookedAtMs ?? 0) <= LATE_MS && !membership.isStrained?.()
     this.#looks += 1
     const present = membership.members().filter(({ state }) => state !== 'gone')
     const isSmall = present.length <= NEIGHBOURS_MAX
@@ -127,13 +138,17 @@ export class Reach implements Disposable {
       if (missing.looks % LOOKS_UNTIL_FORGOTTEN === 1) network.greetings.dial(id)
     }
     for (const [peer, missing] of this.#missing) {
-      if (isOnTime) missing.looks += 1
+      if (counts) missing.looks += 1
       this.#judge(peer, missing, isSmall)
     }
     const isDue = (list: keyof typeof LOOKS_BETWEEN_CHANGES): boolean => isSmall || this.#looks % LOOKS_BETWEEN_CHANGES[list] === 0
+    const lasting = [...this.#missing].filter(([, { failedAtLook }]) => isSmall || failedAtLook >= present.length / MEMBERS_PER_LOOK)
     if (isDue('unreachable'))
-      this.#unreachable = listed([...this.#missing].flatMap(([to, { reason }]) => (reason === undefined ? [] : [{ to, reason }])))
+      this.#unreachable = listed(lasting.flatMap(([to, { reason }]) => (reason === undefined ? [] : [{ to, reason }])))
     if (isDue('relayed')) this.#relayed = listed(this.#lastingRelayed())
+    const goesOn = this.#missing.size + this.#relays.size + this.#unreachable.length + this.#relayed.length > 0
+    this.#lookedAtMs = goesOn ? clock.monotonicMs() : undefined
+    return goesOn
   }
 
   #judge(peer: NodeId, missing: Missing, isSmall: boolean): void {
@@ -143,6 +158,8 @@ export class Reach implements Disposable {
     if (isConnected || (!isSmall && missing.looks - missing.failedAtLook > LOOKS_UNTIL_FORGOTTEN)) return void this.#missing.delete(peer)
     // In a small fleet a dial is always under way. In a large one, only a later failure shows that the first was no accident.
     if (missing.reason === undefined && (isSmall ? missing.looks : missing.failedAtLook) < LOOKS_UNTIL_UNREACHABLE) return
+    // The remedy names relays, which differ as members come and go, and each member would have to verify each new text.
+    if (missing.reason !== undefined && !isSmall) return
     const reason = explain(peer, missing.error).slice(0, REASON_LENGTH_MAX)
     if (missing.reason === undefined) logger.warn({ kind: 'link', peer }, `this node cannot reach ${peer}: ${reason}`)
     missing.reason = reason

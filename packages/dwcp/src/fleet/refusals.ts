@@ -17,7 +17,7 @@ export function watchRefusals(network: Network): FindProblems {
     if (refusing.size === 0) return []
     const message =
       `other nodes refuse this one, so they only seem to be gone: see "dwcp trust list" on ${[...refusing].toSorted()[0]}. ` +
-      'If this node was revoked, join again with a new identity directory'
+      'If this node was revoked, stop it, move its identity directory away, and join again with a new token'
     return [{ kind: 'membership', message }]
   }
 }

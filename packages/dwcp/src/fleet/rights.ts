@@ -33,11 +33,11 @@ interface RightsParts {
 }
 
 const REFUSED: Readonly<Record<Right, string>> = {
-  view: 'takes no orders',
+  view: 'takes no commands',
   request: 'takes no requests',
   send: 'takes no workloads',
-  deploy: 'takes no orders',
-  administer: 'takes no such order',
+  deploy: 'takes no commands',
+  administer: 'takes no such command',
 }
 
 const refusals = channel('dwcp:refusal')

@@ -8,6 +8,16 @@ export const MACHINE_KIND = 'qemu'
 export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>>): boolean =>
   isImage === true || (typeof machine === 'string' && machine.startsWith('image:'))
 
+/** The options that came after 3.1.0. That version would ignore them in a start, and cannot boot a machine that has them in its name. */
+const LATER_OPTIONS = ['restart', 'cpu', 'volumes']
+const LATER_IN_NAME = /^image:.*,(?!(?:cpus|disk|port)=)/
+
+/** Whether these fields of a spec need a node with the feature `image-options`. */
+export const hasLaterOptions = (fields: Readonly<Record<string, unknown>> = {}): boolean =>
+  fields['isImage'] === true
+    ? LATER_OPTIONS.some((name) => (fields[name] ?? 'no') !== 'no')
+    : typeof fields['machine'] === 'string' && LATER_IN_NAME.test(fields['machine'])
+
 /** Messages name no kind for a program, so that they are the same as those of nodes that know no other. */
 export const kindOnWire = (kind: string): string | undefined => (kind === PROGRAM_KIND ? undefined : kind)
 

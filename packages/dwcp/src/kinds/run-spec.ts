@@ -2,6 +2,7 @@ import { types } from 'node:util'
 import { checkInteger, checkObject, checkString, withoutUndefined, wrongType } from '@dwcp/base'
 import type { WorkloadId, WorkloadImage } from '@dwcp/interface'
 import { imageOf } from './image.js'
+import type { ImageUpgradeOptions } from './image-upgrade.js'
 import { MACHINE_KIND, PROGRAM_KIND } from './kind-names.js'
 
 /** A workload of any kind. The other fields are for the driver of that kind. They must be plain data, since they may travel. */
@@ -26,7 +27,7 @@ export interface MachineSpec {
 }
 
 /** A container image, which runs as a virtual machine (docs/guides/images.md). The options of `run` give its `id` and its `env`. */
-export interface ImageSpec extends Pick<MachineSpec, 'useDisks'> {
+export interface ImageSpec extends Pick<MachineSpec, 'useDisks'>, Pick<ImageUpgradeOptions, 'health' | 'label' | 'replacesEnv'> {
   /** The tar file of `docker save` or of an OCI layout. `openImage` of `@dwcp/core/machines` makes it from a path. */
   readonly image: Uint8Array | WorkloadImage
   /** The published ports, such as `6379`, `16379:6379` or `0.0.0.0:80:80`. @defaultValue those that the image exposes, on loopback */
@@ -37,8 +38,19 @@ export interface ImageSpec extends Pick<MachineSpec, 'useDisks'> {
   readonly memory?: string
   /** @defaultValue 1 */
   readonly cpus?: number
+  /**
+   * Its processor: `x86-64-v2`, `x86-64-v3`, `x86-64-v4` or a model of QEMU, and features as in `host,-avx512f`.
+   * @defaultValue the one that the machine has; for a new one, the best that the nodes which may get it share
+   */
+  readonly cpu?: string
   /** The size of its disk, which takes only the room that is used. @defaultValue '8GiB' */
   readonly disk?: string
+  /** Disks that outlive the image, each as `NAME:PATH` or `NAME:PATH:SIZE`. Those that it has stay. @defaultValue the image's `VOLUME` */
+  readonly volumes?: readonly string[]
+  /** Lets a machine without volumes take another image, which then begins without its files. @defaultValue false */
+  readonly replacesImage?: boolean
+  /** When its command is started again: `no`, `on-failure`, `on-failure:5`, `always` or `unless-stopped`. @defaultValue 'no' */
+  readonly restart?: string
 }
 
 /** What `run` takes: the module of a program, a machine, or a workload of any kind. */

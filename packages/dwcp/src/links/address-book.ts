@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, readFileLimited, renameOver, untilRoom } from '@dwcp/base'
-import type { Address, Logger, NodeId } from '@dwcp/interface'
+import { isAddressInUse, readFileLimited, renameOver, sleepUntilAborted, untilRoom } from '@dwcp/base'
+import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 
@@ -17,6 +17,9 @@ export interface AddressBook extends AsyncDisposable {
 
 /** The most addresses that are saved. The newest ones are kept. */
 const MAX_PEERS = 1024
+/** After a save, the next one waits this long for each address, so that a join costs a member the same in a fleet of any size. */
+const PAUSE_MS_PER_PEER = 200
+const PEERS_SAVED_AT_ONCE = 16
 const BookSchema = v.object({
   port: v.optional(v.number()),
   peers: v.record(v.string(), v.string()),
@@ -33,12 +36,14 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
   const { signal } = closing
   const warn = (error: unknown): void => logger.warn({ path, error }, 'the addresses of peers could not be saved')
   let saving: Promise<void> = Promise.resolve()
+  /** Set while changes wait for the end of a pause. */
+  let saveLast: (() => Promise<void>) | undefined
   const save = async (peers: PeerList, port: number | undefined): Promise<void> => {
     const known = peers.nodes().flatMap((node) => peers.lookup(node).map((address) => [node, formatAddress(address)] as const))
     const kept = known.slice(-MAX_PEERS)
     const homes = kept.map(([node]) => [node, peers.homes(node)] as const).filter(([, names]) => names.length > 0)
     const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...(homes.length > 0 && { homes: Object.fromEntries(homes) }) })
-    if (next === text || signal.aborted) return
+    if (next === text) return
     await writeFile(`${path}.new`, next, { mode: 0o600 })
     await renameOver(`${path}.new`, path)
     text = next
@@ -66,15 +71,19 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
         }
       }
       const keep = async (): Promise<void> => {
-        const changes = peers.changes()[Symbol.asyncIterator]()
         // The loop ends with the node. Nothing waits for it.
         while (!signal.aborted) {
-          const change = changes.next()
+          // One save covers all changes that have come before it.
+          const changes = peers.changes()[Symbol.asyncIterator]()
           saving = untilRoom(() => save(peers, self?.port), { signal, onFull: warn }).catch((error: unknown) => {
             if (!signal.aborted) warn(error)
           })
           await saving
-          await change
+          const count = peers.nodes().length
+          saveLast = count > PEERS_SAVED_AT_ONCE ? () => save(peers, self?.port) : undefined
+          if (saveLast) await sleepUntilAborted(systemClock, count * PAUSE_MS_PER_PEER, signal)
+          await changes.next()
+          await changes.return?.()
         }
       }
       void keep()
@@ -82,6 +91,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     async [Symbol.asyncDispose]() {
       closing.abort()
       await saving
+      await saveLast?.().catch(warn)
     },
   }
 }

@@ -33,6 +33,6 @@ test.each([
   ['0.0.0.0', '0.0.0.0', 'west.example', ['192.0.2.1'], undefined],
   ['127.0.0.1', '127.0.0.1', 'proxy.example', ['192.0.2.1'], undefined],
 ])('a node that listens on %s, which is %s, and announces %s to %j', (named, bound, host, others, said) => {
-  const doubt = doubtAbout({ address: { host, port: 7400 }, isGuess: false }, { named, bound }, hosts(...others))
+  const doubt = doubtAbout({ address: { host, port: 7400 }, isGuess: false }, { named, bound }, () => hosts(...others))
   expect(doubt).toEqual(said && expect.stringContaining(said))
 })

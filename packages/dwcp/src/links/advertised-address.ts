@@ -81,23 +81,23 @@ export function chooseHost(
  * Says why other machines may not reach a node at the address that it announces. Undefined if nothing speaks against it.
  *
  * @param listening - The host that the node was told to listen on, and the one that this has turned out to be.
- * @param others - The hosts of the nodes that it has met, or is to join.
+ * @param others - Gives the hosts of the nodes that it has met, or is to join. They may be many, and are seldom needed.
  */
 export function doubtAbout(
   { address, isGuess }: Advertised,
   listening: { readonly named: string; readonly bound: string },
-  others: readonly Host[],
+  others: () => readonly Host[],
 ): string | undefined {
   const { bound } = listening
   const ofName = doubtAboutName(listening)
   if (ofName !== undefined) return ofName
   const announces = `this node announces ${formatAddress(address)}`
-  if (isLoopback(address) && !others.every(isLoopback))
+  if (isLoopback(address) && !others().every(isLoopback))
     return `${announces}, a loopback address, which other machines cannot reach: set "listen" or "advertise" to an address of this host`
   if (isIPv6(address.host) && isIPv4(bound) && !isLoopback(address))
     return `${announces}, but listens on ${bound}, which takes no IPv6: listen on :: unless a proxy forwards to it`
   if (address.host.includes('%')) return `${announces}, whose interface has another name on other machines: set "advertise"`
-  return isGuess && others.length > 0 ? `${announces}, which is a guess: set "advertise" if others cannot reach it there` : undefined
+  return isGuess && others().length > 0 ? `${announces}, which is a guess: set "advertise" if others cannot reach it there` : undefined
 }
 
 /** Debian gives a host's own name a loopback address. A relay hides that mistake, and does not mend it. */

@@ -1,7 +1,7 @@
 import { randomInt } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { AmstTransport } from '@dwcp/amst'
-import { every } from '@dwcp/base'
+import { everyWhile, type Repetition } from '@dwcp/base'
 import type { Clock, Logger, NodeId } from '@dwcp/interface'
 import { Broadcast } from '../broadcast.js'
 import { type Advertised, isPrivate } from './advertised-address.js'
@@ -57,7 +57,7 @@ export class Homes implements Disposable {
   gossip: RelayGossip | undefined
   readonly #parts: HomesParts
   readonly #dialBack: DialBack
-  readonly #timer: Disposable
+  readonly #timer: Repetition
   readonly #seeds = new Set<NodeId>()
   /** The relays with which a session was opened. Those whose session has ended are removed at the next choice. */
   readonly #candidates = new Set<NodeId>()
@@ -72,7 +72,7 @@ export class Homes implements Disposable {
   constructor(parts: HomesParts) {
     this.#parts = parts
     this.#dialBack = openDialBack({ ...parts, onAnswer: (peer, isReached) => this.#onAnswer(peer, isReached) })
-    this.#timer = every(parts.clock, LOOK_MS, () => this.#look())
+    this.#timer = everyWhile(parts.clock, LOOK_MS, () => this.#look())
   }
 
   /** Whether the node has just started, and nobody has said yet whether it can be dialled. */
@@ -117,9 +117,10 @@ export class Homes implements Disposable {
     this.#choose()
   }
 
-  #look(): void {
+  /** @returns whether another look is needed. */
+  #look(): boolean {
     this.#looks++
-    if (!this.#isNeeded()) return
+    if (!this.#isNeeded()) return this.isUndecided
     for (const [home, choice] of this.#chosen) {
       choice.misses = this.#isDirect(home) ? 0 : choice.misses + 1
       if (choice.misses > 0) this.#parts.dial(home)
@@ -127,8 +128,9 @@ export class Homes implements Disposable {
     this.#choose()
     if (this.#looks % RECRUIT_LOOKS === 0) this.#recruit()
     const looks = (this.#hiddenLooks = this.isHidden ? this.#hiddenLooks + 1 : 0)
-    if (looks < 2 || !(looks % ASK_LOOKS_MAX === 0 || Number.isInteger(Math.log2(looks)))) return
-    for (const [peer, isReached] of this.#answers) if (!isReached && this.#isDirect(peer)) this.#dialBack.ask(peer)
+    if (looks >= 2 && (looks % ASK_LOOKS_MAX === 0 || Number.isInteger(Math.log2(looks))))
+      for (const [peer, isReached] of this.#answers) if (!isReached && this.#isDirect(peer)) this.#dialBack.ask(peer)
+    return true
   }
 
   /** A choice stands until its relay is lost or hidden, or a better kind of relay is met, since each change goes to the whole fleet. */
@@ -152,6 +154,7 @@ export class Homes implements Disposable {
   }
 
   #announce(): void {
+    if (this.#isNeeded()) this.#timer.wake()
     const isHidden = [...this.#answers.values()].includes(false)
     const own = this.#isNeeded() ? [...this.#chosen.keys()].sort() : []
     const isMoved = !isDeepStrictEqual(own, this.own)

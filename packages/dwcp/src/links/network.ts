@@ -6,7 +6,7 @@ import {
   type DirectCarrierKind,
   type Session,
   type TransportOptions,
-} from '@dwcp/amst'
+} from '@dwcp/amst/sessions'
 import {
   type Address,
   type Clock,
@@ -169,7 +169,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const listening = { named: host, bound: bound.host }
   const doubt = (): ReturnType<Network['doubt']> => {
     if (homes.own.length > 0 || (security.tls && seeds.length > 0 && homes.isUndecided)) return doubtAboutName(listening)
-    const reason = doubtAbout(advertised, listening, others())
+    const reason = doubtAbout(advertised, listening, others)
     return homes.isHidden
       ? [whyNoHome(advertised.address, security.tls !== undefined), ...(reason ? [reason] : [])].join('; also, ')
       : reason

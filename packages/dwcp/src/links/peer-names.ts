@@ -1,5 +1,5 @@
 import { lookup } from 'node:dns/promises'
-import { type AmstTransport, connect } from '@dwcp/amst'
+import { type AmstTransport, connect } from '@dwcp/amst/sessions'
 import { sleep, unlessAborted } from '@dwcp/base'
 import { type Address, type Clock, isDwcpError, type NodeId } from '@dwcp/interface'
 import type { PeerList } from './peer-directory.js'

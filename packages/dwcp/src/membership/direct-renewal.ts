@@ -2,7 +2,7 @@
 // format is in docs/reference/security.md.
 
 import { X509Certificate } from 'node:crypto'
-import { type Enroll, requestEnrollment } from '@dwcp/amst'
+import { type Enroll, requestEnrollment } from '@dwcp/amst/sessions'
 import { checkObject, checkSignal, LinkedAbort, messageOf, readAddress, writeAddress } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, isDwcpError, systemClock } from '@dwcp/interface'
 import { hasAuthority, type Installation, installBundle, type NodeTrust, openIdentity, openTrustStore } from '@dwcp/security'

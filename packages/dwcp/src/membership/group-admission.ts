@@ -2,7 +2,7 @@
 // of the holder that made the token, so nothing that the joiner sends can claim it. The format is in docs/reference/security.md.
 
 import type { Group } from '@dwcp/acp'
-import { type Enroll, type EnrollmentOptions, requestEnrollment } from '@dwcp/amst'
+import { type Enroll, type EnrollmentOptions, requestEnrollment } from '@dwcp/amst/sessions'
 import { LinkedAbort, messageOf, sleepUntilAborted } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, type Identity, isDwcpError, type Logger, type NodeId } from '@dwcp/interface'
 import { endGroupInvitation, invitedToGroup, type Member, openTrustStore, verifyInviter } from '@dwcp/security'
@@ -43,7 +43,8 @@ export interface GroupAdmission extends AsyncDisposable {
 const PREFIX = 'dwcp-group-1 '
 /** The proof is the same as for a renewal. It is worth nothing on another connection, and a connection carries one request. */
 const DOMAIN = 'certificate-renewal'
-const POLL_MS = 500
+/** How often the directory is read while somebody is invited, and otherwise. A joiner's question ends the pause. */
+const POLL_MS = { invited: 500, idle: 5000 }
 /** A node that does not catch up must not keep the others waiting. It is tried again, and keeps what it has got. */
 const ATTEMPT_MS = 30_000
 
@@ -102,14 +103,19 @@ export async function admitToGroup(parts: AdmissionParts): Promise<GroupAdmissio
     failures.set(peer, messageOf(error))
     logger.warn({ peer, error }, 'an invited node is not in the group yet; trying again')
   }
-  const addAll = async (to: Group): Promise<void> => {
-    for (const member of invited())
-      if (whyNot() === undefined) await add(member, to).catch((error: unknown) => report(member.nodeId, error))
+  /** @returns whether anybody was invited. */
+  const addAll = async (to: Group): Promise<boolean> => {
+    const members = invited()
+    for (const member of members) if (whyNot() === undefined) await add(member, to).catch((error: unknown) => report(member.nodeId, error))
+    return members.length > 0
   }
+  let pause: LinkedAbort | undefined
   const working = (async (): Promise<void> => {
     while (group !== undefined && !signal.aborted) {
-      await addAll(group).catch((error: unknown) => report(self, error))
-      await sleepUntilAborted(clock, POLL_MS, signal)
+      using ending = new LinkedAbort(signal)
+      pause = ending
+      const isAnyInvited = await addAll(group).catch((error: unknown) => report(self, error))
+      await sleepUntilAborted(clock, isAnyInvited === false ? POLL_MS.idle : POLL_MS.invited, ending.signal)
     }
   })()
   const answer = async (text: string, binding: Uint8Array): Promise<GroupAnswer> => {
@@ -120,6 +126,7 @@ export async function admitToGroup(parts: AdmissionParts): Promise<GroupAdmissio
     if (!(await trust.verify([proof]))[0]) throw new DwcpError('ERR_SECURITY_NOT_ADMITTED', 'the caller has not proved the key of a member')
     const member = invited().find((one) => one.nodeId === nodeId)
     const refusal = member && whyNot()
+    if (member) pause?.abort()
     if (member && refusal !== undefined) await endGroupInvitation(directory, member.keyId, clock.nowMs())
     return { cluster: group && cluster, isInvited: member !== undefined && refusal === undefined, refusal }
   }

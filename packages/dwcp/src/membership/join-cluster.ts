@@ -1,4 +1,4 @@
-import { requestEnrollment } from '@dwcp/amst'
+import { requestEnrollment } from '@dwcp/amst/sessions'
 import { withoutUndefined, writeAddress } from '@dwcp/base'
 import { type Address, type Clock, DwcpError, isDwcpError, type NodeId, systemClock } from '@dwcp/interface'
 import {
@@ -35,7 +35,7 @@ const CAUSES: Readonly<Record<string, string>> = {
   ERR_AMST_TLS: 'it admits nobody: join at a node that holds the authority; a server, or a node of an older version, needs --invite',
   ERR_SECURITY_MISSING: 'it does not hold the authority: make the token on a host that does, and join there',
   ERR_SECURITY_TOKEN: 'the token has expired, is for another name, or was made on another host: join where it was made, or get a new one',
-  ERR_SECURITY_TOKEN_USED: 'another node has used the token: if that was none of yours, revoke it',
+  ERR_SECURITY_TOKEN_USED: 'another node has used the token: make a new one with dwcp trust invite. If that node is not yours, revoke it',
   ERR_SECURITY_NAME_TAKEN: 'another key has this name: choose another name, or revoke that member',
 }
 

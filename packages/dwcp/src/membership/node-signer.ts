@@ -1,4 +1,4 @@
-import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
+import { createHash, createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { promisify } from 'node:util'
 import type { TransportOptions } from '@dwcp/amst'
 import { ByteReader, ByteWriter, credentialsOf, verifySignatureAsync } from '@dwcp/base'
@@ -15,6 +15,7 @@ import {
 
 const SIGNATURE_BYTES_MAX = 4096
 const CHAINS_MAX = 4096
+const OWN_SIGNED_MAX = 16
 const ED25519_BYTES = 64
 
 /** The credentials in the form in which they are used. */
@@ -25,6 +26,8 @@ interface Keys {
   readonly authorities: readonly X509Certificate[]
   /** The chains that lead to one of the authorities, by their bytes. Each ends with that authority. */
   readonly checkedChains: Map<string, readonly X509Certificate[]>
+  /** A node checks every few seconds that its own signatures still hold. With a trust store they do for as long as it has this key. */
+  readonly ownSigned: Set<string>
 }
 
 /**
@@ -65,11 +68,17 @@ class CertificateSigner implements Signer {
 
   async verify(items: readonly SignedItem[]): Promise<readonly boolean[]> {
     const keys = this.#keys()
+    const isOwn = this.#store !== undefined && items.every(({ signer }) => keys.chain[0]?.subject === `CN=${signer}`)
+    const own = isOwn ? digestOf(items) : undefined
+    if (own !== undefined && keys.ownSigned.has(own)) return items.map(() => true)
     const byStore = await this.#store?.verify(items)
     // Bytes that OpenSSL cannot read, and a certificate that is not trusted, are a failed signature like any other.
-    return Promise.all(
+    const verdicts = await Promise.all(
       items.map(async (item, index) => byStore?.[index] === true || this.#verifyByCertificate(item, keys).catch(() => false)),
     )
+    if (keys.ownSigned.size >= OWN_SIGNED_MAX) keys.ownSigned.clear()
+    if (own !== undefined && verdicts.every(Boolean)) keys.ownSigned.add(own)
+    return verdicts
   }
 
   async verifyFormer(item: SignedItem): Promise<boolean> {
@@ -108,9 +117,17 @@ class CertificateSigner implements Signer {
         chain: certificatesIn(cert),
         authorities: certificatesIn(ca),
         checkedChains: new Map(),
+        ownSigned: new Set(),
       }
     return this.#lastKeys
   }
+}
+
+function digestOf(items: readonly SignedItem[]): string {
+  const hash = createHash('sha256')
+  for (const { domain, message, signature } of items)
+    hash.update(`${domain} ${message.length} ${signature.length}\0`).update(message).update(signature)
+  return hash.digest('base64')
 }
 
 const knowsKeys = (trust: PeerTrust): trust is PeerTrust & Pick<TrustStore, 'verify'> => 'verify' in trust

@@ -94,7 +94,7 @@ export async function keepMembership({
       renewal.addPeer(nodeId)
       exchange.compare(nodeId, digest).catch(report)
     }),
-    exchange.receive(),
+    ...exchange.receive(),
     ...renewal.receive(),
   ]
   const working = [followPeers(), followTrust(), renewal.keepValid()].map((work) => work.catch(report))

@@ -1,4 +1,4 @@
-import type { DoorStatus, NodeId, WorkloadId } from '@dwcp/interface'
+import type { NodeId, PublishedPortStatus, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase } from '@dwcp/migration'
 
 /** What a drain moves, how long it may take, and how to follow it. */
@@ -32,7 +32,7 @@ export interface DrainReport {
   /** The workloads of other nodes that still count on a copy on this disk. */
   readonly copies: readonly WorkloadId[]
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */
-  readonly doors?: readonly DoorStatus[]
+  readonly doors?: readonly PublishedPortStatus[]
 }
 
 /** How far a drain has come. */

@@ -1,8 +1,8 @@
 import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, isDwcpError, type NodeId, type WorkloadId, type WorkloadImage } from '@dwcp/interface'
-import { moduleTraits } from '@dwcp/migration'
+import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
-import { defaultReplicas, settingsFor } from '../durable/settings.js'
+import { defaultReplicas, settingsFor, withStoredNames } from '../durable/settings.js'
 import type { FleetCalls } from '../fleet/fleet-calls.js'
 import { DURABLE_OPTIONS, ProgramSchema } from '../fleet/fleet-messages.js'
 import type { FleetStatuses } from '../fleet/fleet-statuses.js'
@@ -37,8 +37,9 @@ const MAX_LOOKUPS = 20
 const POLL_MS = 10
 
 /** Starts a durable workload, unless it exists. Start scripts of several nodes may do that at the same time. */
-export async function runDurable(parts: DurableRunParts, run: DurableRun): Promise<StartedWorkload> {
+export async function runDurable(parts: DurableRunParts, given: DurableRun): Promise<StartedWorkload> {
   const { clock, crashRecovery, group } = parts
+  const run = { ...given, options: withStoredNames(given.options) }
   const { launch, signal } = run
   checkOptions(parts, run)
   await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(launch.workload)))
@@ -59,7 +60,7 @@ export async function runDurable(parts: DurableRunParts, run: DurableRun): Promi
 
 function checkOptions({ group, options: { id } }: DurableRunParts, { options, launch }: DurableRun): void {
   const unknown = Object.keys(options).find((name) => !DURABLE_OPTIONS.includes(name))
-  if (unknown !== undefined) throw new RangeError(`durable has no "${unknown}": choose from ${DURABLE_OPTIONS.join(', ')}`)
+  if (unknown !== undefined) throw new RangeError(`durable has no "${unknown}": choose from failoverAfterMs, ${DURABLE_OPTIONS.join(', ')}`)
   if (settingsFor(options, launch.needs).replicas > 0 && group === undefined)
     throw new DwcpError('ERR_CORE_NO_GROUP', `replicas need a group, and node ${id} is a member of none: start it with "group"`)
 }

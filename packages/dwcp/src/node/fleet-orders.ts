@@ -1,6 +1,7 @@
 import { checkBytes, checkObject, checkString } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import type { FleetOrderOptions, NodeFleet } from '../fleet/fleet-types.js'
+import { uploadImage } from '../kinds/image-upgrade.js'
 import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { NodeOperations } from './operation-types.js'
 
@@ -8,7 +9,10 @@ import type { NodeOperations } from './operation-types.js'
 const withStatus = (answer: WorkloadStatus): WorkloadStatus => ({ ...answer, status: deriveStatus(answer) })
 
 /** The typed face of the operations that are forwarded to the owner of a workload. The audit log names `user` as their caller. */
-export function fleetOrders(operations: NodeOperations, user?: string): Pick<NodeFleet, 'end' | 'migrate' | 'revive' | 'upgrade'> {
+export function fleetOrders(
+  operations: NodeOperations,
+  user?: string,
+): Pick<NodeFleet, 'end' | 'migrate' | 'revive' | 'start' | 'stop' | 'upgrade' | 'upgradeImage'> {
   /** The dispatcher has checked the result against the operation's schema. */
   function order<Result>(name: string, workload: WorkloadId, options: FleetOrderOptions, args?: object): Promise<Result>
   async function order(name: string, workload: WorkloadId, options: FleetOrderOptions, args?: object): Promise<unknown> {
@@ -23,6 +27,16 @@ export function fleetOrders(operations: NodeOperations, user?: string): Pick<Nod
     async upgrade(workload, module, options = {}) {
       checkBytes('module', module)
       return withStatus(await order<WorkloadStatus>('upgrade', workload, options, { module: Buffer.from(module).toString('base64') }))
+    },
+    async upgradeImage(workload, image, options = {}) {
+      const digest = await uploadImage(image, (args) => operations.call('image.upload', args, { signal: options.signal, user }))
+      return order('upgrade-image', workload, options, { digest })
+    },
+    async stop(workload, options = {}) {
+      await order('stop', workload, options)
+    },
+    async start(workload, options = {}) {
+      await order('start', workload, options)
     },
     async end(workload, options = {}) {
       await order('end', workload, options)

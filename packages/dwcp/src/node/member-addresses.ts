@@ -1,15 +1,16 @@
 import type { Group } from '@dwcp/acp'
-import { untilAborted } from '@dwcp/base'
-import type { Address, Logger, NodeId } from '@dwcp/interface'
+import { sleepUntilAborted, untilAborted } from '@dwcp/base'
+import type { Address, Clock, Logger, NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { isLoopback } from '../links/advertised-address.js'
 import type { Network } from '../links/network.js'
 import { formatAddress, type PeerList, parseAddress } from '../links/peer-directory.js'
-import { membersOf } from '../membership/group-members.js'
+import { isLargeGroup, membersOf } from '../membership/group-members.js'
 
 const CHANNEL = 'member-addresses'
 const MESSAGE_BYTES_MAX = 65_536
 const ADDRESSES_MAX = 1024
+const LARGE_GROUP_PAUSE_MS = 2000
 const AddressesSchema = v.record(v.string(), v.string())
 
 /**
@@ -17,7 +18,11 @@ const AddressesSchema = v.record(v.string(), v.string())
  * it was started with, and could not reach the others when those nodes are gone. An address from the configuration or from the member
  * itself takes precedence. Members that gossip learn each other's addresses that way, so this serves only those of former versions.
  */
-export function shareMemberAddresses(group: Group, { fleet, greetings, links, transport, peers }: Network, logger: Logger): Disposable {
+export function shareMemberAddresses(
+  group: Group,
+  { fleet, greetings, links, transport, peers }: Network,
+  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+): Disposable {
   const closing = new AbortController()
   const { signal } = closing
   const linked = new Set<NodeId>()
@@ -27,16 +32,29 @@ export function shareMemberAddresses(group: Group, { fleet, greetings, links, tr
   let heard: ReadonlyMap<NodeId, Address> = new Map()
 
   const gossips = (member: NodeId): boolean => greetings.fleets.get(member) === fleet
+  let isDue = false
+  /** Links and addresses change in bursts, and each exchange looks at all members. */
   const exchange = (): void => {
+    if (!isLargeGroup(group)) return exchangeNow()
+    if (isDue) return
+    isDue = true
+    void sleepUntilAborted(clock, LARGE_GROUP_PAUSE_MS, signal).then(() => {
+      isDue = false
+      if (!signal.aborted) exchangeNow()
+    })
+  }
+  const exchangeNow = (): void => {
     const others = membersOf(group).filter((member) => member !== group.id)
-    for (const member of others) {
-      // The log and its snapshots travel over these links.
-      links.use(member)
-      const address = heard.get(member)
-      if (address !== undefined && peers.lookup(member).length === 0) peers.set(member, address)
-    }
+    const { incoming } = group.status().members
+    const isLarge = isLargeGroup(group)
+    // The log and its snapshots travel over these links. Hundreds of them are not worth probes and parallel streams.
+    const measured = !isLarge ? others : incoming.includes(group.id) ? incoming : []
+    for (const member of measured) if (member !== group.id) links.use(member)
+    for (const [member, address] of heard) if (others.includes(member) && peers.lookup(member).length === 0) peers.set(member, address)
+    // Most members of a large group have never greeted this one, and gossip all the same.
+    const withoutGossip = others.filter((other) => !gossips(other) && (!isLarge || greetings.fleets.has(other)))
     for (const member of others.filter((one) => linked.has(one) && greetings.fleets.has(one))) {
-      const untold = gossips(member) ? others.filter((other) => !gossips(other)) : others
+      const untold = gossips(member) ? withoutGossip : others
       if (untold.length === 0) continue
       const text = JSON.stringify(Object.fromEntries(addressesFor(member, untold, peers)))
       if (told.get(member) !== text && transport.send(member, CHANNEL, new TextEncoder().encode(text))) told.set(member, text)

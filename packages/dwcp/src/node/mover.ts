@@ -10,7 +10,6 @@ import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { NO_NEEDS, noRoom } from '../fleet/room.js'
 import { reworded, whyNoLink } from '../fleet/why-unreachable.js'
-import { isOfImage } from '../kinds/kind-names.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseAddress } from '../links/peer-directory.js'
 import type { MigrationTargets } from '../scheduling/migration-targets.js'
@@ -135,8 +134,7 @@ export class Mover {
     group?.requireMember(target)
     if (table.isDurable(workload)) this.#parts.scheduler.requireDurable(workload, room.needsOf(workload).kind, target)
     if (reputation.isExcluded(target)) throw noRoom(workload, { [target]: 'it is excluded' })
-    if (this.#parts.disks.local.records().some(({ fields, id }) => id === workload && isOfImage(fields)))
-      this.#parts.scheduler.requireImages(workload, target)
+    this.#parts.scheduler.requireImages(workload, target, this.#parts.disks.local.records().find(({ id }) => id === workload)?.fields)
     if (table.find(workload)?.network && view.isAlive(target) && !view.supports(target, 'machine-ports'))
       throw noRoom(workload, { [target]: 'it is too old to run machines with "ports"' })
     await this.#parts.scheduler.requireAllowed(workload, target)

@@ -15,7 +15,7 @@ import {
   withMethods,
 } from '@dwcp/base'
 import { type Address, type NodeId, TRAFFIC_CLASSES } from '@dwcp/interface'
-import { resolveLimits } from '@dwcp/migration'
+import { resolveLimits } from '@dwcp/migration/host'
 import type { RunOptions } from '../scheduling/run-options.js'
 import type { DrainOptions } from './drain-types.js'
 import type { DwcpNode, NodeOptions } from './node-options.js'

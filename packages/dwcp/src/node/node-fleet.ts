@@ -5,13 +5,13 @@ import { disposable, Owned, packageFolder, SharedAbort, versionOfBuild, withoutU
 import type { DoorStatus, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
-import { type JoinAnswer, keepDialling, keepJoined, whyNotJoined } from '../fleet/contacts.js'
+import { dialFormerContacts, type JoinAnswer, keepDialling, keepJoined, whyNotJoined } from '../fleet/contacts.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
 import type { NodeMetadata, Unloaded, Warning } from '../fleet/fleet-messages.js'
 import { FleetStatuses } from '../fleet/fleet-statuses.js'
-import type { PublishedWorkload } from '../fleet/fleet-types.js'
+import type { FleetMember, PublishedWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { Launches } from '../fleet/launches.js'
 import { Publisher, recordsOf } from '../fleet/publisher.js'
@@ -27,6 +27,7 @@ import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import { handOverLead } from './hand-over-lead.js'
+import { describeHost } from './host-traits.js'
 import { Mover } from './mover.js'
 import type { NodeOptions } from './node-options.js'
 import { warningsOf } from './node-warnings.js'
@@ -48,12 +49,13 @@ export interface FleetParts extends AsyncDisposable {
   readonly disks: FleetDisks
   readonly checkpoints: Checkpoints
   readonly restores: StateRestores
+  readonly launches: Launches
   readonly flagExchange: FlagExchange
   readonly doors: () => readonly DoorStatus[]
   /** Finds a workload on the other nodes. */
   readonly locate: (workload: WorkloadId) => Promise<WorkloadLocation | undefined>
   /** Contacts the nodes of `join` and `peers`, and those that a former process knew. Resolves when `join` has found the fleet, or failed. */
-  join(formerContacts: readonly NodeId[]): Promise<void>
+  join(formerNodes: readonly NodeId[], formerContacts: readonly NodeId[]): Promise<void>
 }
 
 const JOIN_WAIT_MS = 3_000
@@ -86,6 +88,7 @@ export function openFleet(
   const joinAnswers = new Map<number, JoinAnswer>()
   // This is asked anew each time, so that a node which has just joined passes its check at once.
   const notJoined = (): string | undefined => (sources.membership.members().length > 0 ? undefined : whyNotJoined(network, joinAnswers))
+  let traits: FleetMember['traits']
   const viewParts = {
     ...sources,
     network,
@@ -96,12 +99,13 @@ export function openFleet(
       const records = new Map([
         ...recordsOf(
           workloadsHere(context, runtime),
-          { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(runtime) },
+          { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) },
           network,
         ),
         ...reach.records(),
       ])
       for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
+      if (traits !== undefined) records.set('traits', { traits })
       return group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
   }
@@ -112,6 +116,10 @@ export function openFleet(
     // Other nodes keep such a name in use while this one is gone, so they must hear at once when it comes or goes.
     if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
     else publisher.publishNext()
+  })
+  void describeHost(kinds.drivers).then((told) => {
+    traits = told
+    return told && publisher.publish()
   })
   network.homes.changes.follow(() => publisher.publish())
   context.diskWatch.changes.follow(() => publisher.publish())
@@ -157,7 +165,7 @@ export function openFleet(
     view,
   })
   const targets = new MigrationTargets()
-  const scheduler = new Scheduler(options.id, { ...context, ownership, view, calls })
+  const scheduler = new Scheduler(options.id, { ...context, ownership, table: runtime.table, view, calls })
   const shared = { ...context, ...runtime, scheduler, view, publisher, calls, disks }
   const starter = new Starter(options.id, { ...shared, launches, names, statuses })
   const mover = new Mover(options.id, { ...shared, starter, targets, reputation })
@@ -187,6 +195,7 @@ export function openFleet(
     names,
     disks,
     flagExchange,
+    launches,
     restores: new StateRestores({
       self: transport.self,
       calls,
@@ -209,7 +218,7 @@ export function openFleet(
       const holder = await names.find(workload)
       return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
     },
-    join: (formerContacts) => joinFleet(context, view, formerContacts, joinAnswers),
+    join: (formerNodes, formerContacts) => joinFleet(context, view, { formerNodes, formerContacts }, joinAnswers),
   }
 }
 
@@ -280,13 +289,24 @@ function workloadsHere(
       status: own?.status ?? deriveStatus({ state: 'settling' }),
       epoch: grant?.epoch ?? 0,
       demand,
-      ...withoutUndefined({ migration, from, kind, outlivesNode, durable, condition: workload?.condition, network: workload?.network }),
+      ...withoutUndefined({
+        migration,
+        from,
+        kind,
+        outlivesNode,
+        durable,
+        condition: workload?.condition,
+        image: workload?.image,
+        restarts: workload?.restarts,
+        network: workload?.network,
+        whyEmulated: workload?.whyEmulated,
+      }),
     }
   })
 }
 
-function unloadedHere({ durable, ownership, table }: Runtime): { readonly unloaded?: readonly Unloaded[] } {
-  const grants = durable.current === undefined ? [] : ownership.allKnown()
+function unloadedHere(self: NodeId, { durable, ownership, table }: Runtime): { readonly unloaded?: readonly Unloaded[] } {
+  const grants = durable.current === undefined ? [] : ownership.allKnown(self)
   const ids = grants.flatMap(({ workload }) => (table.isDurable(workload) && table.find(workload) === undefined ? [workload] : []))
   return ids.length === 0 ? {} : { unloaded: ids.slice(0, UNLOADED_LISTED_MAX).map((id) => ({ id, status: table.status(id).status })) }
 }
@@ -329,13 +349,13 @@ function whyOutside(group: Group, view: FleetView): string | undefined {
 async function joinFleet(
   { clock, logger, network, options, own }: NodeContext,
   view: FleetView,
-  formerContacts: readonly NodeId[],
+  { formerNodes, formerContacts }: Readonly<Record<'formerNodes' | 'formerContacts', readonly NodeId[]>>,
   answers: Map<number, JoinAnswer>,
 ): Promise<void> {
   const { fleet, greetings, seeds } = network
   const closing = new SharedAbort()
   own(disposable(() => closing.abort()))
-  const parts = { network, isAlive: (peer: NodeId) => view.isAlive(peer), clock, logger, signal: closing.signal }
+  const parts = { network, view, formerNodes, clock, logger, signal: closing.signal }
   const isOther = (peer: NodeId): boolean => peer !== options.id
   void keepDialling(Object.keys(options.peers ?? {}).filter(isOther), parts)
   for (const [index, seed] of seeds.entries())
@@ -349,5 +369,5 @@ async function joinFleet(
     () => view.alive().length > 0 || (answers.size === seeds.length && [...answers.values()].every(isHopeless)),
     JOIN_WAIT_MS,
   )
-  if (view.alive().length === 0) for (const peer of formerContacts.filter(isOther)) greetings.dial(peer)
+  void dialFormerContacts(formerContacts.filter(isOther), parts)
 }

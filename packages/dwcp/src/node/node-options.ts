@@ -5,13 +5,13 @@ import type {
   Address,
   Clock,
   CredentialSource,
-  DoorStatus,
   HostedWorkload,
   LinkForecast,
   Logger,
   NetworkMode,
   NodeId,
   PeerTrust,
+  PublishedPortStatus,
   TlsCredentials,
   TrafficClass,
   WorkloadId,
@@ -20,7 +20,7 @@ import type { MigrateOptions, MigrationLimits, PrefetchOptions, PrefetchReport }
 import type { WorkloadClient } from '../connect-client.js'
 import type { NodeExtensions } from '../extensions/node-extensions.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
-import type { NodeFleet, NodeMigrationReport, NodeResources } from '../fleet/fleet-types.js'
+import type { FleetOrderOptions, NodeFleet, NodeMigrationReport, NodeResources, StopOptions } from '../fleet/fleet-types.js'
 import type { NodeRights } from '../fleet/rights.js'
 import type { KindOptions } from '../kinds/kinds.js'
 import type { EffectOptions, ProgramClient } from '../kinds/programs/calls/program-types.js'
@@ -154,7 +154,7 @@ export type NodeChange =
   | { readonly kind: 'flags'; readonly status: FlagsStatus }
 
 /** A program that is on a node. */
-export interface NodeWorkload extends Program, Movable, Pick<HostedWorkload, 'sleep'> {}
+export interface NodeWorkload extends Program, Movable, Pick<HostedWorkload, 'outline' | 'sleep'> {}
 
 /** What a node adds to each of its workloads. */
 export interface Movable {
@@ -204,10 +204,24 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
    * the share of the link that other traffic is forecast to leave. @throws `ERR_CORE_UNKNOWN_WORKLOAD`; otherwise as `prefetch` of @dwcp/migration.
    */
   prefetch(workload: WorkloadId, to: NodeId | Address, options?: PrefetchOptions): Promise<PrefetchReport>
-  /** Ends a workload that is here; its name is free again. The state of a durable one is deleted. */
+  /**
+   * Stops a durable program or shuts a machine down, on whichever node it runs. Its state, disks and replicas are kept, and it stays
+   * stopped until `start`, also through restarts and failovers.
+   * @throws `ERR_CORE_UNSUPPORTED` if a program is not durable; `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_MIGRATION_IN_PROGRESS`, `ERR_CORE_OLDER_NODE`
+   */
+  stop(workload: WorkloadId, options?: StopOptions): Promise<void>
+  /**
+   * Starts a stopped program or machine again, with its state. It does nothing if that runs already; `run` makes a new workload.
+   * @throws `ERR_CORE_UNKNOWN_WORKLOAD`; `ERR_CORE_STOPPED` while its spec says `stopped`
+   */
+  start(workload: WorkloadId, options?: FleetOrderOptions): Promise<void>
+  /**
+   * Ends a workload that is here, and **deletes the state of a program** with all its replicas; `stop` keeps it. A machine is powered off,
+   * and keeps its disks. The name is free again.
+   */
   end(workload: WorkloadId, reason?: string): Promise<void>
   /**
-   * Lets a durable workload of this node go on after a trap, without the requests that the failed slice was shown.
+   * Restarts a durable workload of this node from its state before a trap, without the requests that the failed slice was shown.
    * @throws `ERR_CORE_UNKNOWN_WORKLOAD`, `ERR_CORE_NOT_DURABLE`, `ERR_MIGRATION_IN_PROGRESS`, `ERR_WORKLOAD_STATE` if it has not failed.
    */
   revive(workload: WorkloadId): Promise<WorkloadStatus>
@@ -229,7 +243,9 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   /** The calls, memory and processor time of each workload that runs here. The operation `figures` asks the owner of any workload. */
   figures(): readonly WorkloadFigures[]
   /** The ports that this node publishes for machines, wherever they run, and how many of their connections pass through it. */
-  doors(): readonly DoorStatus[]
+  publishedPorts(): readonly PublishedPortStatus[]
+  /** @deprecated since 3.2 — use {@link DwcpNode.publishedPorts}. */
+  doors(): readonly PublishedPortStatus[]
   /** The links to all peers and clients, or only the one to `peer`. */
   links(peer?: NodeId): readonly LinkStatus[]
   /** Forecasts the link to a peer, and the share of it that one class of traffic will get. */
@@ -237,7 +253,7 @@ export interface DwcpNode extends ProgramClient, NodeExtensions, AsyncDisposable
   flags(): FlagsStatus
   changes(options?: { readonly signal?: AbortSignal }): AsyncIterable<NodeChange>
   /**
-   * Closes the node. Durable workloads go on at its next start, or on a keeper. Machines, and whatever else outlives its node, run on and
+   * Closes the node. Durable workloads resume at its next start, or fail over to a replica. Machines, and whatever else outlives its node, run on and
    * are adopted at its next start. The others end, unless `drain` has moved them.
    */
   close(): Promise<void>

@@ -16,6 +16,7 @@ import {
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
 import type { MachineHooks } from '../kinds/machines/driver.js'
 import { logFollower } from '../kinds/machines/image-logs.js'
+import { KeptImages } from '../kinds/machines/kept-images.js'
 import { Uploads } from '../kinds/machines/uploads.js'
 import { type ProgramHooks, programLogger } from '../kinds/programs/hooks.js'
 import { ClassEnv } from '../kinds/programs/settings/class-env.js'
@@ -38,6 +39,7 @@ export interface ProgramParts {
   readonly secrets: Secrets
   readonly logs: LogParts
   readonly uploads: Uploads
+  readonly images: KeptImages
 }
 
 /** The drivers need their `hooks` before the runtime and the fleet exist, with which `open` makes the rest. */
@@ -64,7 +66,7 @@ export function prepareProgramParts(
       sleepNoteOf: (workload) => env?.sleepNoteOf(workload),
       secretsOf: async (workload, known) => (await env?.secretsFor(workload, known)) ?? {},
     },
-    open({ changes, closing, counter, group, rules, warnings }, { ownership, table }, { calls, view }) {
+    open({ changes, closing, counter, group, kinds, network, rules, warnings }, { ownership, table }, { calls, view }) {
       const secrets = new Secrets({ self, dataDirectory, group, calls, view })
       const complain = (workload: string, text: string): void => void book.take(workload, { text, timeMs: clock.nowMs(), isFailure: true })
       const onDeclared = (workload: string): void => counter.meters.beginRelease(table.find(workload))
@@ -85,8 +87,16 @@ export function prepareProgramParts(
       changes.follow((change) => change.kind === 'workload' && follow(table.find(change.workload)))
       for (const workload of table.names()) follow(table.find(workload))
       const uploads = own(new Uploads(join(dataDirectory, 'uploads'), clock))
+      const directory = join(dataDirectory, 'kept-images')
+      const images = own(new KeptImages({ directory, uploads, transport: network.transport, calls, kinds, clock }))
       const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined
-      return { env: opened, secrets, uploads, logs: { self, book, calls, view, isKnown, workloadsOf: rules.workloadsOf, closing, clock } }
+      return {
+        env: opened,
+        secrets,
+        uploads,
+        images,
+        logs: { self, book, calls, view, isKnown, workloadsOf: rules.workloadsOf, closing, clock },
+      }
     },
   }
 }

@@ -14,7 +14,7 @@ export interface NodeWarnings extends Disposable {
 }
 
 const LOOK_MS = 1000
-/** Parsing the certificates is the costly part of a look, so it is done only this often while they are in order. */
+/** Certificates are read from the disk, so they are looked at only this often while they are in order. */
 const CREDENTIALS_MS = 10_000
 /** How many problems of one kind a source may list. The node sends them all to each other node. */
 const PER_KIND_MAX = 16
@@ -45,7 +45,7 @@ export function watchWarnings(
     const warnings = find()
     for (const warning of warnings) if (!logged.some((one) => isSame(one, warning))) logger.warn({ kind: warning.kind }, warning.message)
     for (const kind of new Set(logged.map((one) => one.kind)))
-      if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is in order again`)
+      if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is healthy again`)
     logged = warnings
     timer?.[Symbol.dispose]()
     timer = clock.after(LOOK_MS, look)

@@ -2,7 +2,7 @@ import { isAnyArrayBuffer } from 'node:util/types'
 import type { State } from '@dwcp/ass'
 import { checkBoolean, checkBytes, checkInteger, checkString } from '@dwcp/base'
 import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@dwcp/interface'
-import { checkMigrateOptions } from '@dwcp/migration'
+import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
 import { kindOrDefault } from '../kinds/kind-names.js'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
@@ -107,7 +107,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     fleet: {
       name: network.fleet,
-      nodes: () => view.nodes(),
+      nodes: (only) => (only === undefined ? view.nodes() : view.named(only)),
       workloads: () => statuses.published(),
       off: () => statuses.off(),
       links: () => view.links(),
@@ -127,6 +127,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     },
     state,
     backups: parts.backups,
+    images: parts.programs.images,
     rules: context.rules,
     obey: (rules) => context.rules.obey(rules),
     reportProblems: (find) => context.warnings.add(find),
@@ -163,6 +164,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       refuseDryRun(options)
       return whileOpen(() => mover.prefetch(workload, to, options))
     },
+    stop: (workload, options) => whileOpen(() => orders.stop(workload, options)),
+    start: (workload, options) => whileOpen(() => orders.start(workload, options)),
     async end(workload, reason = 'ended by its operator') {
       checkString('workload', workload)
       checkString('reason', reason)
@@ -216,6 +219,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     workloads: (only) =>
       statuses.known(only).map((status) => (countOf(status.id) > 1 ? { ...status, shards: countOf(status.id) } : status)),
     figures: () => table.names().map((name) => context.counter.meters.figures(name, table.find(name) ?? {})),
+    publishedPorts: parts.fleet.doors,
     doors: parts.fleet.doors,
     links(peer) {
       if (peer !== undefined) checkString('peer', peer)

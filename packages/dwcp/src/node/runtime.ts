@@ -21,7 +21,7 @@ import {
   type MigrationPhase,
   type MigrationProgress,
   type Migrator,
-} from '@dwcp/migration'
+} from '@dwcp/migration/host'
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'

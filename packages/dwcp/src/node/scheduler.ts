@@ -8,9 +8,9 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
-import { featureOfDurable, kindInWords } from '../kinds/kind-names.js'
+import { featureOfDurable, hasLaterOptions, isOfImage, kindInWords } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
-import { membersOf } from '../membership/group-members.js'
+import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
 import type { PlacementRequest } from '../scheduling/workload-placer.js'
 import { programOfShard } from '../workloads/shard-count.js'
@@ -18,13 +18,14 @@ import { type NodeContext, type Runtime, requireAllowed } from './runtime.js'
 
 interface SchedulerParts
   extends Pick<NodeContext, 'domains' | 'flags' | 'group' | 'kinds' | 'network' | 'room' | 'rules'>,
-    Pick<Runtime, 'ownership'> {
+    Pick<Runtime, 'ownership' | 'table'> {
   readonly view: FleetView
   readonly calls: FleetCalls
 }
 
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
 const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_REFUSED']
+const LACKS_OPTIONS = 'it is too old for the options of this image'
 
 /** Decides which nodes may have a workload or a copy of it, and which of them is the best. */
 export class Scheduler {
@@ -73,9 +74,10 @@ export class Scheduler {
   /** The other members that could keep a copy of a workload and take it over, the best first. */
   keeperCandidates(workload: WorkloadId): readonly NodeId[] {
     const { group, ownership, room, view } = this.#parts
-    const members = group === undefined ? [] : membersOf(group.group)
-    const nodes = view.nodes().filter(({ id }) => members.includes(id) && this.#whyNotAllowed(workload, id) === undefined)
-    return chooseKeepers(nodes, room.needsOf(workload), ownership.allKnown(), ownership.known(workload)?.keepers)
+    const members = new Set(group && membersOf(group.group))
+    const isLarge = group !== undefined && isLargeGroup(group.group)
+    const nodes = view.nodes().filter(({ id }) => members.has(id) && this.#whyNotAllowed(workload, id) === undefined)
+    return chooseKeepers(nodes, room.needsOf(workload), ownership.allKnown(), ownership.known(workload)?.keepers, isLarge)
   }
 
   /** Why a member is none of those. Undefined if it is one. */
@@ -87,10 +89,11 @@ export class Scheduler {
   }
 
   #whyNotAllowed(workload: WorkloadId, node: NodeId): string | undefined {
-    const { domains, kinds, room, rules, view } = this.#parts
+    const { domains, kinds, room, rules, table, view } = this.#parts
     const { domain, kind } = room.needsOf(workload)
     const feature = featureOfDurable(kind)
     if (feature !== undefined && !view.supports(node, feature)) return `its version has no durable ${kindInWords(kind ?? '')}s`
+    if (hasLaterOptions(table.find(workload)?.fields) && !view.supports(node, 'image-options')) return LACKS_OPTIONS
     if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
       return 'it is not in the trusted domain'
     return rules.whyNotOn(workload, node)
@@ -107,10 +110,12 @@ export class Scheduler {
     if (why !== undefined) throw noRoom(workload, { [node]: why })
   }
 
-  /** @throws `ERR_CORE_NO_ROOM` if the node is too old for a machine that runs a container image. */
-  requireImages(workload: WorkloadId, node: NodeId): void {
+  /** @throws `ERR_CORE_NO_ROOM` if the node is too old for the container image that these fields of a spec start. */
+  requireImages(workload: WorkloadId, node: NodeId, fields: Launch['fields'] = {}): void {
     const { view } = this.#parts
-    if (view.isAlive(node) && !view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
+    if (!isOfImage(fields) || !view.isAlive(node)) return
+    if (!view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
+    if (hasLaterOptions(fields) && !view.supports(node, 'image-options')) throw noRoom(workload, { [node]: LACKS_OPTIONS })
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the node is known to have a version that cannot run a durable workload of that kind. */

@@ -3,13 +3,14 @@ import { join } from 'node:path'
 import type { Enroll } from '@dwcp/amst'
 import { completeLogger, disposable, Owned, SharedAbort, untilRoom, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
-import { openJournal } from '@dwcp/migration'
+import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
 import { Broadcast } from '../broadcast.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
 import type { FlagsStatus } from '../flags/flags-file.js'
 import { openNodeFlags } from '../flags/node-flags.js'
+import { chooseFormerContacts } from '../fleet/contacts.js'
 import { DiskWatch } from '../fleet/disk-watch.js'
 import { startGossip } from '../fleet/gossip.js'
 import { Reach } from '../fleet/reach.js'
@@ -48,9 +49,6 @@ import { watchWarnings } from './node-warnings.js'
 import { RecoveryNotes } from './recovery-notes.js'
 import { openRuntime, type Runtime } from './runtime.js'
 import { Survivors } from './survivors.js'
-
-/** How many of the nodes that it knew a restarted node dials, to find its fleet again. */
-const FORMER_CONTACTS = 8
 
 /**
  * Starts a node: opens its journal, listens, and records the end of what an earlier process of this node ran. What only a peer knows
@@ -177,10 +175,10 @@ async function openParts(
   const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
-  const formerContacts = addresses.formerNodes.slice(-FORMER_CONTACTS)
+  const formerContacts = chooseFormerContacts(addresses.formerNodes)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(recoveries.exchange(group.group, transport))
-  if (group) own(shareMemberAddresses(group.group, network, logger))
+  if (group) own(shareMemberAddresses(group.group, network, { clock, logger }))
 
   const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, recoveries, ...shares }
@@ -247,7 +245,7 @@ async function openParts(
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
   network.links.watchSessions(transport)
-  await Promise.all([fleet.join(formerContacts), runtime.adopted])
+  await Promise.all([fleet.join(addresses.formerNodes, formerContacts), runtime.adopted])
   // A group knows of a workload whose node is away. Without one, a call to it would be told that there is none.
   const away = (): readonly WorkloadId[] => (group ? [] : fleet.view.durableAway().filter((workload) => !runtime.table.has(workload)))
   // Only now can a call to another workload find it in the fleet.

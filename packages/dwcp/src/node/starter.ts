@@ -9,7 +9,6 @@ import { type Launch, type Launches } from '../fleet/launches.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
 import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind } from '../fleet/room.js'
-import { isOfImage } from '../kinds/kind-names.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -17,6 +16,7 @@ import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableRunParts } from './durable-run.js'
+import { hostsOfImage } from './host-traits.js'
 import type { NodeContext } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
@@ -156,8 +156,9 @@ export class Starter {
       signal?.throwIfAborted()
       const driver = kinds.require(needs.kind)
       const settings = await settingsOfStart(launch, driver, group !== undefined)
+      const hosts = launch.fields['isImage'] === true && { hosts: await hostsOfImage(this.#parts.view, needs) }
       // Only this node says whether the workload is durable.
-      const spec = { ...(await disks.prepareBoot(launch, driver)), ...(driver.durability && { durable: settings }) }
+      const spec = { ...(await disks.prepareBoot(launch, driver)), ...hosts, ...(driver.durability && { durable: settings }) }
       if (launch.isOff) room.restore(workload, needs)
       else room.reserve(workload, needs)
       if (survivors.outlivesNode(workload)) await survivors.save()
@@ -176,7 +177,7 @@ export class Starter {
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
     const { calls, launches, network, view } = this.#parts
     const { workload, needs } = launch
-    if (isOfImage(launch.fields)) this.#parts.scheduler.requireImages(workload, node)
+    this.#parts.scheduler.requireImages(workload, node, launch.fields)
     if (launch.durable !== undefined) this.#parts.scheduler.requireDurable(workload, needs.kind, node)
     await this.#parts.scheduler.ask(node, { kind: 'expect', workload, needs }, signal)
     const call = (request: RunRequest): Promise<unknown> =>
@@ -192,7 +193,7 @@ export class Starter {
       status: published.status,
       ...withoutUndefined({ reason: published.durable?.reason }),
     }
-    const details = withoutUndefined({ address, kind: needs.kind })
+    const details = withoutUndefined({ address, kind: needs.kind, whyEmulated: published?.whyEmulated })
     return { id: workload, status: 'running', state: 'running', epoch, owner: node, ...details, ...lack }
   }
 

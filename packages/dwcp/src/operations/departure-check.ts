@@ -1,6 +1,7 @@
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
+import { isLinked, linkLive } from './links-on-demand.js'
 
 const NAMED_MAX = 10
 
@@ -9,14 +10,17 @@ const NAMED_MAX = 10
  *
  * @throws `ERR_CORE_DATA_AT_RISK`
  */
-export function checkDeparture(
+export async function checkDeparture(
   step: 'bury' | 'remove',
   names: readonly NodeId[],
   grants: readonly Grant[],
-  { fleet, node }: OperationContext,
-): void {
-  // Gossip would take a dead node for alive for some seconds. The members of a group are all linked.
-  const isUp = (id: NodeId): boolean => id === node.id || node.links().some(({ peer, up }) => up && peer === id)
+  context: OperationContext,
+): Promise<void> {
+  const { fleet, node } = context
+  const holders = [...grants.map(({ keepers = [] }) => keepers), ...fleet.disks.off().map(({ copies }) => copies?.keepers ?? [])]
+  await linkLive([...names, ...holders.filter((keepers) => keepers.some((id) => names.includes(id))).flat()], context)
+  // Gossip would take a dead node for alive for some seconds.
+  const isUp = (id: NodeId): boolean => id === node.id || isLinked(id, context)
   const find = (test: (grant: Grant) => boolean): readonly WorkloadId[] =>
     grants.filter((grant) => grant.ended === undefined && test(grant)).map(({ workload }) => workload)
   // A node that was removed may still run, and its copy gets no further answers.

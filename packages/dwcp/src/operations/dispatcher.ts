@@ -172,7 +172,7 @@ async function requireOneWorkload(workload: string, { context, role, tenant }: O
 
 function requireRole(role: Role, name: string, { role: needed }: Operation): void {
   if (needed === undefined || !ROLES.includes(needed))
-    throw new DwcpError('ERR_CORE_DENIED', `"${name}" cannot be called from afar: give the order on the node's machine`)
+    throw new DwcpError('ERR_CORE_DENIED', `"${name}" cannot be called from afar: run the command on the node's machine`)
   if (ROLES.indexOf(role) < ROLES.indexOf(needed))
     throw new DwcpError('ERR_CORE_DENIED', `"${name}" needs the role ${needed}, and the caller has the role ${role}`)
 }

@@ -8,6 +8,9 @@ import { HEALTH_FIELDS, healthOf } from './health.js'
 
 /** Changes often come in bursts, for which one view is sent. */
 const COLLECT_MS = 50
+/** A view costs time for each node and workload, so a large fleet waits longer between two, up to this. */
+const COLLECT_MAX_MS = 5000
+const COLLECT_ENTRY_MS = 1
 /** The health of a group can change without a change of the fleet, so it is compared this often. */
 const COMPARE_MS = 1000
 
@@ -56,7 +59,8 @@ export const FLEET_OPERATIONS: Operations = {
           ended.signal,
           view.until(() => ended.signal.aborted || view.version !== version, COMPARE_MS),
         )
-        await sleep(clock, COLLECT_MS, ended.signal)
+        const bySizeMs = COLLECT_ENTRY_MS * (next.nodes.length + next.workloads.length)
+        await sleep(clock, Math.min(COLLECT_MAX_MS, Math.max(COLLECT_MS, bySizeMs)), ended.signal)
       }
     },
   }),

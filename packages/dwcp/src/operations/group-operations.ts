@@ -3,11 +3,11 @@ import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
-import type { DwcpNode } from '../node/node-options.js'
 import { checkDeparture } from './departure-check.js'
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
+import { isLinked, linkLive } from './links-on-demand.js'
 import { type Fate, fatesOf, keepNewestCopies, surveyMembers } from './member-survey.js'
 
 const LINK_MS = 5000
@@ -44,14 +44,14 @@ export const GROUP_OPERATIONS: Operations = {
 
   'group.reconfigure': operation({
     summary:
-      'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the order to sign. `force` removes a member whose workloads would be stranded or lost.',
+      'Changes the members. With `toSign`, a change that needs an operator’s `signature` only returns the command to sign. `force` removes a member whose workloads would be stranded or lost.',
     ...ADMINISTER,
     args: v.object({ ...Changes.entries, force: Flag, ...Signing.entries }),
     result: Order,
     async preview({ add, learn, remove, force }, context) {
       const { node, signal } = context
       const { incoming, learners } = node.group.status().members
-      if (remove.length > 0 && !force) checkDeparture('remove', remove, await unlessAborted(signal, node.ownership.grants()), context)
+      if (remove.length > 0 && !force) await checkDeparture('remove', remove, await unlessAborted(signal, node.ownership.grants()), context)
       const voters = new Set([...incoming, ...add].filter((name) => !remove.includes(name) && !learn.includes(name)))
       return [
         ...add.map((name) => `${name} would become a voter`),
@@ -65,7 +65,7 @@ export const GROUP_OPERATIONS: Operations = {
       const { leader, protocol } = node.group.status()
       const mayChange = leader !== undefined || protocol === 'pbft'
       if (remove.length > 0 && !force)
-        checkDeparture(
+        await checkDeparture(
           'remove',
           remove,
           mayChange ? await unlessAborted(signal, node.ownership.grants()) : node.ownership.allKnown(),
@@ -104,7 +104,7 @@ export const GROUP_OPERATIONS: Operations = {
           return owner === name ? `${workload} would end${active ? '' : ', unless its former owner takes it back'}` : []
         if (!keepers.includes(name)) return []
         const older = stale.find(({ id }) => id === workload)
-        if (older !== undefined) return `${workload} would go on from an older copy on ${older.node}`
+        if (older !== undefined) return `${workload} would resume from an older copy on ${older.node}`
         return keepers.every((keeper) => keeper === name || !membersOf(node.group).includes(keeper))
           ? `${workload} would end, and its only copy would be given up`
           : `${workload} would lose its copy on ${name}`
@@ -131,7 +131,7 @@ export const GROUP_PEER_OPERATIONS: Operations = {
     async handle({ add, learn, remove }, context) {
       if (context.node.group.status().protocol !== 'raft')
         throw operationError('only under Raft does a member change the group for another')
-      await waitForLinks(context.node, [...add, ...learn], context.signal)
+      await waitForLinks([...add, ...learn], context)
       await context.node.group.reconfigure({ add, addLearners: learn, remove }, { signal: context.signal })
       return {}
     },
@@ -147,7 +147,7 @@ export async function changeMembers(
   const { fleet, node, signal } = context
   const { add, learn, remove } = changes
   const { leader, protocol, role } = node.group.status()
-  if (role === 'leader' || protocol === 'pbft') await waitForLinks(node, [...add, ...learn], signal)
+  if (role === 'leader' || protocol === 'pbft') await waitForLinks([...add, ...learn], context)
   else if (leader !== undefined && fleet.view.supports(leader, 'recovery')) {
     await fleet.calls.call(leader, { kind: 'reconfigure', ...changes }, signal)
     // The caller's next command should find the change here. A member that was removed hears no more of the group.
@@ -167,12 +167,13 @@ async function staleCopiesWithout(name: string, context: OperationContext): Prom
 /** @throws `ERR_CORE_NODE_RUNNING`, and without `force` `ERR_CORE_DATA_AT_RISK` */
 async function checkBurial(name: string, force: boolean | undefined, context: OperationContext): Promise<void> {
   const { node, signal } = context
-  if (node.links().some(({ peer, up }) => up && peer === name))
+  await linkLive([name], context)
+  if (isLinked(name, context))
     throw new DwcpError(
       'ERR_CORE_NODE_RUNNING',
       `${name} is linked to ${node.id}, so it is not dead: end its process, and wait until the link is down`,
     )
-  if (!force && name !== node.id) checkDeparture('bury', [name], await unlessAborted(signal, node.ownership.grants()), context)
+  if (!force && name !== node.id) await checkDeparture('bury', [name], await unlessAborted(signal, node.ownership.grants()), context)
 }
 
 /** An operator's key stays in the caller's process, which asks for the same change again with the order's signature. */
@@ -185,7 +186,7 @@ async function reconfigure(
   const sign = (bytes: Uint8Array): Uint8Array => {
     if (signature !== undefined) return Buffer.from(signature, 'base64')
     order = Buffer.from(bytes).toString('base64')
-    throw operationError('the order is not signed yet')
+    throw operationError('the command is not signed yet')
   }
   try {
     await node.group.reconfigure(changes, { signal, sign: toSign || signature !== undefined ? sign : undefined })
@@ -199,8 +200,10 @@ async function reconfigure(
  * Waits until new members that were just started are connected. An unreachable member would count in every majority and could block the
  * group.
  */
-async function waitForLinks(node: DwcpNode, names: readonly string[], signal: AbortSignal): Promise<void> {
-  const missing = (): readonly string[] => names.filter((name) => !node.links().some(({ peer, up }) => up && peer === name))
+async function waitForLinks(names: readonly string[], context: OperationContext): Promise<void> {
+  const { node, signal } = context
+  const missing = (): readonly string[] => names.filter((name) => !isLinked(name, context))
+  await linkLive(names, context)
   const late = AbortSignal.timeout(LINK_MS)
   try {
     if (missing().length === 0) return

@@ -4,7 +4,7 @@ import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
-import { membersOf } from '../membership/group-members.js'
+import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
 import { deriveStatus, statusInWords } from '../workloads/workload-status.js'
@@ -17,6 +17,9 @@ const Group = v.object({
   voters: v.array(Text),
   answering: v.array(Text),
 })
+
+const Entries = v.array(v.object({ nodeId: v.string() }))
+const Listed = v.object({ members: Entries, revoked: Entries })
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
 const PAIRS_LISTED_MAX = 16
@@ -36,9 +39,13 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const nodes = node.fleet.nodes()
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
-  // A node that was drained, or was taken out of the group, is not missed.
+  // A node that was drained, revoked or taken out of the group is not missed.
   const isMissed = ({ id, isDraining, state }: FleetMember): boolean =>
-    state !== 'alive' && !isDraining && !members.includes(id) && !(group && fleet.view.metadata(id)?.isInGroup)
+    state !== 'alive' &&
+    !isDraining &&
+    !members.includes(id) &&
+    !(group && fleet.view.metadata(id)?.isInGroup) &&
+    !isRevoked(id, context.options)
   const problems: Problem[] = [
     ...(group === undefined ? [] : groupProblems(group, members)),
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
@@ -68,7 +75,8 @@ export async function groupHealthOf({ node, context: { network } }: OperationPar
     ...withoutUndefined({ leader }),
     hasMajority: isInTouch && leader !== undefined && answers(leader) && hasQuorum(members.incoming) && hasQuorum(members.outgoing),
     voters: [...new Set([...members.incoming, ...members.outgoing])],
-    answering: membersOf(node.group).filter(answers),
+    // The members of a large group keep no sessions with each other.
+    answering: membersOf(node.group).filter(isLargeGroup(node.group) ? counts : answers),
   }
 }
 
@@ -117,6 +125,13 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
 function warningProblems(warnings: readonly (Warning & { readonly node: NodeId })[]): readonly Problem[] {
   const problems = warnings.map(({ isShared, node, ...one }) => (isShared ? one : { ...one, node, message: `${node}: ${one.message}` }))
   return [...new Map(problems.map((problem) => [`${problem.kind} ${problem.message}`, problem])).values()]
+}
+
+/** A trust store of the user's own need not list its members. */
+function isRevoked(id: NodeId, { trust }: NodeOptions): boolean {
+  const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
+  const has = (entries: readonly { readonly nodeId: string }[]): boolean => entries.some(({ nodeId }) => nodeId === id)
+  return success && has(output.revoked) && !has(output.members)
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {

@@ -47,13 +47,15 @@ async function lossOf(
   const left = await lastCopyOf(workload, call)
   const grant = runtime.ownership.known(workload)
   const isLive = grant !== undefined && grant.ended === undefined
+  // The volumes of an image stay as they are, and so does the root that it leaves.
+  if (step === 'revert' && fleet.view.workloads().some(({ id, image }) => id === workload && image !== undefined)) return undefined
   if (step === 'revert') return `this loses all that ${workload} has written since its last upgrade`
   if (step === 'revive') {
-    if (left !== undefined) return `this goes on from the copy that is left on ${left}, and loses any later answers`
+    if (left !== undefined) return `this resumes from the copy that is left on ${left}, and loses any later answers`
     // A program that has only trapped stays loaded, and goes on with all its answers.
     const isLoaded = fleet.view.holders(workload).length > 0
     const why = node.fleet.reportedProblems?.().find((one) => one.kind === 'workload' && one.workload === workload)?.message
-    return isLoaded || why === undefined ? undefined : `this goes on from the copy that is left, and loses any later answers (${why})`
+    return isLoaded || why === undefined ? undefined : `this resumes from the copy that is left, and loses any later answers (${why})`
   }
   if (step === 'end' || step === 'delete') {
     if (left !== undefined) return `this gives up the lost state of ${workload}, and deletes the copy that is left on ${left}`

@@ -8,6 +8,7 @@ import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
 import { Count, Text } from './entry/schemas.js'
 import { groupHealthOf } from './health.js'
+import { linkLive } from './links-on-demand.js'
 
 interface Position {
   readonly term: number
@@ -104,7 +105,7 @@ export async function holdingsOf(context: OperationContext): Promise<Holdings> {
 /**
  * Asks the members. Those that do not answer, or whose version cannot, are missing from the result.
  *
- * @param options - `connects` also waits a moment for members that have no link yet.
+ * @param options - `connects` also waits a moment for members that gossip does not count as alive.
  */
 export async function surveyMembers(
   context: OperationContext,
@@ -120,6 +121,7 @@ export async function surveyMembers(
     for (const id of others) network.greetings.dial(id)
     await fleet.view.until(() => others.every(isAsked), CONNECT_MS)
   }
+  await linkLive(others, context)
   await fleet.view.until(() => others.every((id) => !network.isConnected(id) || fleet.view.metadata(id) !== undefined), GOSSIP_MS)
   const ask = async (id: NodeId): Promise<readonly Holdings[]> => {
     const answer = v.safeParse(HoldingsSchema, await fleet.calls.call(id, { kind: 'holdings' }, signal).catch(() => undefined))

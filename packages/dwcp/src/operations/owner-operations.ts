@@ -58,7 +58,7 @@ export const OWNER_OPERATIONS: Operations = {
 
   revive: operation({
     summary:
-      'Lets a durable workload go on after its program has failed, or a lost one from the copy that a buried node has brought back. For a spec with `count` it revives each workload that has failed, and gives the status of the first.',
+      'Restarts a durable workload from its saved state after its program has failed, or a lost one from the copy that a buried node has brought back. For a spec with `count` it revives each workload that has failed, and gives the status of the first.',
     ...DEPLOY,
     needsOneWorkload: false,
     args: v.object(Subject),
@@ -157,7 +157,7 @@ async function reviveFailed(
 ): Promise<{ readonly id: string }> {
   const failed = new Set(node.fleet.workloads().flatMap(({ durable, id }) => (durable?.condition === 'failed' ? [id] : [])))
   const workloads = all.filter((one) => failed.has(one))
-  const [first] = await forEachWorkload({ name, workloads }, `that have failed did not go on (revive ${name} again)`, (workload) =>
+  const [first] = await forEachWorkload({ name, workloads }, `that have failed did not restart (revive ${name} again)`, (workload) =>
     node.operations.call('revive', { workload }, { signal, user: `node:${node.id}` }),
   )
   if (v.is(v.object({ id: Text }), first)) return first

@@ -84,6 +84,14 @@ export const PEER_OPERATIONS: Operations = {
     handle: (order, context) => context.fleet.checkpoints.send(peerOf(context), order, context.signal),
   }),
 
+  image: operation({
+    summary: 'Sends the caller a container image that this node keeps for a spec.',
+    right: 'deploy',
+    args: v.object({ digest: v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/)) }),
+    result: v.void(),
+    handle: ({ digest }, context) => context.programs.images.send(digest, peerOf(context), context.signal),
+  }),
+
   restore: operation({
     summary: 'Replaces the state of a durable program of this node by the checkpoint of a backup.',
     right: 'deploy',

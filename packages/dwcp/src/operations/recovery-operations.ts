@@ -60,7 +60,7 @@ export const RECOVERY_OPERATIONS: Operations = {
 
   'group.recover': operation({
     summary:
-      'Lets a Raft group that has lost its majority go on with all members that answer, or finishes an interrupted recovery. `lost` confirms that the nodes which `group.survey` has named are down for good.',
+      'Lets a Raft group that has lost its majority continue with all members that answer, or finishes an interrupted recovery. `lost` confirms that the nodes which `group.survey` has named are down for good.',
     ...ADMINISTER,
     audited: ['lost'],
     args: v.object({ lost: Names }),
@@ -155,7 +155,7 @@ async function recoverHere(
   for (const name of silent) {
     const witness = survivors.find(({ linked }) => linked.includes(name))
     if (witness === undefined) continue
-    const remedy = 'upgrade it if its version is older, mend its links, or end its process and wait until they are down'
+    const remedy = 'upgrade it if its version is older, fix its links, or end its process and wait until they are down'
     throw new DwcpError('ERR_CORE_NODE_RUNNING', `${name} is linked to ${witness.id}, but does not tell ${node.id} what it has: ${remedy}`)
   }
   const surveyOf = (grants: readonly Grant[]): Survey => ({

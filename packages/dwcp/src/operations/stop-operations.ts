@@ -28,7 +28,7 @@ const HasChanged = v.object({ outcome: v.picklist(['stopped', 'started']) })
 export const STOP_OPERATIONS: Operations = {
   stop: operation({
     summary:
-      'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec.',
+      'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options.',
     ...DEPLOY,
     tenants: 'confined',
     needsOneWorkload: false,
@@ -47,8 +47,9 @@ export const STOP_OPERATIONS: Operations = {
     },
     async handle(args, context) {
       const { isDeclared, workload } = args
+      const { rules } = context.context
       const node = context.node.id
-      if (isDeclared && !(await isDeclaredStopped(context.context.rules, workload, context.signal)))
+      if (isDeclared && !(await isDeclaredStopped(rules, workload, context.signal)) && !rules.declaredOf(workload)?.isImage)
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
       if (!stopsInPlace(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
       const own = async (): Promise<boolean> => !(await setStopped(workload, (now) => (isDeclared ? (now ?? 'spec') : 'order'), context))
@@ -59,7 +60,7 @@ export const STOP_OPERATIONS: Operations = {
 
   start: operation({
     summary:
-      'Lets a stopped program go on with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`.',
+      'Resumes a stopped program with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`.',
     ...DEPLOY,
     tenants: 'confined',
     needsOneWorkload: false,
@@ -167,7 +168,7 @@ async function failWhenHeldUp(workload: WorkloadId, { context, runtime }: Operat
     const { durable, reason = 'its disk is full' } = runtime.table.status(workload)
     heldMs = durable?.condition === 'held up' ? heldMs + POLL_MS : 0
     if (heldMs < HELD_UP_MS) continue
-    const message = `${workload} is blocked: ${reason}. The order is not confirmed, but may still take effect: give it again afterwards`
+    const message = `${workload} is blocked: ${reason}. The command is not confirmed, but may still take effect: run it again afterwards`
     throw new DwcpError('ERR_WORKLOAD_STATE', message, { details: { workload, status: 'blocked' }, retryable: true })
   }
 }

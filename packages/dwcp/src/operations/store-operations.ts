@@ -250,7 +250,7 @@ async function previewRestore(backup: Parameters<Kv['restore']>[0], context: Ope
 }
 
 function requireLocal({ role }: OperationContext, refusal: string): void {
-  if (role !== undefined) throw new DwcpError('ERR_CORE_DENIED', `${refusal} from afar: give the order on a member's machine`)
+  if (role !== undefined) throw new DwcpError('ERR_CORE_DENIED', `${refusal} from afar: run the command on a member's machine`)
 }
 
 /** Whoever may administer the node may also administer its store. */

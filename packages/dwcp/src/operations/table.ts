@@ -1,9 +1,9 @@
 import { IMAGE_OPERATIONS } from '../kinds/machines/operations/image-operations.js'
+import { IMAGE_PEER_OPERATIONS, IMAGE_UPGRADE_OPERATIONS } from '../kinds/machines/operations/image-upgrades.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from '../kinds/machines/operations/off-operations.js'
 import { ORDER_OPERATIONS } from '../kinds/machines/operations/order-operations.js'
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
 import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operations.js'
-import { UPGRADE_OPERATIONS } from '../kinds/programs/operations/upgrade-operations.js'
 import { COPY_OPERATIONS, COPY_PEER_OPERATIONS } from './copy-operations.js'
 import type { Operation } from './entry/operation.js'
 import { FIGURE_OPERATIONS } from './figure-operations.js'
@@ -15,6 +15,7 @@ import { LOSS_OPERATIONS } from './loss-operations.js'
 import { OWNER_OPERATIONS } from './owner-operations.js'
 import { PEER_OPERATIONS } from './peer-operations.js'
 import { RECOVERY_OPERATIONS, RECOVERY_PEER_OPERATIONS } from './recovery-operations.js'
+import { REVERT_OPERATIONS } from './revert-operations.js'
 import { SECURITY_OPERATIONS } from './security-operations.js'
 import { STATE_OPERATIONS } from './state-operations.js'
 import { STOP_OPERATIONS } from './stop-operations.js'
@@ -26,8 +27,9 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
   Object.entries({
     ...WORKLOAD_OPERATIONS,
     ...IMAGE_OPERATIONS,
+    ...IMAGE_UPGRADE_OPERATIONS,
     ...OWNER_OPERATIONS,
-    ...UPGRADE_OPERATIONS,
+    ...REVERT_OPERATIONS,
     ...OBJECT_OPERATIONS,
     ...ENV_OPERATIONS,
     ...LOG_OPERATIONS,
@@ -52,13 +54,14 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({
     ...PEER_OPERATIONS,
     ...DISK_PEER_OPERATIONS,
+    ...IMAGE_PEER_OPERATIONS,
     ...ENV_PEER_OPERATIONS,
     ...LOG_PEER_OPERATIONS,
     ...COPY_PEER_OPERATIONS,
     ...GROUP_PEER_OPERATIONS,
     ...RECOVERY_PEER_OPERATIONS,
   }).map(([kind, entry]) => [kind, { name: `peer.${kind}`, entry }] as const),
-  ...Object.entries({ ...OWNER_OPERATIONS, ...UPGRADE_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
+  ...Object.entries({ ...OWNER_OPERATIONS, ...REVERT_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
   ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),

@@ -4,7 +4,9 @@ import type { NodeId } from '@dwcp/interface'
 export interface DurableOptions {
   /** How many other members keep a copy, from 0 to 8. @defaultValue 1 as soon as the group has three voters, and until then 0 */
   readonly replicas?: number
-  /** How long its node may be silent before a keeper takes it over. @defaultValue 3000 */
+  /** How long its node may be silent before it fails over to a replica. @defaultValue 3000 */
+  readonly failoverAfterMs?: number
+  /** @deprecated since 3.2 — use {@link DurableOptions.failoverAfterMs}. */
   readonly takeOverMs?: number
   /** How long the program works between two checkpoints. A recovery repeats that work. @defaultValue 1000 */
   readonly replayMs?: number

@@ -18,12 +18,14 @@ export interface Use {
   readonly memoryBytes: number
   readonly busyMs?: number | undefined
   readonly shard?: WasmStats['shard']
+  readonly isHeapFull?: boolean | undefined
 }
 
 /** Counts the calls of one workload, and keeps the points of its charts. */
 export class Meter {
   /** What a class whose objects sleep has said last. */
   shard: Use['shard']
+  isHeapFull = false
   readonly #sinceMs: number
   readonly #total = { calls: 0, failures: 0 }
   readonly #counts = Array.from({ length: BOUNDS_MS.length + 1 }, () => 0)
@@ -67,6 +69,12 @@ export class Meter {
     this.#total.failures += failures
   }
 
+  /** Counts the failure of a response that has begun well. Its call is counted already, unless it began on another node. */
+  failLate(): void {
+    const { calls, failures } = since(this.#release, this.#total)
+    this.count(Number(failures >= calls), 1)
+  }
+
   time(durationMs: number): void {
     let at = 0
     while (durationMs > (BOUNDS_MS[at] ?? Number.POSITIVE_INFINITY)) at++
@@ -76,6 +84,7 @@ export class Meter {
 
   measured(use: Use, isAsleep = false): void {
     if (!isAsleep) this.shard = use.shard
+    if (!isAsleep || use.isHeapFull) this.isHeapFull = use.isHeapFull === true
     const { busyMs } = use
     const { busyMs: before = 0 } = this.#use
     if (busyMs !== undefined) this.#cpuMs = (this.#cpuMs ?? 0) + (busyMs < before ? busyMs : busyMs - before)

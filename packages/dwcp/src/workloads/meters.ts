@@ -1,6 +1,6 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import type { Clock, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
-import { CLASS_REQUEST } from '@dwcp/interface'
+import { BODY_METHOD, CLASS_REQUEST } from '@dwcp/interface'
 import { SOCKETS_METHOD } from '@dwcp/program/wire'
 import type { FigurePoint, WorkloadFigures } from './figure-types.js'
 import type { ReportedProblem } from './health-types.js'
@@ -30,10 +30,12 @@ interface Outcome {
 /** Clients and gateways give up after this time, unless they are told otherwise. */
 const OVERDUE_MS = 30_000
 const NO_MEMBER = Buffer.from('E{"code":"ERR_PROGRAM_NO_MEMBER"')
-const [JSON_CALL, FEED_READ, FEED_WAITS] = Buffer.from(CLASS_REQUEST.jsonCall + CLASS_REQUEST.feedRead + CLASS_REQUEST.feedWaits)
+const { feedRead, feedWaits, jsonCall, plainCall } = CLASS_REQUEST
+const [JSON_CALL, PLAIN_CALL, FEED_READ, FEED_WAITS] = Buffer.from(jsonCall + plainCall + feedRead + feedWaits)
 /** The name of the method follows that of the object, which is shorter than this. */
 const HEAD_BYTES = 8192
 const SOCKETS = Buffer.from(`","${SOCKETS_METHOD}","`)
+const BODY_READ = Buffer.from(`","${BODY_METHOD}",`)
 const JOIN = 'join'.charCodeAt(0)
 /** The notice with the result of a call over a socket. Inside a text of JSON its quotes would be escaped. */
 const RESULT = /\["result",\d+,"(E\{\\"code\\":\\"ERR_PROGRAM_(?:THREW|STOPPED|NO_MEMBER))?/g
@@ -64,6 +66,7 @@ export class Meters {
   end(request: BegunRequest, { answer, durationMs, hasFailed }: Outcome): void {
     const meter = this.#meterOf(request.workload)
     const isOverdue = !this.#open.delete(request)
+    if (isBodyRead(request)) return hasFailed ? meter.failLate() : undefined
     if (!hasFailed && !isCall(request)) return answer && countResults(meter, bytesOf(answer))
     const isMissing = answer !== undefined && answer[0] === NO_MEMBER[0] && NO_MEMBER.equals(answer.subarray(0, NO_MEMBER.length))
     if (!isOverdue) meter.count(1, Number(hasFailed || isMissing))
@@ -92,12 +95,14 @@ export class Meters {
     return this.#meterOf(workload).points()
   }
 
-  /** What is wrong with the objects of classes that sleep. */
+  /** What is wrong with the objects of classes. */
   problems(workloads: readonly HostedWorkload[]): readonly ReportedProblem[] {
     return workloads.flatMap((workload) => {
       const { id } = workload
       const { isFull, notUpgraded, paused } = this.#meters.get(workload)?.shard ?? {}
       const messages = [
+        this.#meters.get(workload)?.isHeapFull &&
+          `the memory of ${id} is full, so it refuses the methods that fill it; delete data, or raise maxHeapBytes or demand.memory and upgrade it`,
         isFull && `${id} is full, and takes no new object; delete objects, or give it more memory and upgrade it`,
         notUpgraded && `objects of ${id} have kept their former code; dwcp objects --not-upgraded says why`,
         paused && `an object of ${id} keeps failing, and refuses calls for a minute; dwcp logs says why`,
@@ -132,7 +137,7 @@ export class Meters {
       if ((this.#round - request.round - 1) * POINT_MS < OVERDUE_MS) return
       this.#open.delete(request)
       heldUp ??= findHeldUp()
-      if (isCall(request) && !heldUp.has(request.workload)) this.#meterOf(request.workload).count(1, 1)
+      if (isCall(request) && !isBodyRead(request) && !heldUp.has(request.workload)) this.#meterOf(request.workload).count(1, 1)
     }
   }
 
@@ -163,6 +168,15 @@ function isCall({ payload, workload }: BegunRequest): boolean {
   if (letter === undefined || letter === FEED_READ || letter === FEED_WAITS) return false
   const at = letter === JSON_CALL ? bytesOf(request).subarray(0, HEAD_BYTES).indexOf(SOCKETS) : -1
   return at < 0 || request[at + SOCKETS.length] === JOIN
+}
+
+/** A response counts once, however many pieces it has. */
+function isBodyRead({ payload, workload }: BegunRequest): boolean {
+  if (traitsOf(workload).source === undefined) return false
+  const request = bytesOf(innerPayload(payload))
+  // Only the method's name counts, and not an argument that reads the same.
+  const at = request[0] === PLAIN_CALL ? request.subarray(0, HEAD_BYTES).indexOf('","') : -1
+  return at >= 0 && BODY_READ.equals(request.subarray(at, at + BODY_READ.length))
 }
 
 function countResults(meter: Meter, answer: Buffer): void {

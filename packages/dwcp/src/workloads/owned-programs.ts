@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto'
 import { codeOf, disposable, SharedAbort, sleep } from '@dwcp/base'
 import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId, type WorkloadSleep } from '@dwcp/interface'
-import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from '@dwcp/migration'
+import { laneName, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE, type WasmStats } from '@dwcp/migration/host'
 
 /** A kind of effect that a class needs its node to allow. */
 export interface EffectUse {
@@ -27,6 +27,8 @@ export interface OwnedProgram {
    * @throws `signal.reason`, or `ERR_WORKLOAD_TRAPPED` if the program has failed at this request.
    */
   request(payload: Uint8Array, onHeld?: () => void): Promise<Uint8Array>
+  /** The most memory that it may have here, if that can be told now. */
+  maxMemoryBytes(): Promise<number | undefined>
   /** Notes that the class has an effect open, until the result is disposed. */
   noteUse(use: EffectUse): Disposable
 }
@@ -115,6 +117,11 @@ class NodeCaller implements OwnedProgram {
 
   get sleep(): WorkloadSleep | undefined {
     return this.workload.sleep
+  }
+
+  async maxMemoryBytes(): Promise<number | undefined> {
+    const stats: Pick<WasmStats, 'memoryBytes' | 'maxMemoryBytes'> | undefined = await this.workload.stats().catch(() => undefined)
+    return stats?.maxMemoryBytes
   }
 
   noteUse(use: EffectUse): Disposable {

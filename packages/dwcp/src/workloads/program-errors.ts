@@ -14,7 +14,7 @@ interface Recent {
 /** A class has a problem while at least half of this many last calls have ended with an error, and the last error is recent. */
 const CALLS = 20
 const RECENT_MS = 300_000
-const [ERROR, HTTP, FIVE] = Buffer.from('EH5')
+const [ERROR, HTTP, FIVE, PIECE] = Buffer.from('EH5B')
 
 /** Notices the answers in which a class reports an error of its own, and which classes give mostly such answers. */
 export class ProgramErrors {
@@ -30,7 +30,8 @@ export class ProgramErrors {
   /** @returns whether the answer is such an error. */
   note(workload: WorkloadId, local: WithModule, answer: Uint8Array): boolean {
     const isError = isErrorOf(local, answer)
-    if (!isError && this.#recent.size === 0) return false
+    // The pieces of a response would thin out the errors.
+    if (!isError && (this.#recent.size === 0 || answer[0] === PIECE)) return false
     const known = this.#recent.get(workload)
     const module = outlineOf(local)
     const recent = known !== undefined && known.module === module ? known : { module, errors: 0, lastErrorMs: 0 }

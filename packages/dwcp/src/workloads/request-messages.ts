@@ -1,5 +1,5 @@
 import { isUint8Array } from 'node:util/types'
-import { DEFAULT_LIMITS } from '@dwcp/amst'
+import { DEFAULT_LIMITS } from '@dwcp/amst/sessions'
 import type { Address, NodeId, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'

@@ -9,7 +9,7 @@ export function notNowError(code: string, workload: WorkloadId, status: Workload
 
 /** What a call or an order gets that would run the code of a stopped program. */
 export function stoppedError(workload: WorkloadId, stoppedBy: StoppedBy): DwcpError {
-  const remedy = stoppedBy === 'spec' ? 'take "stopped" out of its spec' : `dwcp start ${workload.replace(/~\d+$/, '')} lets it go on`
+  const remedy = stoppedBy === 'spec' ? 'take "stopped" out of its spec' : `dwcp start ${workload.replace(/~\d+$/, '')} resumes it`
   return new DwcpError('ERR_CORE_STOPPED', `${workload} is stopped, and its state is kept: ${remedy}`, {
     details: { workload, status: 'stopped' },
   })

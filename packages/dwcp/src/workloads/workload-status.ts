@@ -1,4 +1,4 @@
-import type { Address, EndCause, HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Address, EndCause, HostedWorkload, ImageStatus, NodeId, WorkloadId } from '@dwcp/interface'
 import type { MigrationPhase } from '@dwcp/migration'
 import type { DurableStatus } from './durable-types.js'
 
@@ -62,6 +62,12 @@ export interface WorkloadStatus {
   readonly outlivesNode?: boolean
   /** Present while a workload here stands still, as a machine does that is paused or has crashed. Its `state` says only where it is. */
   readonly condition?: NonNullable<HostedWorkload['condition']>
+  /** Present for an image here that has the option `restart`: how often its command was started again since it was last off. */
+  readonly restarts?: number
+  /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
+  readonly whyEmulated?: string
+  /** Present for the machine of a container image that is here, a moment after it is on. */
+  readonly image?: ImageStatus
   /** Present for a shard that is here: how many its program has. */
   readonly shards?: number
   /** Present for a durable workload that this node owns. */

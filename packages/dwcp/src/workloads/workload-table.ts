@@ -360,14 +360,9 @@ export class WorkloadTable {
       return { id, state: 'ended', epoch, owner, ...ofDurable, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    return {
-      id,
-      state,
-      epoch,
-      owner,
-      ...withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition: workload.condition }),
-      ...ofDurable,
-    }
+    const { condition, image, restarts, whyEmulated } = workload
+    const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, restarts, whyEmulated })
+    return { id, state, epoch, owner, ...details, ...ofDurable }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

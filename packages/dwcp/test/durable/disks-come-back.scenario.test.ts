@@ -55,7 +55,7 @@ test('no answer is lost when the owner comes back with an old copy of its disk',
 })
 
 test('bury and remove name what they would lose, and do it only by force', async () => {
-  const { start, all } = await openGroup()
+  const { nodes, start, all } = await openGroup()
   const [a, b, c] = all
   await eventually(() => c.run(program, { id: 'ledger', durable: { replicas: 0 } }))
   await c.run({ kind: 'memory', id: 'machine', pages: 1 })
@@ -67,12 +67,30 @@ test('bury and remove name what they would lose, and do it only by force', async
   await eventually(() => expect(a.operations.call('group.bury', { node: 'c' })).rejects.toMatchObject(refusal('ledger', 'machine')))
   await expect(remove()).rejects.toMatchObject(refusal('ledger'))
   await eventually(() => b.operations.call('group.bury', { node: 'c', force: true }))
-  await start('c')
+  const back = await start('c')
   // It has no spec, and its last copy stays all the same, until an order gives it up.
   const notice = expect.stringContaining('deletes the copy that is left on c')
   await eventually(async () => expect(await a.operations.call('losses', { workload: 'ledger', step: 'end' })).toEqual({ notice }))
   await a.fleet.end('ledger')
-  await eventually(async () => expect((await listCopies(a)).copies).toEqual([]))
+  await eventually(async () => {
+    const { copies } = await listCopies(a)
+    expect(copies, JSON.stringify([copies, back.ownership.known('ledger'), nodes.warnings.at(-1)])).toEqual([])
+  })
+})
+
+test.runIf(IS_WHOLE)('a leftover copy is deleted although its node has seen the epoch that gives it up before that ended', async () => {
+  const { start, all } = await openGroup()
+  const [a, , c] = all
+  await eventually(() => c.run(program, { id: 'ledger', durable: { replicas: 0 } }))
+  await c.close()
+  await eventually(() => a.operations.call('group.bury', { node: 'c', force: true }))
+  const back = await start('c')
+  const reasons = async () => (await listCopies(back)).copies.map(({ reason }) => reason)
+  await eventually(async () => expect(await reasons()).toEqual([expect.stringContaining('this copy is left')]))
+  const grant = await a.ownership.create('ledger')
+  await eventually(async () => expect(await reasons()).toEqual([undefined]))
+  await a.ownership.end(grant, 'given up')
+  await eventually(async () => expect(await reasons()).toEqual([]))
 })
 
 test('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {

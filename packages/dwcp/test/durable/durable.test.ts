@@ -3,7 +3,7 @@ import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { type DrainProgress, type DwcpNode, formatAddress, type startNode } from '../../src/index.ts'
+import { type DrainProgress, type DwcpNode, formatAddress, kv, type startNode } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
@@ -24,6 +24,34 @@ function images({ home }: TestNodes, id: string): readonly string[] {
     name.endsWith('.image') ? [join(directory, name)] : [],
   )
 }
+
+test('stop keeps the state of a program that end deletes, and start resumes it', async () => {
+  const a = await new TestNodes().start('a')
+  const read = async (): Promise<string> => kv.decode((await a.request('store', kv.get('key'))).payload).status
+  await a.run(program, STORE)
+  await a.request('store', kv.put('key', Uint8Array.of(1)))
+  for (const face of [a, a.fleet]) {
+    await face.stop('store')
+    expect(statusOn(a)?.status).toBe('stopped')
+    await fails(read(), 'ERR_CORE_STOPPED')
+    await face.start('store')
+    expect(await read()).toBe('done')
+  }
+  await a.end('store')
+  await fails(a.stop('store'), 'ERR_CORE_UNKNOWN_WORKLOAD')
+  await a.run(program, { id: 'store' })
+  expect(await read()).not.toBe('done')
+  await fails(a.stop('store'), 'ERR_CORE_UNSUPPORTED')
+})
+
+test('failoverAfterMs is stored under its first name, which still works', async () => {
+  const a = await new TestNodes().start('a')
+  await expect(a.run(program, { id: 'both', durable: { failoverAfterMs: 1234, takeOverMs: 1234 } })).rejects.toThrow('give only one')
+  for (const name of ['failoverAfterMs', 'takeOverMs']) {
+    await a.run(program, { id: name, durable: { [name]: 1234 } })
+    expect(a.workload(name)).toMatchObject({ settings: { takeOverMs: 1234 } })
+  }
+})
 
 test('a durable workload goes on after a restart and an upgrade, until it is ended', async () => {
   const nodes = new TestNodes()

@@ -41,6 +41,8 @@ export class KeeperLab {
   areCopiesOld = false
   /** The node that is better than any other keeper. */
   better: Name | undefined
+  /** The members that the owner would try as a better keeper, when it has last asked for one. */
+  worthTrying: readonly string[] = []
   readonly random: () => number
   answered: readonly number[] = []
   /** The group's latest record. */
@@ -254,7 +256,10 @@ export class KeeperLab {
       ...{ transport, ownership, store, clock, logger: silentLogger, onChange: () => undefined },
       candidates: () => [...this.members],
       members: () => [...this.members],
-      betterKeeper: (_, [from]) => (from && this.better && ![name, from].includes(this.better) ? { from, to: this.better } : undefined),
+      betterKeeper: (_, [from], mayTry) => {
+        this.worthTrying = [...this.members].filter((node) => mayTry?.(node))
+        return from && this.better && ![name, from].includes(this.better) ? { from, to: this.better } : undefined
+      },
       isOldCopy: (error) => error === OLD_COPY,
       onWaiting: (_, reason) => (this.waiting = reason),
       isHere: () => process.isLoading === true || process.workload !== undefined,

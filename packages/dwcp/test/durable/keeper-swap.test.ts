@@ -16,6 +16,15 @@ test('a copy goes to a better node once that can take it, and the former keeper 
   await lab.answers(10_000)
 })
 
+test('a better node that has failed three times is ruled out, so that another can be named', { timeout: 120_000 }, async () => {
+  const lab = await new KeeperLab(1).open()
+  lab.better = 'c'
+  lab.cuts.add('ac keepers')
+  await lab.until(15_000, () => lab.worthTrying.includes('c'))
+  await lab.until(45_000, () => !lab.worthTrying.includes('c'))
+  expect(lab.worthTrying).toEqual(['a', 'b'])
+})
+
 const SEEDS = Array.from({ length: 30 }, (_, index) => index + 1)
 
 test.runIf(process.env['DWCP_WHOLE'] === '1').each(SEEDS)(

@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto'
 import { readdir, readFile, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Readable } from 'node:stream'
+import { setFlagsFromString } from 'node:v8'
 import { kv } from '@dwcp/migration'
 import { inspectCheckpoint } from '@dwcp/migration/durable'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
@@ -13,6 +14,10 @@ import { newDirectory, openStore, run, started } from './store-lab.ts'
 vi.hoisted(() => vi.resetModules())
 afterAll(() => void vi.resetModules())
 vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
+
+// These workers end soon after they were filled. Node 20 then aborts now and then, if another thread still optimises their code.
+setFlagsFromString('--no-concurrent-recompilation')
+afterAll(() => setFlagsFromString('--concurrent-recompilation'))
 
 const VALUES = Array.from({ length: 12 }, () => randomBytes(900_000))
 const VALUE_BYTES = VALUES.length * 900_000

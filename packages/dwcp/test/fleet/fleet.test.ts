@@ -42,6 +42,7 @@ describe('membership', () => {
     await c.close()
     await eventually(() => expect(states(b)).toBe('a alive, b alive, c gone'))
     expect(places(b)).toEqual([])
+    expect(['a', 'b', 'c', 'unknown'].flatMap((id) => b.fleet.nodes(id))).toEqual(b.fleet.nodes())
     const again = await nodes.start('c', { listen: { port: await reservePort() } })
     await acquainted(a, b, again)
     await eventually(() => expect(places(b)).toEqual([]))

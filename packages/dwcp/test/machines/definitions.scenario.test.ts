@@ -36,6 +36,34 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 120_000 }, ()
     expect(await isLevel2(b)).toBe(expected)
   })
 
+  test('reaches its disk as each host is told to, and moves between hosts that differ in that', async () => {
+    const [a, b] = await pair({ disks: [{ size: '1MiB' }] })
+    await a.define({ disks: [{ size: '1MiB', cache: 'none', io: 'native' }] })
+    const isDirect = async (site: Site) => {
+      const nodes = (await site.monitor('query-named-block-nodes')) as { drv: string; cache: { direct: boolean } }[]
+      return nodes.find(({ drv }) => drv === 'file')?.cache.direct
+    }
+    await a.run()
+    expect(await isDirect(a)).toBe(true)
+    await a.onDisk('write -P 7 512 1024')
+    await moveChecked(a, b)
+    expect(await isDirect(b)).toBe(false)
+    await b.onDisk('write -P 8 4096 512')
+    await moveChecked(b, a)
+  })
+
+  test('says why it is emulated only if it has fallen back, also after a move and a restart of its node', async ({ skip }) => {
+    skip(host.whyNoKvm === undefined)
+    const [a, b] = await pair({ accelerator: 'auto' })
+    expect(await a.run()).toMatchObject({ whyEmulated: host.whyNoKvm })
+    await moveChecked(a, b)
+    await b.restart()
+    await expect.poll(() => b.node.workloads('vm')[0]?.whyEmulated, { timeout: 20_000 }).toBe(host.whyNoKvm)
+    await b.node.end('vm')
+    await b.define({ accelerator: 'tcg' })
+    expect(await b.run()).not.toHaveProperty('whyEmulated')
+  })
+
   test('keeps a disk that has grown through moves and boots, whoever has grown it', async () => {
     const [a, b] = await pair({ disks: [{ size: '16MiB' }] })
     await a.run()

@@ -102,6 +102,8 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     // The keeper catches up while the guest writes over the same places.
     await keeper.node.close()
     await write(a, 4, '0 12M')
+    // These zeros are sent without being read, and the second ones replace data that the keeper has.
+    for (const place of ['1M 5M', '7680k 3M']) await a.onDisk(`write -z -u ${place}`)
     let isBack = false
     const back = keeper.restart().then(() => answer(a).finally(() => (isBack = true)))
     for (let round = 0; !isBack; round++) await write(a, 5 + (round % 200), `${(round * 1237 * 512) % (12 << 20)} 70k`)
@@ -109,7 +111,10 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     await answer(a)
     expect(await a.pid()).toBe(pid)
     await a.onDisk('flush')
-    await expectSameDisks(a, `${named((await whole(a))[0]).directory}.kept`)
+    const last = named((await whole(a))[0])
+    // Its journal has these writes, but its file shows new clusters only once it is flushed.
+    await last.node.close()
+    await expectSameDisks(a, `${last.directory}.kept`)
     await expect(a.node.upgrade('vm', new Uint8Array(8))).rejects.toMatchObject({ code: 'ERR_CORE_UNSUPPORTED' })
     await expect(a.node.operations.call('grow-disk', { workload: 'vm', sizeBytes: 128 << 20 })).rejects.toThrow(/is durable: stop it/)
   })

@@ -50,6 +50,22 @@ const STATES: Record<string, State> = {
 }
 
 describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () => {
+  test('that was told of a failed sync does not look healthy, also to the next process of its node', async () => {
+    const file = { driver: 'blkdebug', 'inject-error': [{ event: 'none', iotype: 'flush', errno: 5 }], image: { driver: 'null-co' } }
+    // The node takes it for one of its own by this name.
+    const disk = JSON.stringify({ driver: 'raw', 'node-name': 'disk7', file })
+    const args = ['-blockdev', disk, '-device', 'ide-hd,id=failing,bus=ide.0,drive=disk7,cyls=1,heads=1,secs=1']
+    const a = await openSite('a', { definition: { args } })
+    await a.run()
+    const shown = () => a.node.workloads('vm').map(({ condition, status }) => [status, condition?.name])
+    await human(a, 'qemu-io -d failing "write 0 512"')
+    expect(shown()).toEqual([['running', undefined]])
+    for (const line of ['o /b 0x1f6 0xe0', 'o /b 0x1f7 0xe7']) await human(a, line)
+    await expect.poll(shown, { timeout: 20_000 }).toEqual([['failed', 'disk-error']])
+    await a.restart()
+    await expect.poll(shown, { timeout: 20_000 }).toEqual([['failed', 'disk-error']])
+  })
+
   test.for(Object.entries(STATES))('is shown as %s, and no order kills it', async ([name, { enter, args = [], isProblem, needsReset }]) => {
     const options = { definition: { args: [...DEVICES, ...args], disks: [{ size: '1MiB' }] } }
     const a = await openSite('a', options)
@@ -104,11 +120,20 @@ describe.runIf(host.problem === undefined)('a guest', { timeout: 120_000 }, () =
     const a = await openSite('a')
     await a.run()
     await enableAcpi(a)
+    const seen = new Set<string>()
+    const watching = new AbortController()
+    const watch = async () => {
+      for await (const _ of a.node.changes({ signal: watching.signal })) for (const { status } of a.node.workloads('vm')) seen.add(status)
+    }
+    const watched = watch().catch(() => undefined)
     const reboot = order(a, 'reboot')
     await awaitButton(a)
     await expect(order(a, 'pause')).rejects.toMatchObject({ code: 'ERR_MACHINE_STATE', retryable: true })
     await powerOff(a)
     expect(await reboot).toEqual({ condition: 'running', isClean: true })
+    watching.abort()
+    await watched
+    expect(seen).not.toContain('failed')
     await a.expectRunning()
     await enableAcpi(a)
     await order(a, 'pause')

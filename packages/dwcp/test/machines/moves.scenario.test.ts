@@ -169,9 +169,13 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
     const statuses = new Set<string>()
     // Throttling begins after two rounds in a row that gain nothing. On a busy host the guest may write too little for that in one move.
     for (let moves = 0; moves < 8 && !statuses.has('paused'); moves++) {
+      const [{ 'thread-id': thread }] = (await a.monitor('query-cpus-fast')) as [{ 'thread-id': number }]
       const refused = a.node.migrate('vm', b.node.address, { downtimeMs: 40, maxRounds: 9 }).catch((error: Error) => error.message)
-      // QEMU may drop a connection that closely follows another.
-      while ((await Promise.race([refused, delay(5)])) === undefined) statuses.add(await a.status().catch(() => 'running'))
+      while ((await Promise.race([refused, delay(5)])) === undefined) {
+        // The thread is gone if the move has succeeded.
+        const status = await readFile(`/proc/${thread}/status`, 'utf8').catch(() => '')
+        statuses.add(status.includes('(tracing stop)') ? 'paused' : 'running')
+      }
       const outcome = await refused
       // It may even write so little that the move fits its budget.
       if (typeof outcome !== 'string') {

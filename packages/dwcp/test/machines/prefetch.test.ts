@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { writeFile } from 'node:fs/promises'
+import { readFile, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { expect, test } from 'vitest'
 import { loadWorkload } from '../../src/samples.ts'
@@ -11,7 +11,7 @@ test.runIf(host.problem === undefined)(
   'a machine that was prefetched brings only what has changed since',
   { timeout: 120_000 },
   async () => {
-    const options = { definition: { disks: [{ size: '64MiB', from: 'image' }] } }
+    const options = { definition: { disks: [{ size: '64MiB', from: 'image' }], args: ['-trace', 'runstate_set'] } }
     const a = await openSite('a', options)
     const b = await openSite('b', options)
     await writeFile(join(a.definitions, 'image'), randomBytes(16 * MIB))
@@ -23,6 +23,12 @@ test.runIf(host.problem === undefined)(
 
     expect((await a.node.prefetch('vm', b.node.address)).wireBytes).toBeGreaterThan(16 * MIB)
     await a.expectRunning()
+    // A QEMU that can be held has not stopped the guest by itself.
+    if (JSON.stringify(await a.monitor('query-migrate-capabilities')).includes('"switchover-ack"')) {
+      const states = await readFile(join(a.directory, 'qemu.log'), 'utf8')
+      expect(states).toMatch(/new_state \d+ \(running\)/)
+      expect(states).not.toContain('(finish-migrate)')
+    }
     expect([await b.pid(), b.node.workloads()]).toEqual([0, []])
     await a.onDisk('write -P 5 1M 64k')
     await a.monitor('stop')

@@ -5,6 +5,7 @@ import { effects, env, Feed, forget } from '@dwcp/program'
 export default class Files {
   static sleeps = true
   files: Uint8Array[] = []
+  visits = 0
   said: Feed<string> = new Feed()
 
   put(lengthBytes: number): number {
@@ -21,6 +22,27 @@ export default class Files {
   /** Its answer is much larger than the room that a full shard has. */
   text(): string {
     return 'x'.repeat(900_000)
+  }
+  /** Counts the visit, and gives as many bytes as the path says. They tell how many files there are. */
+  fetch(request: Request): Response {
+    const [, kind, lengthText] = new URL(request.url).pathname.split('/')
+    const filled = (lengthBytes: number) => new Uint8Array(lengthBytes).fill(this.files.length)
+    let left = Number(lengthText)
+    this.visits++
+    if (kind === 'write') this.put(400_000)
+    if (kind !== 'stream') return new Response(filled(left))
+    const pull = (controller: ReadableStreamDefaultController): void => {
+      controller.enqueue(filled(Math.min(left, 65_536)))
+      if ((left -= 65_536) <= 0) controller.close()
+    }
+    return new Response(new ReadableStream({ pull }))
+  }
+  visited(): number {
+    return this.visits
+  }
+  /** Leaves garbage that refers to itself. */
+  search(): number {
+    return Array.from({ length: 500 }, (_, at) => ({ at })).filter((one) => Object.assign(one, { one })).length
   }
   key(): string | undefined {
     return env['KEY']

@@ -2,7 +2,7 @@
 import { randomBytes } from 'node:crypto'
 import { Deferred } from '@dwcp/base'
 import type { DurableWorkload } from '@dwcp/migration/durable'
-import { decodeResult, encodeCall, encodeEnv } from '@dwcp/program/wire'
+import { decodePiece, decodeResult, encodeBodyRead, encodeCall, encodeEnv, encodeHttpRequest, streamOf } from '@dwcp/program/wire'
 import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
@@ -62,42 +62,60 @@ test(`random steps at the limit lose nothing, and only writes are refused (DWCP_
   expect([await filesOf(node, 'last').put(200_000), outcomes.taken > 0, outcomes.refused > 0]).toEqual([1, true, true])
 })
 
-test('timers, results and readers go on in a full shard, and results beyond their share wait for room', LONG, async () => {
-  const loaded = new Deferred()
-  const node = await openStage().node('a', {
-    wasm,
-    effectTimeoutMs: LONG.timeout,
-    effects: { load: () => loaded.promise.then(() => new Uint8Array(randomBytes(150_000))) },
-  })
-  await node.run(module, { id: 'files', durable: true })
-  const ann = node.program<Files>('files', 'ann', { timeoutMs: LONG.timeout })
-  const done: number[] = []
-  const downloads = Array.from({ length: 6 }, () => ann.download().then((count) => done.push(count)))
-  const model = await fill((name, lengthBytes) => filesOf(node, name).put(lengthBytes))
+test(
+  'timers, results, readers and responses of any size go on in a full shard, and results beyond their share wait for room',
+  LONG,
+  async () => {
+    const loaded = new Deferred()
+    const node = await openStage().node('a', {
+      wasm,
+      effectTimeoutMs: LONG.timeout,
+      effects: { load: () => loaded.promise.then(() => new Uint8Array(randomBytes(150_000))) },
+    })
+    await node.run(module, { id: 'files', durable: true })
+    const ann = node.program<Files>('files', 'ann', { timeoutMs: LONG.timeout })
+    const done: number[] = []
+    const downloads = Array.from({ length: 6 }, () => ann.download().then((count) => done.push(count)))
+    const model = await fill((name, lengthBytes) => filesOf(node, name).put(lengthBytes))
 
-  const bob = filesOf(node, 'user-0')
-  const count = await bob.count()
-  await bob.putAfter(1, 100_000)
-  await expect.poll(() => bob.count(), WAIT).toBe(count + 1)
-  const reader = bob.said[Symbol.asyncIterator]()
-  const events: unknown[] = []
-  void reader.next().then(({ value }) => events.push(value))
-  await expect.poll(() => bob.say('hi').then(() => events), WAIT).toEqual(['hi'])
-  await reader.return?.()
+    const bob = filesOf(node, 'user-0')
+    const count = await bob.count()
+    await bob.putAfter(1, 100_000)
+    await expect.poll(() => bob.count(), WAIT).toBe(count + 1)
+    const reader = bob.said[Symbol.asyncIterator]()
+    const events: unknown[] = []
+    void reader.next().then(({ value }) => events.push(value))
+    await expect.poll(() => bob.say('hi').then(() => events), WAIT).toEqual(['hi'])
+    await reader.return?.()
 
-  loaded.resolve()
-  await expect.poll(() => done.length, WAIT).toBeGreaterThanOrEqual(2)
-  expect(await ann.count()).toBeLessThan(4)
-  for (const name of model.keys()) await filesOf(node, name).remove()
-  await Promise.all(downloads)
-  expect(done).toEqual([1, 2, 3, 4, 5, 6])
-})
+    // The last one is larger than the whole shard, which only a stream that fits into the reserve can be.
+    const paths = [
+      '/whole/10',
+      `/whole/${2 << 20}`,
+      `/stream/${5 << 20}`,
+      ...(IS_WHOLE ? [`/whole/${4 << 20}`, `/stream/${14 << 20}`] : []),
+    ]
+    for (const path of paths) {
+      const body = new Uint8Array(await (await bob.fetch(path)).arrayBuffer())
+      expect(Buffer.alloc(Number(path.split('/')[2]), count + 1).equals(body), path).toBe(true)
+    }
+    await expect(bob.fetch(`/write/${2 << 20}`)).rejects.toThrow('is full')
+    expect([await bob.visited(), await bob.count(), await bob.search()]).toEqual([paths.length, count + 1, 500])
+
+    loaded.resolve()
+    await expect.poll(() => done.length, WAIT).toBeGreaterThanOrEqual(2)
+    expect(await ann.count()).toBeLessThan(4)
+    for (const name of model.keys()) await filesOf(node, name).remove()
+    await Promise.all(downloads)
+    expect(done).toEqual([1, 2, 3, 4, 5, 6])
+  },
+)
 
 test('a log is replayed by the rules under which each record was written', LONG, async () => {
   let sequence = 0
   let workload: DurableWorkload
-  const ask = async (payload: Uint8Array): Promise<unknown> =>
-    decodeResult(await workload.request({ client: 'c', sequence: ++sequence, payload }))
+  const send = (payload: Uint8Array): Promise<Uint8Array> => workload.request({ client: 'c', sequence: ++sequence, payload })
+  const ask = async (payload: Uint8Array): Promise<unknown> => decodeResult(await send(payload))
   const call = (object: string, method: string, ...args: unknown[]): Promise<unknown> => ask(encodeCall({ object, method, args }))
   let hasOlderPeers = true
   await using store = await openStore(undefined, { ...wasm, hasOlderPeers: () => hasOlderPeers })
@@ -112,6 +130,20 @@ test('a log is replayed by the rules under which each record was written', LONG,
   await expect(call('user-0', 'key')).rejects.toThrow('is full')
   hasOlderPeers = false
   await expect.poll(() => call('user-0', 'key'), WAIT).toBe(value)
+
+  // A checkpoint drops the pieces of a response that had no room, and they are made again unless the object has changed.
+  const url = `http://files/whole/${2 << 20}`
+  const get = encodeHttpRequest({ object: 'user-2', method: 'GET', url, headers: [], body: new Uint8Array(0), streams: true })
+  const first = streamOf(await send(get)) ?? ''
+  const second = streamOf(await send(get)) ?? ''
+  const piece = async (stream: string, at: number) => decodePiece(await send(encodeBodyRead('user-2', stream, at << 18))).piece
+  const wanted = Buffer.alloc(1 << 18, Number(await call('user-2', 'count')))
+  await workload.checkpoint()
+  expect(wanted.equals(await piece(first, 1))).toBe(true)
+  await call('user-2', 'dropLast')
+  expect([wanted.equals(await piece(first, 2)), await call('user-2', 'visited')]).toEqual([true, 2])
+  await expect(piece(second, 1)).rejects.toMatchObject({ code: 'ERR_PROGRAM_INTERRUPTED' })
+
   const shipping = workload.handOver()
   await shipping.stop()
   const digest = await workload.digest()

@@ -30,7 +30,7 @@ export async function handOverShards(
   } catch (cause) {
     const gone = later.length - left.length + reports.length
     if (gone === 0 || !isDwcpError(cause)) throw cause
-    const state = `${gone} of the ${later.length + 1} shards of ${name} are in ${cluster}: mend that and give this order again, or move them back`
+    const state = `${gone} of the ${later.length + 1} shards of ${name} are in ${cluster}: fix that and run this command again, or move them back`
     throw new DwcpError(cause.code, `${messageOf(cause)}; ${state}`, { cause, details: cause.details, retryable: cause.retryable })
   }
 }

@@ -35,14 +35,14 @@ export function startHandOvers(parts: Parts, border: Border | undefined): () => 
     border?.transport.receiveObject(CHANNEL, (from, { stream }) => target.receive(from.nodeId, stream)),
     node.operations.add({
       'peer.reclaim': defineOperation({
-        summary: 'Lets a workload go on that was offered to a cluster which is lost for good. If that cluster runs it after all, both do.',
+        summary: 'Resumes a workload that was offered to a cluster which is lost for good. If that cluster runs it after all, both do.',
         right: 'administer',
         role: 'admin',
         needsOneWorkload: true,
         args: v.object({ workload: v.string() }),
         result: v.object({ cluster: v.string() }),
         preview: async ({ workload }) => [
-          `${workload} would go on here, and would run twice if ${lostOffer(workload).cluster} has taken it`,
+          `${workload} would resume here, and would run twice if ${lostOffer(workload).cluster} has taken it`,
         ],
         async handle({ workload }) {
           const attempt = lostOffer(workload)

@@ -38,11 +38,16 @@ export function rolesFor(held: HeldRoles, needed: Role, args: Readonly<Record<st
   )
 }
 
-/** Joins the lists that several tenants have given. Records that have a time are sorted by it. */
+/** Joins the lists that several tenants have given. Records that have a time are sorted by it, and numbered anew. */
 export function joinAnswers([first, ...others]: readonly unknown[]): unknown {
   if (!isRecord(first) || others.length === 0) return first
   const timeOf = (item: unknown): string => (isRecord(item) ? String(item['time']) : '')
+  const renumbered = (item: unknown, index: number): unknown =>
+    isRecord(item) && typeof item['serial'] === 'number' ? { ...item, serial: index + 1 } : item
   const joined = (key: string): readonly unknown[] =>
-    [first, ...others].flatMap((one) => (isRecord(one) ? one[key] : [])).toSorted((one, other) => timeOf(one).localeCompare(timeOf(other)))
+    [first, ...others]
+      .flatMap((one) => (isRecord(one) ? one[key] : []))
+      .toSorted((one, other) => timeOf(one).localeCompare(timeOf(other)))
+      .map(renumbered)
   return Object.fromEntries(Object.entries(first).map(([key, value]) => [key, Array.isArray(value) ? joined(key) : value]))
 }

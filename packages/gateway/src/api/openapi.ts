@@ -68,7 +68,7 @@ export function openApiOf(operations: readonly OperationDescription[]): object {
             parameter('feed', 'path', 'The name of the feed.'),
             OBJECT,
             parameter('from', 'query', 'Where a new stream begins: `oldest`, which is the default, `next`, or a position.'),
-            parameter('Last-Event-ID', 'header', 'The `id` of the event after which the stream goes on.'),
+            parameter('Last-Event-ID', 'header', 'The `id` of the event after which the stream resumes.'),
           ],
         },
       },

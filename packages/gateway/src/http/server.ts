@@ -88,7 +88,10 @@ export async function openServer(
 ): Promise<Gateway> {
   checkOptions(options)
   if (options.postQuantum && !options.tls) throw new TypeError('"postQuantum" needs "tls"')
-  const secure = { ...TIMES, ...options.tls, ...keyExchangeOptions(options.postQuantum), handshakeTimeout: TIMES.headersTimeout }
+  let upgrades: Upgrades | undefined
+  // A Node that knows this option asks it, and serves any other request in the ordinary way, with its body.
+  const plain = { ...TIMES, shouldUpgradeCallback: (request: IncomingMessage) => isTaken(request, upgrades) }
+  const secure = { ...plain, ...options.tls, ...keyExchangeOptions(options.postQuantum), handshakeTimeout: TIMES.headersTimeout }
   const { listen: { host = '127.0.0.1', port = 0 } = {}, tls, clock = systemClock } = options
   const hosts = (options.hosts ?? []).map((name) => name.toLowerCase())
   const logger = completeLogger(options.logger)
@@ -96,7 +99,6 @@ export async function openServer(
   setMaxListeners(0, closing.signal)
   let openRequests = 0
   let server: Server
-  let upgrades: Upgrades | undefined
   try {
     const { address } = await lookup(host)
     const isLocal = isLoopback(address)
@@ -117,7 +119,7 @@ export async function openServer(
       openRequests--
       if (closing.signal.aborted) setImmediate(() => server.closeIdleConnections())
     }
-    server = tls === undefined ? createServer(TIMES) : createTlsServer(secure)
+    server = tls === undefined ? createServer(plain) : createTlsServer(secure)
     server.on('request', (request, response) => void serve(request, response)).maxConnections =
       MAX_CONNECTIONS + (upgrades?.maxSockets ?? 0)
     if (upgrades !== undefined) takeUpgrades(server, upgrades, isLocal ? hosts : undefined)
@@ -161,13 +163,19 @@ function takeUpgrades(server: Server, upgrades: Upgrades, hosts: readonly string
     }
   }
   server.on('upgrade', (request, stream, head) => {
-    if (stream instanceof Socket && upgrades.takes(request)) return void take(request, stream, head)
-    // Any other request is answered as if it had not asked, as one for h2c is. So the server reads it again without that header.
+    if (stream instanceof Socket && isTaken(request, upgrades)) return void take(request, stream, head)
+    // A Node without `shouldUpgradeCallback` brings the others here too, such as one for h2c. It reads them again without that header.
     const { method, url, httpVersion, rawHeaders } = request
     const lines = rawHeaders.flatMap((name, at) => (at % 2 === 1 || /^upgrade$/i.test(name) ? [] : `${name}: ${rawHeaders[at + 1]}\r\n`))
     stream.unshift(Buffer.concat([Buffer.from(`${method} ${url} HTTP/${httpVersion}\r\n${lines.join('')}\r\n`, 'latin1'), head]))
     server.emit('encrypted' in stream ? 'secureConnection' : 'connection', stream)
   })
+}
+
+/** A handshake has no body. With one, Node 26 would not hand the socket over. */
+function isTaken(request: IncomingMessage, upgrades: Upgrades | undefined): boolean {
+  const { 'content-length': length = '0', 'transfer-encoding': encoding } = request.headers
+  return Number(length) === 0 && encoding === undefined && (upgrades?.takes(request) ?? false)
 }
 
 function destroyStream(this: Socket): void {

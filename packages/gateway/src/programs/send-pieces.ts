@@ -26,14 +26,24 @@ export async function sendPieces(
   try {
     for (let piece: Uint8Array | undefined = body; piece !== undefined; piece = (await reader.read()).value) {
       if (piece.length === 0 || response.write(piece)) continue
-      using _stalled = clock.after(STALL_MS, () => response.destroy())
+      using _stalled = clock.after(STALL_MS, () => reset(response))
       await once(response, 'drain', { signal: left.signal }).catch(leave)
     }
     response.end()
   } catch (error) {
     // Unlike `destroy`, this lets out what has been written.
-    response.socket?.destroySoon()
-    if (response.socket === null) response.destroy()
+    if (response.socket !== null && response.chunkedEncoding) response.socket.destroySoon()
+    else reset(response)
     throw error
   }
+}
+
+/** Without chunks, as in the HTTP/1.0 of nginx's default, an orderly close would mark the body as whole. */
+function reset(response: ServerResponse): void {
+  try {
+    response.socket?.resetAndDestroy()
+  } catch {
+    // Only plain TCP can be reset. TLS that is destroyed lacks its closing message.
+  }
+  response.destroy()
 }

@@ -113,11 +113,11 @@ export async function serveProgram(
       const isDown = /^ERR_CORE_(UNKNOWN_WORKLOAD|WORKLOAD_ENDED|WORKLOAD_LOST|HANDED_OVER)$/.test(code)
       const status = isDown ? 503 : failure.status === 409 ? 502 : failure.status
       if (status >= 500) parts.logger.warn({ workload, code }, `an HTTP request to ${workload} has failed: ${String(stack)}`)
-      const { isHeapFull, isShardFull } = isDwcpError(thrown) ? thrown.details : {}
+      const { isHeapFull, isShardFull, limit: heapLimit } = isDwcpError(thrown) ? thrown.details : {}
       const limit = isShardFull
         ? 'the shard of this object is full'
         : isHeapFull
-          ? 'the memory of this program is full (maxHeapBytes)'
+          ? `the memory of this program is full (${heapLimit === 'demand.memory' ? heapLimit : 'maxHeapBytes'})`
           : undefined
       return { status, error: { code, message: limit ?? STATUS_CODES[status] ?? '' } }
     }

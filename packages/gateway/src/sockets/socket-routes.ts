@@ -233,14 +233,22 @@ export class SocketRoutes {
   }
 
   /** A browser sends its cookies with a socket from any site, and no other rule stops that. */
-  #checkOrigin({ headers: { origin, host = '' } }: IncomingMessage): void {
+  #checkOrigin(request: IncomingMessage): void {
+    const { origin, host = '' } = request.headers
     if (origin === undefined) return
     const from = originOf(origin)
     if (this.#options.origins?.some((one) => one === '*' || (from !== undefined && originOf(one)?.origin === from.origin))) return
-    if (from !== undefined && from.host === originOf(`${from.protocol}//${host}`)?.host) return
+    // Anybody on the path can forge a page of plain HTTP, so it does not count as the site that has TLS.
+    if (from !== undefined && from.origin === originOf(`${isOverTls(request) ? 'https:' : from.protocol}//${host}`)?.origin) return
     if (from !== undefined && this.#parts.isPrivate && isLoopback(from.hostname.replace(/^\[|\]$/g, ''))) return
     throw gatewayError('ERR_GATEWAY_FORBIDDEN', 'this port takes no sockets from pages of that site: name it with --socket-origin')
   }
+}
+
+/** Whether the browser is known to use TLS. A proxy that ends it may not say so. A page cannot set these headers. */
+function isOverTls({ headers, socket }: IncomingMessage): boolean {
+  const told = headers['x-forwarded-proto'] ?? /(?:^|[;,\s])proto="?(\w+)/i.exec(headers.forwarded ?? '')?.[1]
+  return told === undefined ? 'encrypted' in socket : /^(https|wss)\b/i.test(String(told))
 }
 
 function ignore(): void {}

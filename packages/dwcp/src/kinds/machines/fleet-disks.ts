@@ -353,6 +353,10 @@ export class FleetDisks {
   #remedies(workload: WorkloadId, known: KnownDisks): string {
     const [equal] = usableOf(known)
     if (equal !== undefined) return `The copy on ${equal.node} has all its writes, and a start boots that`
+    const { ended, keepers = [], owner } = known.grant ?? {}
+    const replica = ended === undefined ? keepers.find((node) => node !== owner && known.answers(node)) : undefined
+    if (replica !== undefined)
+      return `It fails over to its replica on ${replica} when the group has a majority. If that is lost for good, "dwcp cluster recover" resumes it`
     const left = `${copiesInWords(known)}; ${backupInWords(workload, this.#parts.rules.lastBackupOf(workload))}`
     return `As it is, ${left}. If no node with all writes comes back, restore a backup, or start it with --force-disks on the node with the newest old copy, or with --blank-disks`
   }

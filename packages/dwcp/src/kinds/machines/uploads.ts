@@ -61,10 +61,16 @@ export class Uploads implements AsyncDisposable {
     })
   }
 
+  /** Whether all of an upload has arrived. */
+  has(digest: string): boolean {
+    const upload = this.#uploads.get(digest)
+    return upload !== undefined && upload.receivedBytes === upload.lengthBytes
+  }
+
   /** Calls `use` with a whole upload, which is kept meanwhile. @throws `ERR_CORE_NO_IMAGE` */
   async read<Result>(digest: string, use: (image: WorkloadImage) => Promise<Result>): Promise<Result> {
     const upload = this.#uploads.get(digest)
-    if (upload === undefined || upload.receivedBytes < upload.lengthBytes)
+    if (upload === undefined || !this.has(digest))
       throw new DwcpError('ERR_CORE_NO_IMAGE', `this node does not have all of the image ${digest}: send it with image.upload`)
     upload.readers++
     try {

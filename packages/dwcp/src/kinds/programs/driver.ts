@@ -1,6 +1,6 @@
 import { checkNumber } from '@dwcp/base'
 import { DwcpError, type HostingDriver, type WorkloadSpec } from '@dwcp/interface'
-import { createWasmDriver, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/migration'
+import { createWasmDriver, type WasmDriverOptions, type WasmRunOptions, type WasmWorkload } from '@dwcp/migration/host'
 import { bytesOf } from '../image.js'
 import { PROGRAM_KIND } from '../kind-names.js'
 

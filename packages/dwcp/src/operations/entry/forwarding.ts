@@ -14,7 +14,7 @@ export async function handleAsOwner(entry: Operation, args: unknown, context: Op
   const { epoch, workload = '' } = entry.forwarding === undefined ? {} : v.parse(Subject, args)
   const now = context.runtime.ownership.known(workload)?.epoch
   if (epoch === undefined || epoch === now) return entry.handle(args, context)
-  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the order is for epoch ${epoch} of ${workload}, which has moved or begun anew since`)
+  throw new DwcpError('ERR_OWNERSHIP_EPOCH', `the command is for epoch ${epoch} of ${workload}, which has moved or begun anew since`)
 }
 
 /** Carries an operation out here, or has the owner of its workload do it. */
@@ -38,7 +38,7 @@ export async function forwardOrHandle(
   else {
     const request = await forwarding.request(args, context, owner)
     if (request.kind !== 'migrate' && !fleet.view.supports(owner, forwarding.feature ?? 'forwarded-orders')) {
-      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or give the order there'}`
+      const message = `${workload} is on ${owner}, whose older version takes no "${request.kind}" from other nodes: upgrade it${forwarding.feature ? '' : ', or run the command there'}`
       throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: owner, workload } })
     }
     const added = newArgumentsFor(owner, entry, args, context)
@@ -67,7 +67,7 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
     new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, ...(known && { status: known.status }) } })
   const namesakes = await findNamesakes(workload, context)
   if (namesakes.length > 1)
-    throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: give the order on the right one`)
+    throw unknown(`${namesakes.join(' and ')} each run a workload named ${workload}: run the command on the right one`)
   const found = (await names.find(workload)) ?? (isForOff ? await disks.findOff(workload) : undefined)
   if (found !== undefined) return found.node
   // An owner that cannot load a workload does not list it, and still takes `end` and `revive` for it.
@@ -85,7 +85,7 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')
   const status = deriveStatus({ state: 'moved', isOwnerSilent: !isOlder })
   const message = isOlder
-    ? `no node of the fleet says that it runs ${workload}: it was on ${last}, whose older version takes no orders from other nodes`
+    ? `no node of the fleet says that it runs ${workload}: it was on ${last}, whose older version takes no commands from other nodes`
     : `${workload} ${statusInWords(status)}: it was on ${last}, which is gone`
   throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', message, { details: { workload, node: last, status } })
 }

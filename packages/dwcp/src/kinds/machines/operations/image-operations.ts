@@ -1,10 +1,22 @@
 import { withoutUndefined } from '@dwcp/base'
+import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import { DEPLOY, type Operations, operation } from '../../../operations/entry/operation.js'
-import { Amount, Base64, Count, EnvValues, Placement, Status, Text } from '../../../operations/entry/schemas.js'
+import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { Amount, Base64, Count, EnvValues, Flag, Placement, Status, Text } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 
-const Digest = v.pipe(v.string(), v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'))
+export const Digest: v.GenericSchema<string> = v.pipe(
+  v.string(),
+  v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'),
+)
+const Duration = v.optional(v.pipe(Amount, v.maxValue(86_400_000)))
+export const Label: v.OptionalSchema<v.GenericSchema<string>, undefined> = v.optional(v.pipe(v.string(), v.maxLength(256)))
+export const Health: v.OptionalSchema<v.GenericSchema<unknown, false | object>, undefined> = v.optional(
+  v.union([
+    v.literal(false),
+    v.strictObject({ port: v.optional(v.pipe(Count, v.maxValue(65_535))), healthyMs: Duration, deadlineMs: Duration }),
+  ]),
+)
 const Durable = v.object({
   replicas: v.optional(Count),
   takeOverMs: v.optional(Amount),
@@ -35,9 +47,11 @@ export const IMAGE_OPERATIONS: Operations = {
   }),
 
   'run-image': operation({
-    summary: 'Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its disk.',
+    summary:
+      'Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its volumes, and tries another image under the gate `health`.',
     ...DEPLOY,
     audited: ['id', 'digest', 'on', 'ports'],
+    newArguments: ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health'],
     args: v.object({
       digest: Digest,
       ...Placement.entries,
@@ -47,15 +61,29 @@ export const IMAGE_OPERATIONS: Operations = {
       env: v.optional(EnvValues),
       memory: v.optional(Text),
       cpus: v.optional(Count),
+      cpu: v.optional(Text),
       disk: v.optional(Text),
+      volumes: v.optional(v.array(Text)),
+      replacesImage: Flag,
+      label: Label,
+      health: Health,
+      restart: v.optional(Text),
       useDisks: v.optional(v.picklist(['blank', 'force'])),
       durable: v.optional(v.union([v.boolean(), Durable])),
     }),
     result: Status,
-    handle: ({ digest, ports, command, memory, cpus, disk, useDisks, durable, ...options }, { node, principal, programs, signal }) =>
-      programs.uploads.read(digest, (image) =>
+    handle: (
+      { digest, volumes, replacesImage, label, health, ports, command, memory, cpus, cpu, disk, restart, useDisks, durable, ...options },
+      context,
+    ) => {
+      const { node, principal, programs, signal } = context
+      requireUndeclared(options.id, context)
+      return programs.uploads.read(digest, (image) =>
         node.run(
-          { image, ...withoutUndefined({ ports, command, memory, cpus, disk, useDisks }) },
+          {
+            image,
+            ...withoutUndefined({ volumes, replacesImage, label, health, ports, command, memory, cpus, cpu, disk, restart, useDisks }),
+          },
           withoutUndefined({
             ...options,
             durable: typeof durable === 'object' ? withoutUndefined(durable) : durable,
@@ -63,6 +91,14 @@ export const IMAGE_OPERATIONS: Operations = {
             signal,
           }),
         ),
-      ),
+      )
+    },
   }),
+}
+
+/** The control loop would undo any version that it has not given. @throws `ERR_CORE_OPERATION` */
+export function requireUndeclared(workload: WorkloadId, { context }: OperationContext): void {
+  if (!context.rules.declaredOf(workload)?.isImage) return
+  const advice = `change its spec and apply that, or type "dwcp rollback ${workload}"`
+  throw new DwcpError('ERR_CORE_OPERATION', `the control plane decides the version of ${workload}: ${advice}`, { details: { workload } })
 }

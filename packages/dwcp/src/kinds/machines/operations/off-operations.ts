@@ -119,7 +119,9 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
     const former = fleet.disks.known().find((one) => one.id === id && (one.standing === 'own' || one.finalEpoch !== undefined))?.fields[
       'machine'
     ]
-    return start(given.id === undefined ? (declared ?? former ?? machine) : machine, given)
+    // Only the disks of an image know its definition.
+    const known = rules.declaredOf(id)?.isImage ? former : (declared ?? former)
+    return start(given.id === undefined ? (known ?? machine) : machine, given)
   }
   if (declared === undefined || !id.startsWith(`${tenant}/`))
     throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `there is no workload ${id}`, { details: { workload: id } })
@@ -182,7 +184,8 @@ async function stop({ isDeclared, timeoutMs, workload }: MachineStop, context: O
       throw error
     }
     const how = isClean ? 'it has shut down' : 'its plug was pulled'
-    return isDeclared ? encodeEnding('ordered', `its spec says "stopped", and ${how}`) : encodeEnding('stopped', how)
+    const why = context.context.rules.declaredOf(workload)?.stopped ? 'its spec says "stopped"' : 'its spec has changed'
+    return isDeclared ? encodeEnding('ordered', `${why}, and ${how}`) : encodeEnding('stopped', how)
   })
   return isClean ? 'shut down' : 'plug pulled'
 }

@@ -10,7 +10,7 @@ type Order = NonNullable<HostedWorkload['orders']>[string]
 /** How long a guest gets to shut down for a reboot. */
 const SHUTDOWN_MS = 90_000
 /** A timer cannot wait much longer than three weeks. */
-const Timeout = v.pipe(Amount, v.maxValue(86_400_000))
+export const Timeout: v.GenericSchema<number> = v.pipe(Amount, v.maxValue(86_400_000))
 /** A reader of a console is answered within this time, so that its node is not taken for silent. */
 const MAX_WAIT_MS = 5_000
 /** The base64 of 3 KiB. */
@@ -26,7 +26,7 @@ export const ORDER_OPERATIONS: Operations = {
     result: Outcome,
   }),
   ...order('resume', {
-    summary: 'Lets a virtual machine go on that is paused or asleep.',
+    summary: 'Resumes a virtual machine that is paused or asleep.',
     args: v.object({ workload: Text }),
     result: Outcome,
   }),
@@ -101,7 +101,7 @@ function orderOf(name: string, workload: WorkloadId, { node, runtime: { table } 
 }
 
 /** A workload that moves, or may have moved, must not be changed: another node may run it already. */
-function requireAtRest(workload: WorkloadId, { runtime: { table } }: OperationContext): void {
+export function requireAtRest(workload: WorkloadId, { runtime: { table } }: OperationContext): void {
   const { state, status } = table.status(workload)
   if (state !== 'running') throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, status)
 }

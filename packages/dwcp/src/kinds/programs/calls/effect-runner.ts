@@ -63,6 +63,7 @@ export class EffectRunner {
     const { signal } = this.#program
     let after = 0
     let isRestored = false
+    let maxMemoryBytes: number | undefined
     const onHeld = (): void => void (this.#hasCaughtUp = true)
     while (!signal.aborted) {
       try {
@@ -73,8 +74,13 @@ export class EffectRunner {
           onHeld()
           await unlessAborted(signal, this.#program.sleep.ended)
         }
+        // A class cannot see its limit, and needs it to keep a reserve.
+        if (after === 0 || maxMemoryBytes === undefined) maxMemoryBytes = await this.#program.maxMemoryBytes()
         // The program holds the request while it sleeps, and a small Buffer would keep its whole pool in memory.
-        const answer = await this.#program.request(new Uint8Array(encodeEffectsPoll(after)), this.#hasCaughtUp ? undefined : onHeld)
+        const answer = await this.#program.request(
+          new Uint8Array(encodeEffectsPoll(after, maxMemoryBytes)),
+          this.#hasCaughtUp ? undefined : onHeld,
+        )
         // An upgrade gives no bytes, and the new program may count from 1.
         if (answer.length === 0) {
           after = 0

@@ -94,7 +94,7 @@ export class FormerStates implements Disposable {
     const state = this.#find(workload)
     if (state !== undefined) return state
     const rule = 'That state is kept for 24 hours and for one revert, and not for a class that 3.0.0 has built'
-    const message = `${this.#parts.self} has no state of ${workload.id} from before its last upgrade. ${rule}. After a move or a take-over, it follows when the former owner is up`
+    const message = `${this.#parts.self} has no state of ${workload.id} from before its last upgrade. ${rule}. After a move or a failover, it follows when the former owner is up`
     throw new DwcpError('ERR_CORE_NO_FORMER_STATE', message, { details: { workload: workload.id } })
   }
 

@@ -169,7 +169,7 @@ const meantBy = (name: string, { context }: OperationContext): Parameters<typeof
 })
 
 const tellAll = (name: string, change: EnvChange, context: OperationContext): Promise<readonly (Answer & RunningEnv)[]> =>
-  forEachWorkload(meantBy(name, context), 'did not take the order, so give it again', async (workload) => ({
+  forEachWorkload(meantBy(name, context), 'did not take the change, so run the command again', async (workload) => ({
     workload,
     ...(await tellClass(workload, change, context)),
   }))

@@ -1,7 +1,7 @@
 import { basename, extname } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
-import { loadWorkload } from '@dwcp/migration'
+import { loadWorkload } from '@dwcp/migration/host'
 import { type OperationContext, operationError } from '../../../operations/entry/operation.js'
 
 const BUNDLED = ['hash-chain', 'kv', 'simulation'] as const

@@ -1,41 +1,32 @@
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { DryRunSchema } from '../../../operations/entry/dry-run.js'
-import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
-import { Count, Status, Text } from '../../../operations/entry/schemas.js'
+import type { OperationContext } from '../../../operations/entry/operation.js'
 import { shardedModule } from '../../../workloads/shard-count.js'
 import { requireNotStopped } from '../../../workloads/stopped.js'
+import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 import { laterShards } from '../calls/shards.js'
 import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
 import type { DurablePrograms } from '../durable/durable-programs.js'
 
 const Tried = v.object({ upgrade: v.optional(v.custom<UpgradeReport>((report) => typeof report === 'object')) })
 
-/** The way back from an upgrade. The owner of the workload carries it out. */
-export const UPGRADE_OPERATIONS: Operations = {
-  revert: operation({
-    summary: 'Returns a durable workload to its program and state from before its last upgrade. All that was written since is lost.',
-    ...DEPLOY,
-    args: v.object({ workload: Text, epoch: v.optional(Count) }),
-    result: Status,
-    forwarding: { feature: 'revert', request: async ({ workload }) => ({ kind: 'revert', workload }) },
-    async preview({ workload }, context) {
-      const { savedMs, formerProgram } = (await durableOf(workload, context)).formerState(workload)
-      const later = await shardsToRevert(workload, formerProgram, context)
-      const what = `${workload} would go back to its program and state of ${new Date(savedMs).toISOString()}`
-      return [`${what}, and lose all that was written since`, ...later.flatMap(({ effects }) => effects)]
-    },
-    async handle({ workload }, context) {
-      const { fleet, node, runtime, signal } = context
-      const durable = await durableOf(workload, context)
-      // The first shard goes last, so that an order which has failed half-way is completed by giving it again.
-      for (const { shard } of await shardsToRevert(workload, durable.formerState(workload).formerProgram, context))
-        await node.operations.call('revert', { workload: shard }, { signal, user: `node:${node.id}` })
-      await durable.revert(workload)
-      fleet.publisher.publish()
-      return runtime.table.status(workload)
-    },
-  }),
+export async function previewProgramRevert(workload: WorkloadId, context: OperationContext): Promise<readonly string[]> {
+  const { savedMs, formerProgram } = (await durableOf(workload, context)).formerState(workload)
+  const later = await shardsToRevert(workload, formerProgram, context)
+  const what = `${workload} would go back to its program and state of ${new Date(savedMs).toISOString()}`
+  return [`${what}, and lose all that was written since`, ...later.flatMap(({ effects }) => effects)]
+}
+
+export async function revertProgram(workload: WorkloadId, context: OperationContext): Promise<WorkloadStatus> {
+  const { fleet, node, runtime, signal } = context
+  const durable = await durableOf(workload, context)
+  // The first shard goes last, so that an order which has failed half-way is completed by giving it again.
+  for (const { shard } of await shardsToRevert(workload, durable.formerState(workload).formerProgram, context))
+    await node.operations.call('revert', { workload: shard }, { signal, user: `node:${node.id}` })
+  await durable.revert(workload)
+  fleet.publisher.publish()
+  return runtime.table.status(workload)
 }
 
 /** Tries a new program on a copy of the state of a workload of this node, and of its other shards. */

@@ -74,7 +74,7 @@ function optionsFor(element: HTMLElement, look: ChartLook, onPoint: ChartProps['
     cursor: { show: onPoint !== undefined, y: false, drag: { x: false }, sync: { key: 'page' } },
     hooks: { setCursor: [({ cursor }) => onPoint?.(cursor.idx ?? undefined)] },
     scales: {
-      x: { range: (_, first, last) => [Math.min(first, last - MIN_SECONDS), last] },
+      x: { range: ({ data: [times] }, first, last) => timeRange(first, times.length === 1 ? first : last) },
       y: { range: (_, _least, most) => [0, (most || look.emptyTop) * 1.1] },
     },
     axes: [
@@ -85,3 +85,6 @@ function optionsFor(element: HTMLElement, look: ChartLook, onPoint: ChartProps['
     bands: look.hasBand ? [{ series: [1, 2], fill: colour('tint') }] : [],
   }
 }
+
+/** uPlot would stretch a single point over years, so its caller gives that point as `last`. */
+const timeRange = (first: number, last: number): [number, number] => [Math.min(first, last - MIN_SECONDS), last]

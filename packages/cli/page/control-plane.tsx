@@ -1,11 +1,13 @@
 import type { VNode } from 'preact'
 import { PEER_COLUMNS, peerCells } from '../src/specs/peer-text.js'
+import { formatCount } from '../src/units.js'
 import { api } from './connection.js'
 import { Panel } from './panel.js'
 import { usePolled } from './polling.js'
 import { Table } from './table.js'
 
-const MAX_ROWS = 200
+/** If more nodes do the same, they share a row. */
+const NODES_NAMED_MAX = 20
 
 /** Shows the other clusters, and what the catalogue says of them. */
 export function Peers({ isLive }: { readonly isLive: boolean }): VNode {
@@ -37,19 +39,28 @@ export function FleetFlags({ isLive, hasGroup }: { readonly isLive: boolean; rea
   const { value, failure } = usePolled((options) => api.call('flags', {}, options), isLive)
   const rollout = usePolled((options) => api.call('flags.rollout-status', {}, options), isLive && hasGroup).value?.rollout
   const step = `step ${(rollout?.step ?? 0) + 1} of ${rollout?.steps.length}`
+  const unusual = new Map<string, readonly string[]>()
+  for (const { id, state, v1 = [] } of value?.nodes ?? []) {
+    if (state === 'obeys' && v1.length === 0) continue
+    const text = { obeys: `behaves as v1 in ${v1.join(', ')}`, older: 'runs a version without fleet flags', silent: 'does not answer' }[
+      state
+    ]
+    unusual.set(text, [...(unusual.get(text) ?? []), id])
+  }
   const rows = [
     ...(rollout ? [['rollout', `${rollout.state}, at ${step}${rollout.reason ? `: ${rollout.reason}` : ''}`]] : []),
     ...Object.entries(value?.flags ?? {}).map(([name, setting]) => [name, String(setting)]),
-    ...(value?.nodes ?? []).flatMap(({ id, state, v1 = [] }) => {
-      if (state !== 'obeys') return [[`node ${id}`, state === 'older' ? 'runs a version without fleet flags' : 'does not answer']]
-      return v1.length === 0 ? [] : [[`node ${id}`, `behaves as v1 in ${v1.join(', ')}`]]
-    }),
+    ...[...unusual].flatMap(([text, ids]) =>
+      ids.length > NODES_NAMED_MAX
+        ? [[`${formatCount(ids.length)} nodes, such as ${ids[0]}`, `each ${text}`]]
+        : ids.map((id) => [`node ${id}`, text]),
+    ),
   ]
   return (
     <Panel title="Flags" failure={failure} empty={rows.length === 0 && 'No flag is set for the fleet.'}>
       <table>
         <tbody>
-          {rows.slice(0, MAX_ROWS).map(([name, text]) => (
+          {rows.map(([name, text]) => (
             <tr key={name}>
               <td>
                 <b>{name}</b>

@@ -8,13 +8,16 @@ import { FleetPicture } from './fleet-picture.js'
 import { Links } from './links.js'
 import { Migrations } from './migrations.js'
 import { NodeDetails, Reservations } from './node-details.js'
-import { NodeList } from './node-list.js'
+import { AllNodes, NodeList } from './node-list.js'
 import { usePolled } from './polling.js'
 import { Problems } from './problems.js'
 import { Specs } from './specs.js'
 import { Totals } from './totals.js'
 import type { View } from './view.js'
 import { Workloads } from './workloads.js'
+
+/** More nodes than this cannot be told apart in a picture, and are listed. */
+const MAX_DRAWN_NODES = 100
 
 /** The first screen: what is wrong, what is declared, and what has happened. */
 export function OverviewPage({ view }: { readonly view: View }): VNode {
@@ -43,18 +46,30 @@ export function NodesPage({ view, first }: { readonly view: View; readonly first
   const { fleet } = view
   const [chosen, choose] = useState(first || fleet.self)
   const node = fleet.nodes.find(({ id }) => id === chosen) ?? fleet.nodes[0]
+  const details = node && <NodeDetails node={node} fleet={fleet} />
+  const links = <Links links={fleet.links} node={node?.id ?? fleet.self} histories={view.linkHistories} />
   return (
     <>
       <dl class="totals">
         <Reservations nodes={fleet.nodes.filter(({ state }) => state !== 'gone')} />
       </dl>
-      <div class="columns even">
-        <section aria-label="Nodes">
-          <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />
-          {node && <NodeDetails node={node} fleet={fleet} />}
-        </section>
-        <Links links={fleet.links} node={node?.id ?? fleet.self} histories={view.linkHistories} />
-      </div>
+      {fleet.nodes.length > MAX_DRAWN_NODES ? (
+        <div class="columns even">
+          <AllNodes fleet={fleet} selected={node?.id} onSelect={choose} />
+          <div class="beside">
+            <section aria-label="Selected node">{details}</section>
+            {links}
+          </div>
+        </div>
+      ) : (
+        <div class="columns even">
+          <section aria-label="Nodes">
+            <FleetPicture fleet={fleet} selected={node?.id} onSelect={choose} />
+            {details}
+          </section>
+          {links}
+        </div>
+      )}
       <Migrations state={view} />
     </>
   )

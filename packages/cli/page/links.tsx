@@ -3,6 +3,7 @@ import type { VNode } from 'preact'
 import { useMemo, useRef, useState } from 'preact/hooks'
 import { right } from '../src/table.js'
 import { formatByteRate, formatDuration } from '../src/units.js'
+import { usePaged } from './paging.js'
 import { RateChart, type RateSample } from './rate-chart.js'
 import { Table } from './table.js'
 
@@ -16,6 +17,8 @@ interface LinksProps {
 export type LinkHistories = ReadonlyMap<string, readonly RateSample[]>
 
 const HISTORY_SECONDS = 300
+/** How many samples all links may have together. With thousands of links, the histories are shorter. */
+const SAMPLES_MAX = 300_000
 
 const nameOf = ({ from, to }: FleetLinkStatus): string => `${from} → ${to}`
 const rateText = (bytesPerSecond: number | undefined): string => (bytesPerSecond ? formatByteRate(bytesPerSecond) : '—')
@@ -24,6 +27,7 @@ export function Links({ links, node, histories }: LinksProps): VNode {
   const [chosen, choose] = useState('')
   const own = [...links.filter(({ from }) => from === node), ...links.filter(({ to }) => to === node)]
   const shown = own.find((link) => nameOf(link) === chosen) ?? own.find((link) => link.forecastBytesPerSecond) ?? own[0]
+  const page = usePaged('links', own, nameOf)
   return (
     <section aria-label="Links">
       <div class="heading">
@@ -44,7 +48,7 @@ export function Links({ links, node, histories }: LinksProps): VNode {
           <RateChart name={nameOf(shown)} samples={histories.get(nameOf(shown)) ?? []} />
           <div class="scroll fill">
             <Table columns={['Link', right('Round trip'), right('Measured'), right('Next 10 s')]}>
-              {own.map((link) => (
+              {page.shown.map((link) => (
                 <tr key={nameOf(link)}>
                   <td>
                     <label title={link.mode}>
@@ -58,6 +62,7 @@ export function Links({ links, node, histories }: LinksProps): VNode {
               ))}
             </Table>
           </div>
+          {page.pager}
         </>
       )}
     </section>
@@ -69,7 +74,8 @@ export function useLinkHistories(links: readonly FleetLinkStatus[], isLive: bool
   const histories = useRef(new Map<string, readonly RateSample[]>())
   histories.current = useMemo(() => {
     const second = Math.floor(Date.now() / 1000)
-    const isKept = (sample: RateSample): boolean => sample.second < second && sample.second > second - HISTORY_SECONDS
+    const keptSeconds = Math.min(HISTORY_SECONDS, SAMPLES_MAX / links.length)
+    const isKept = (sample: RateSample): boolean => sample.second < second && sample.second > second - keptSeconds
     const extended = (link: FleetLinkStatus): readonly RateSample[] => [
       ...(histories.current.get(nameOf(link))?.filter(isKept) ?? []),
       isLive ? { second, measured: link.bytesPerSecond, ...link.forecastBytesPerSecond } : { second },

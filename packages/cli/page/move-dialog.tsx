@@ -20,6 +20,9 @@ interface Attempt {
   readonly failure?: string
 }
 
+/** How many of the nodes that could not take the workload are named. */
+const REFUSALS_MAX = 20
+
 /** Closing the dialog gives up a migration that still runs, as Ctrl-C does in `dwcp migrate`. */
 export function MoveDialog({ workload, fleet, onClose }: MoveProps): VNode {
   const dialog = useRef<HTMLDialogElement>(null)
@@ -40,6 +43,7 @@ export function MoveDialog({ workload, fleet, onClose }: MoveProps): VNode {
     else if (!isRunning) move().catch((error: unknown) => setAttempt({ failure: messageOf(error) }))
   }
   const migration = fleet.workloads.find(({ id }) => id === workload.id)?.migration
+  const refusals = Object.entries(report?.placement?.refused ?? {})
   return (
     <dialog ref={dialog} aria-labelledby="move-title" onClose={onClose}>
       <h2 id="move-title">
@@ -71,9 +75,10 @@ export function MoveDialog({ workload, fleet, onClose }: MoveProps): VNode {
               <b>{`${workload.id} now runs on ${report.to}.`}</b>
             </p>
             <Report report={report} />
-            {Object.entries(report.placement?.refused ?? {}).map(([node, reason]) => (
+            {refusals.slice(0, REFUSALS_MAX).map(([node, reason]) => (
               <p key={node} class="muted">{`Not ${node}: ${reason}`}</p>
             ))}
+            {refusals.length > REFUSALS_MAX && <p class="muted">{`Nor ${refusals.length - REFUSALS_MAX} other nodes.`}</p>}
           </>
         )}
       </div>

@@ -1,27 +1,71 @@
 import type { FleetMember, NodeResources } from '@dwcp/core'
 import type { VNode } from 'preact'
+import type { FleetView } from '../src/control/fleet-view.js'
+import { tallyText } from '../src/large-lists.js'
 import { right } from '../src/table.js'
 import { formatBytes } from '../src/units.js'
 import { conditionOf, formatCores, reserved } from './node-details.js'
+import { usePaged } from './paging.js'
 import { Bar, Panel, State } from './panel.js'
 import { hrefOf } from './route.js'
 import { Table } from './table.js'
 import type { View } from './view.js'
 
-const MAX_ROWS = 8
+interface AllNodesProps {
+  readonly fleet: FleetView
+  readonly selected: string | undefined
+  readonly onSelect: (node: string) => void
+}
 
-/** Lists the nodes that are not well, and then the others by name. If not all fit, those with the most workloads are shown. */
+interface NodeTableProps {
+  readonly nodes: readonly FleetMember[]
+  readonly countOf: (node: FleetMember) => number
+  readonly nameOf: (id: string) => VNode
+}
+
+const MAX_ROWS = 8
+const collator = new Intl.Collator('en', { numeric: true })
+
+/** Lists the nodes that are not healthy, and then the others by name. If not all fit, those with the most workloads are shown. */
 export function NodeList({ view: { fleet } }: { readonly view: View }): VNode {
-  const counts = new Map<string, number>()
-  for (const { node } of fleet.workloads) counts.set(node, (counts.get(node) ?? 0) + 1)
-  const countOf = ({ id }: FleetMember): number => counts.get(id) ?? 0
-  const weightOf = (node: FleetMember): number => (fleet.nodes.length > MAX_ROWS ? countOf(node) : 0)
-  const sorted = fleet.nodes.toSorted(
-    (one, other) =>
-      Number(one.state === 'alive') - Number(other.state === 'alive') ||
-      weightOf(other) - weightOf(one) ||
-      one.id.localeCompare(other.id, 'en', { numeric: true }),
+  const countOf = workloadCounter(fleet)
+  const sorted = inOrder(fleet.nodes, (node) => (fleet.nodes.length > MAX_ROWS ? countOf(node) : 0))
+  const nameOf = (id: string): VNode => (
+    <a class="name" href={hrefOf('nodes', id)}>
+      {id}
+    </a>
   )
+  return (
+    <Panel title="Nodes" note={sorted.length > MAX_ROWS && <a href={hrefOf('nodes')}>All {sorted.length} nodes</a>}>
+      <NodeTable nodes={sorted.slice(0, MAX_ROWS)} countOf={countOf} nameOf={nameOf} />
+    </Panel>
+  )
+}
+
+/** Counts the nodes of a large fleet, and lists them page by page. Those that are not healthy come first. */
+export function AllNodes({ fleet, selected, onSelect }: AllNodesProps): VNode {
+  const textOf = (node: FleetMember): string =>
+    [node.id, conditionOf(node), ...Object.entries(node.labels).map((pair) => pair.join('='))].join(' ')
+  const { shown, search, pager } = usePaged(
+    'nodes',
+    inOrder(fleet.nodes, () => 0),
+    textOf,
+    'name, state or label',
+  )
+  const nameOf = (id: string): VNode => (
+    <label class="name">
+      <input type="radio" name="node" checked={id === selected} onChange={() => onSelect(id)} /> {id}
+    </label>
+  )
+  const note = [tallyText(fleet.nodes.map(conditionOf)), search]
+  return (
+    <Panel title="Nodes" note={note} empty={shown.length === 0 && 'No node matches the filter.'} footer={pager}>
+      <NodeTable nodes={shown} countOf={workloadCounter(fleet)} nameOf={nameOf} />
+    </Panel>
+  )
+}
+
+function NodeTable({ nodes, countOf, nameOf }: NodeTableProps): VNode {
   const share = (node: FleetMember, resource: keyof NodeResources, format: (value: number) => string): VNode => (
     <td>
       {node.capacity && node.state !== 'gone' && (
@@ -33,28 +77,36 @@ export function NodeList({ view: { fleet } }: { readonly view: View }): VNode {
     </td>
   )
   return (
-    <Panel title="Nodes" note={sorted.length > MAX_ROWS && <a href={hrefOf('nodes')}>All {sorted.length} nodes</a>}>
-      <Table columns={['Name', 'State', 'Cores reserved', 'Memory reserved', right('Workloads')]}>
-        {sorted.slice(0, MAX_ROWS).map((node) => (
-          <tr key={node.id}>
-            <td>
-              <a class="name" href={hrefOf('nodes', node.id)}>
-                {node.id}
-              </a>
-            </td>
-            <td>
-              <State state={conditionOf(node)} />
-            </td>
-            {share(node, 'cpuMilli', formatCores)}
-            {share(node, 'memoryBytes', formatBytes)}
-            <td class="number">
-              <a href={hrefOf('on', node.id)} aria-label={`${countOf(node)} on ${node.id}`}>
-                {countOf(node)}
-              </a>
-            </td>
-          </tr>
-        ))}
-      </Table>
-    </Panel>
+    <Table columns={['Name', 'State', 'Cores reserved', 'Memory reserved', right('Workloads')]}>
+      {nodes.map((node) => (
+        <tr key={node.id}>
+          <td>{nameOf(node.id)}</td>
+          <td>
+            <State state={conditionOf(node)} />
+          </td>
+          {share(node, 'cpuMilli', formatCores)}
+          {share(node, 'memoryBytes', formatBytes)}
+          <td class="number">
+            <a href={hrefOf('on', node.id)} aria-label={`${countOf(node)} on ${node.id}`}>
+              {countOf(node)}
+            </a>
+          </td>
+        </tr>
+      ))}
+    </Table>
+  )
+}
+
+function workloadCounter({ workloads }: FleetView): (node: FleetMember) => number {
+  const counts = new Map<string, number>()
+  for (const { node } of workloads) counts.set(node, (counts.get(node) ?? 0) + 1)
+  return ({ id }) => counts.get(id) ?? 0
+}
+
+function inOrder(nodes: readonly FleetMember[], weightOf: (node: FleetMember) => number): readonly FleetMember[] {
+  // The nodes that are gone may be many, and are among the problems.
+  const rankOf = (node: FleetMember): number => (conditionOf(node) === 'alive' ? 2 : node.state === 'gone' ? 1 : 0)
+  return nodes.toSorted(
+    (one, other) => rankOf(one) - rankOf(other) || weightOf(other) - weightOf(one) || collator.compare(one.id, other.id),
   )
 }

@@ -63,7 +63,7 @@ export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
   if (hosted === undefined) return stopOrStart(name, [row])
   // With the epoch, the owner refuses the order if another workload has taken the name meanwhile.
   const target = { workload: name, epoch: hosted.epoch }
-  const revive: Order = { verb: 'Revive', subject: name, give: () => api.call('revive', target).then(() => `${name} goes on.`) }
+  const revive: Order = { verb: 'Revive', subject: name, give: () => api.call('revive', target).then(() => `${name} runs again.`) }
   const end: Order = {
     verb: 'End',
     subject: name,

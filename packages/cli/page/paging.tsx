@@ -12,7 +12,12 @@ interface Paged<Row> {
 }
 
 /** Keeps the rows whose text has each word of the filter, and gives one page of them. */
-export function usePaged<Row>(what: string, rows: readonly Row[], textOf: (row: Row) => string): Paged<Row> {
+export function usePaged<Row>(
+  what: string,
+  rows: readonly Row[],
+  textOf: (row: Row) => string,
+  fields = 'name, node or state',
+): Paged<Row> {
   const [{ filter, page: wanted }, set] = useState({ filter: '', page: 0 })
   const words = filter.toLowerCase().split(/\s+/)
   const matches = rows.filter((row) => words.every((word) => textOf(row).toLowerCase().includes(word)))
@@ -32,7 +37,7 @@ export function usePaged<Row>(what: string, rows: readonly Row[], textOf: (row: 
       type="search"
       aria-label={`Filter ${what}`}
       aria-keyshortcuts="/"
-      placeholder="Filter by name, node or state"
+      placeholder={`Filter by ${fields}`}
       onInput={(event) => set({ filter: event.currentTarget.value, page: 0 })}
     />
   )

@@ -37,7 +37,7 @@ export function Placement({ view: { fleet, isTenant }, row: { node: owner, hoste
                 {state !== 'alive' && !isTenant && <span class={`badge ${state}`}>{state}</span>}
               </td>
               <td>
-                {id === owner ? <span class="badge datacenter">owner</span> : keepers.includes(id) && <span class="badge">keeper</span>}
+                {id === owner ? <span class="badge datacenter">owner</span> : keepers.includes(id) && <span class="badge">replica</span>}
               </td>
               {whys.size > 0 && <td class="muted prose">{whys.get(id)}</td>}
             </tr>

@@ -32,7 +32,7 @@ export function Problems({ problems }: { readonly problems: readonly Problem[] }
             </a>
           </li>
         ))}
-        {isOpen && problems.length > MAX_SHOWN && <li class="empty">dwcp fleet lists {problems.length - MAX_SHOWN} more.</li>}
+        {isOpen && problems.length > MAX_SHOWN && <li class="empty">dwcp fleet --all lists {problems.length - MAX_SHOWN} more.</li>}
       </ul>
     </section>
   )

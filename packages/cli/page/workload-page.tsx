@@ -52,7 +52,7 @@ function OneWorkload({ view, name }: PageProps): VNode {
   const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
   const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders
   const canMove = isLive && hosted?.migration === undefined
-  const Output = row?.kind === 'qemu' || listed?.spec['machine'] !== undefined ? Console : Logs
+  const Output = row?.kind === 'qemu' || (listed?.spec['machine'] ?? listed?.spec['image']) !== undefined ? Console : Logs
   return (
     <>
       <Title name={name} state={row?.state} parent={listed && !own ? listed.name : undefined}>
@@ -66,7 +66,7 @@ function OneWorkload({ view, name }: PageProps): VNode {
       {row === undefined ? (
         <Unknown view={view} what={`No workload is named ${name}.`} />
       ) : (
-        <Why state={row.state} texts={[row.why, explained.value?.health, listed?.losses]} />
+        <Why state={row.state} texts={[row.why, explained.value?.health, listed?.losses, own && leftText(own)]} />
       )}
       {row && (
         <dl class="facts">
@@ -79,7 +79,7 @@ function OneWorkload({ view, name }: PageProps): VNode {
           <Fact name="Reserved">
             {hosted ? `${formatCores(hosted.demand.cpuMilli)} cores, ${formatBytes(hosted.demand.memoryBytes)}` : '—'}
           </Fact>
-          {hosted?.durable?.program && <Fact name="Program">{<code>{withShortDigests(hosted.durable.program)}</code>}</Fact>}
+          {row.program && <Fact name="Program">{<code>{withShortDigests(row.program)}</code>}</Fact>}
           <Fact name="Spec">{listed && !own ? <a href={hrefOf('specs', listed.name)}>{listed.name}</a> : (row.spec ?? 'none')}</Fact>
           {hosted?.durable?.lastTrap && <Fact name="Last trap">{hosted.durable.lastTrap}</Fact>}
         </dl>
@@ -120,10 +120,10 @@ export function SpecPage({ view, name }: PageProps): VNode {
         <Unknown view={view} what={`No spec is named ${name}.`} />
       ) : (
         <>
-          <Why state={shownState(listed)} texts={[listed.why, explained.value?.health, listed.losses]} />
+          <Why state={shownState(listed)} texts={[listed.why, explained.value?.health, listed.losses, leftText(listed)]} />
           <div class="columns">
             <div class="stack">
-              <Workloads view={view} rows={view.rows.filter(({ spec }) => spec === name)} />
+              <Workloads view={view} rows={view.rows.filter((row) => row.spec === name || listed.left?.includes(row.name))} />
               <SpecText listed={listed} />
             </div>
             <div class="stack">
@@ -140,6 +140,9 @@ export function SpecPage({ view, name }: PageProps): VNode {
 
 const specOf = ({ declared }: View, name: string | undefined): ListedSpec | undefined =>
   declared.value?.specs.find((one) => one.kind === 'workload' && one.name === name)
+
+const leftText = ({ left }: ListedSpec): string | undefined =>
+  left && `It no longer declares these, which run on until they are ended: ${left.join(', ')}`
 
 function useHistory({ isLive }: View, name: string | undefined): Polled<Answer<'spec.history'>> {
   return usePolled((options) => api.call('spec.history', { name: name ?? '' }, options), isLive && name !== undefined)
@@ -160,7 +163,7 @@ function Title(props: {
       <div class="row">
         <h2>{name}</h2>
         {state && <State state={state} />}
-        <div class="row end" role="group" aria-label="Orders">
+        <div class="row end" role="group" aria-label="Commands">
           {children}
         </div>
       </div>

@@ -30,6 +30,11 @@ export class Command extends PlainCommand {
     return this.option('--dry-run', 'only print what would be done')
   }
 
+  /** Adds the flag of a command that asks before it destroys data. */
+  yes(description = 'do not ask at a terminal'): this {
+    return this.option('--yes', description)
+  }
+
   parsed<Value>(flags: string, description: string, parse: Parse<Value>, ...[value, text]: Fallback<Value>): this {
     const option = new Option(flags, description).default(value, text)
     return this.addOption(option.argParser((given) => parse(given, `--${option.name()}`)))

@@ -1,5 +1,6 @@
 import { system } from '@dwcp/base'
-import { type Backend, socketBackend } from '@dwcp/native-rdma'
+import type { Backend } from '@dwcp/native-rdma'
+import { socketBackend } from '@dwcp/native-rdma/socket'
 import { printNotice } from './output.js'
 
 /**

@@ -20,6 +20,6 @@ export function failCheck(why: string): void {
 
 /** Makes the command fail unless the node has said that all is well. One of a former version cannot say that. */
 export function checkProblems(node: string, problems: readonly Problem[] | undefined): void {
-  const [first, ...others] = problems ?? [{ message: `${node} runs an older version, which cannot say whether all is well` }]
+  const [first, ...others] = problems ?? [{ message: `${node} runs an older version, which cannot say whether it is healthy` }]
   if (first !== undefined) failCheck(`${first.message}${others.length > 0 ? ` (and ${others.length} more)` : ''}`)
 }

@@ -1,5 +1,6 @@
+import { Help } from 'commander'
 import { addCostCommand } from './cloud/cost-command.js'
-import { Command } from './command.js'
+import type { Command } from './command.js'
 import { addDashboardCommand } from './dashboard/dashboard-command.js'
 import { addDeltaCommand } from './delta/delta-command.js'
 import { addDemoCommand } from './demo/demo-command.js'
@@ -26,8 +27,9 @@ import { addOrderCommands } from './node/order-commands.js'
 import { addPsCommand } from './node/ps-command.js'
 import { addRevertCommand } from './node/revert-command.js'
 import { addStartCommands } from './node/start-commands.js'
-import { addStopCommands } from './node/stop-commands.js'
+import { addDeleteDisksCommand, addStopCommand } from './node/stop-commands.js'
 import { addPlaceCommand } from './place/place-command.js'
+import { createRootCommand } from './root-command.js'
 import { addIdentityCommand } from './security/identity-command.js'
 import { addTrustCommand } from './security/trust-command.js'
 import { addServiceCommand } from './service/service-command.js'
@@ -41,20 +43,20 @@ import { addStateCommand } from './state/state-command.js'
 import { addTelemetryCommand } from './telemetry-command.js'
 import { addTransferCommands } from './transfer/transfer-commands.js'
 
+/** The commands of daily work. The help lists the others only with `--all`. */
+const DAILY = ['demo', 'help', 'run', 'start', 'stop', 'upgrade', 'end', 'logs', 'migrate', 'ps', 'fleet', 'apply', 'service']
+
+const MORE = `
+"dwcp help --all" lists all commands, also those for classes, virtual machines,
+backups, clusters and files.`
+
 const EXIT_CODES = `
 Exit status: ${EXIT.done} done, ${EXIT.failed} failed, ${EXIT.usage} wrong usage, ${EXIT.notHere} not possible on this host, ${EXIT.notVerified} the state is not right, ${EXIT.interrupted} interrupted.
 Errors begin with a code; the README of @dwcp/cli has cause and remedy of each.`
 
 /** Creates the parser with all commands of `dwcp`. The code of a command is loaded only when it runs, so that --help is quick. */
 export function createProgram(version: string): Command {
-  const program = new Command('dwcp')
-    .description('Moves running programs and virtual machines between hosts, and operates the fleet that runs them.')
-    .version(version)
-    .showHelpAfterError('(dwcp help <command> lists its options)')
-    .addHelpText('after', EXIT_CODES)
-    .exitOverride()
-    .commandsGroup('Try it:')
-    .helpCommand('help [command]', 'list the options of a command')
+  const program = createRootCommand(version).commandsGroup('Try it:')
   addDemoCommand(program)
   addDoctorCommand(program)
   program.commandsGroup('Write an application:')
@@ -63,15 +65,16 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Run workloads:')
   addNodeCommands(program)
   addStartCommands(program)
-  addClientCommands(program)
-  addObjectsCommand(program)
+  addStopCommand(program)
   addOrderCommands(program)
   addRevertCommand(program)
+  addClientCommands(program)
+  addObjectsCommand(program)
   addEnvCommands(program)
   addLogsCommand(program)
   program.commandsGroup('Operate virtual machines:')
-  addStopCommands(program)
   addGuestCommands(program)
+  addDeleteDisksCommand(program)
   addKernelCommand(program)
   program.commandsGroup('Move workloads:')
   addMoveCommands(program)
@@ -105,6 +108,23 @@ export function createProgram(version: string): Command {
   program.commandsGroup('Study recordings:')
   addForecastCommand(program)
   addPlaceCommand(program)
-  // With their arguments, the commands would leave no room for their summaries in 80 columns.
-  return program.configureHelp({ subcommandTerm: (command) => command.name() })
+  return addHelp(program)
+}
+
+/** Call it last, because commands inherit the settings that their parent has when they are added. */
+function addHelp(program: Command): Command {
+  const isWhole = (): boolean => program.args.includes('--all')
+  return program
+    .commandsGroup('Try it:')
+    .helpCommand('help [command]', 'list the options of a command, or with --all every command')
+    .addHelpText('after', () => (isWhole() ? EXIT_CODES : `${MORE}\n${EXIT_CODES}`))
+    .configureHelp({
+      // With their arguments, the commands would leave no room for their summaries in 80 columns.
+      subcommandTerm: (command) => command.name(),
+      // Only the text is shortened: a mistyped name is still compared with all commands.
+      formatHelp(command, help) {
+        const listed = help.visibleCommands(command).filter((one) => isWhole() || DAILY.includes(one.name()))
+        return Help.prototype.formatHelp.call(help, command, Object.assign(help, { visibleCommands: () => listed }))
+      },
+    })
 }

@@ -1,15 +1,17 @@
 import { errorRecord, versionOfBuild } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { CommanderError } from 'commander'
+import type { Command } from './command.js'
 import { EXIT, exitCodeOf } from './errors.js'
 import { outputFor, printNotice } from './output.js'
 import { packageFolder } from './package-folder.js'
-import { createProgram } from './program.js'
+import { createRootCommand } from './root-command.js'
 
 /** Runs one command line, prints its error if it fails, and resolves to the exit status. */
 export async function runCommandLine(words: readonly string[]): Promise<number> {
   try {
-    await createProgram(versionOfBuild(packageFolder())).parseAsync(words, { from: 'user' })
+    const parser = await loadParser(words[0], versionOfBuild(packageFolder()))
+    await parser.parseAsync(words, { from: 'user' })
     return Number(process.exitCode ?? EXIT.done)
   } catch (error) {
     // Commander has already printed its error.
@@ -25,4 +27,13 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
     if (!isExpected && error instanceof Error && error.stack !== undefined) printNotice(error.stack)
     return exitCodeOf(error)
   }
+}
+
+/** A node keeps the code of its parser for as long as it runs, so the commands that start one load no others. */
+async function loadParser(command: string | undefined, version: string): Promise<Command> {
+  if (command !== 'node' && command !== 'run') return (await import('./program.js')).createProgram(version)
+  const parser = createRootCommand(version)
+  const { addNodeCommands } = await import('./node/commands.js')
+  addNodeCommands(parser)
+  return parser
 }

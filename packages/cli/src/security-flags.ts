@@ -1,10 +1,13 @@
 import { X509Certificate } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { homedir } from 'node:os'
 import { join, resolve } from 'node:path'
 import { credentialsOf } from '@dwcp/base'
 import type { CredentialSource, PeerTrust, TlsCredentials } from '@dwcp/interface'
 import type { Command } from './command.js'
 import { usageError } from './errors.js'
 import { readText } from './security/text-files.js'
+import { IDENTITY, USER } from './service/unit-files.js'
 import { stateRoot } from './state-directory.js'
 
 export interface PostQuantumFlag {
@@ -123,10 +126,13 @@ function commonName(cert: string): string {
 export function addIdentityFlag(command: Command): Command {
   return command.option(
     '--identity <directory>',
-    'the directory with the key, the certificate and the trust store (default: ${XDG_STATE_HOME:-~/.local/state}/dwcp-identity)',
+    'the directory with the key, the certificate and the trust store (default: ${XDG_STATE_HOME:-~/.local/state}/dwcp-identity, or that of the service for its user)',
   )
 }
 
 export function identityDirectory({ identity }: IdentityFlag): string {
-  return identity === undefined ? join(stateRoot(), '..', 'dwcp-identity') : resolve(identity)
+  if (identity !== undefined) return resolve(identity)
+  const usual = join(stateRoot(), '..', 'dwcp-identity')
+  const ofService = join(homedir(), IDENTITY)
+  return process.env['USER'] === USER && !existsSync(usual) && existsSync(ofService) ? ofService : usual
 }

@@ -6,6 +6,7 @@ import { foldName, system, unlessAborted, whyNoFileName } from '@dwcp/base'
 import type { ControlCaller } from './control/call.js'
 import { callNode, callStartingNode } from './control/control-socket.js'
 import { cliError, usageError } from './errors.js'
+import { UNIT, UNIT_FILE, USER } from './service/unit-files.js'
 
 /** How many folders are searched for nodes. The state directory belongs to the user, but may contain anything. */
 const MAX_FOLDERS = 1024
@@ -60,8 +61,16 @@ export async function reachNodes(directories: readonly string[]): Promise<readon
   return found
 }
 
+/** On a host with the service, another node is rarely what is wanted. */
+export function noNodeText(advice: string): string {
+  if (!existsSync(UNIT_FILE)) return `no node of this user runs: ${advice}`
+  const isOwn = process.env['USER'] === USER
+  const service = isOwn ? `see "systemctl status ${UNIT}"` : `for the node of this host's service, type "su - ${USER}" first`
+  return `no node of this user runs: ${service}`
+}
+
 export const noNode = (advice = 'start one with dwcp node, or say where it is with --dir'): Error =>
-  cliError('ERR_CLI_NO_NODE', `no node of this user runs: ${advice}`)
+  cliError('ERR_CLI_NO_NODE', noNodeText(advice))
 
 export function closeAll(nodes: readonly ReachedNode[], ...kept: readonly (ReachedNode | undefined)[]): void {
   for (const { caller } of nodes) if (!kept.some((node) => node?.caller === caller)) caller.close()

@@ -126,3 +126,7 @@ function amount(text: string, name: string, units: Readonly<Record<string, numbe
 function refuse(text: string, name: string, what: string): never {
   throw usageError(`${name} ${text}: write ${what}`)
 }
+
+/** Absent unless the command of an image was started again. */
+export const restartsText = (restarts = 0): string | undefined =>
+  restarts === 0 ? undefined : `${restarts} ${restarts === 1 ? 'restart' : 'restarts'}`

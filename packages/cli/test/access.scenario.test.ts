@@ -120,6 +120,9 @@ test('a deployer of two tenants uploads a program for the one that she names, an
   expect(entries.map(({ key }) => key).filter((key) => /shop.*sha256|sha256.*shop/.test(key))).toEqual([])
   await expect(control.apply([specOf('shop'), specOf('bank')])).rejects.toThrow('make one for each of shop and bank')
   await control.delete('bank/vault', { wait: true })
+  const records = await control.records()
+  expect(new Set(records.map(({ subject }) => subject?.split('/')[0]))).toEqual(new Set(['shop', 'bank']))
+  expect(records.map(({ serial }) => serial)).toEqual(records.map((_, index) => index + 1))
 })
 
 test.skipIf(!hasChromium)('a tenant’s dashboard shows its workloads alone, and the orders that its roles allow', LONG, async () => {

@@ -15,6 +15,7 @@ test.skipIf(!hasChromium)('the chat keeps its socket through a save, and goes on
   const start = async (...flags: string[]): ReturnType<typeof startIn> => {
     const started = await startIn(home, 'dev', file, '--http', String(port), '--socket', 'join', ...flags)
     await started.prints('room has started')
+    await started.prints('room is served at')
     return started
   }
   const [dev, browser] = await Promise.all([start(), launchChromium()])

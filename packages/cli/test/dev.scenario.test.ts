@@ -27,9 +27,9 @@ test('dev upgrades at each kind of save, names each kind of mistake, and keeps t
     await change()
     await expect.poll(() => dev.printed().slice(from), WAIT).toMatch(printed)
   }
-  await dev.prints(/counter\.ts:1:22: there is no file "\.\/word\.ts"[^]*starts when that is mended/)
+  await dev.prints(/counter\.ts:1:22: there is no file "\.\/word\.ts"[^]*starts when that is fixed/)
   await save('counter.ts', counter('constructor() { throw new Error("at first") }'))
-  await after(() => save('word.ts', word('first')), /at first[^]*starts when that is mended/)
+  await after(() => save('word.ts', word('first')), /at first[^]*starts when that is fixed/)
   await after(() => save('counter.ts', counter()), /counter has started/)
   await answers('first')
 

@@ -26,6 +26,7 @@ const IDS = [
   'compiler',
   'qemu',
   'kvm',
+  'processor',
   'kernel',
   'storage',
 ]

@@ -139,7 +139,9 @@ test('the check of a revoked node says that the others refuse it', async () => {
   await revokeMember(join(home, 'id-p'), 'a')
   await eventually(async () => {
     const { status, stdout } = await fleetOn('a', '--check')
-    expect(stdout).toMatch(/^! a: other nodes refuse this one, .* on p\. .*new identity directory$/m)
+    expect(stdout).toMatch(
+      /^! a: other nodes refuse this one, .* on p\. .*move its identity directory away, and join again with a new token$/m,
+    )
     expect(status).toBe(1)
   })
 })

@@ -157,7 +157,7 @@ test('Ctrl-C during migrate gives it up and says where the workload is', async (
   await copying
   process.emit('SIGINT')
   const { status, stderr } = await migration
-  expect(stderr).toBe('dwcp: ERR_CLI_INTERRUPTED: the migration was given up; simulation runs on where it was\n')
+  expect(stderr).toBe('dwcp: ERR_CLI_INTERRUPTED: the migration was given up; simulation keeps running where it was\n')
   expect(status).toBe(130)
   expect(lastObject(await run('request', 'simulation', '--hex', '00', '--json'))['node']).toBe('a')
 })

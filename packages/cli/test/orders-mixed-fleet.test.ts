@@ -18,7 +18,7 @@ test.skipIf(RELEASED === '')(
     await on('today', 'new', 'migrate', 'kv', '--to', 'new')
     await expect.poll(() => on('today', 'old', 'fleet'), { timeout: 60_000 }).toMatch(/^kv +new/m)
     await expect(on('today', 'old', 'end', 'kv')).rejects.toThrow('old runs an older version that cannot pass "end" on')
-    await expect(on('today', 'old', 'ps', '--check')).rejects.toThrow('cannot say whether all is well')
+    await expect(on('today', 'old', 'ps', '--check')).rejects.toThrow('cannot say whether it is healthy')
     await on('released', 'old', 'migrate', 'kv', '--to', 'old')
     expect(await on('today', 'old', 'end', 'kv')).toBe('kv has ended\n')
   },

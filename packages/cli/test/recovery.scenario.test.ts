@@ -97,7 +97,7 @@ test('recover takes all survivors along, says what is lost, lasts through restar
   await start('a')
   const { stdout: plan } = await dwcp('a', 'cluster', 'recover', '--dry-run')
   expect(plan).toMatch(/\nb +epoch 1, entry \d+, the newest +plain, mine/)
-  expect(plan).toContain('copied goes on from its copy on b\nfleeting is lost: it is not durable\ngone is lost: no survivor has a copy')
+  expect(plan).toContain('copied resumes from its copy on b\nfleeting is lost: it is not durable\ngone is lost: no survivor has a copy')
   expect(plan).toContain('given up for good: c, d, e\nthis was a dry run')
   expect(await dwcp('a', 'cluster', 'recover')).toMatchObject({
     status: 2,
@@ -109,7 +109,7 @@ test('recover takes all survivors along, says what is lost, lasts through restar
   )
   expect(voting('b')).toHaveLength(5)
 
-  expect((await dwcp('a', 'cluster', 'recover', '--yes')).stdout).toContain('the group goes on with a, b\n')
+  expect((await dwcp('a', 'cluster', 'recover', '--yes')).stdout).toContain('the group continues with a, b\n')
   expect(voting('b')).toEqual(['a', 'b'])
   expect((await dwcp('a', 'kv', 'get', 'late')).stdout).toBe('yes\n')
   expect([await get('a', 'mine'), await get('b', 'copied'), await get('a', 'plain')]).toEqual(['mine', 'copied', ''])
@@ -228,7 +228,7 @@ test('a buried node brings its last copies back, and each waits for revive or en
   await expect
     .poll(async () => (await dwcp('a', 'fleet')).stdout.match(/\w+(?= was lost, and this copy is left)/g)?.sort(), WAIT)
     .toEqual(['crashed', 'ended', 'revived'])
-  expect((await dwcp('b', 'copies', 'revived')).stdout).toMatch(/revived +c +spare .*"dwcp revive revived" goes on from it/)
+  expect((await dwcp('b', 'copies', 'revived')).stdout).toMatch(/revived +c +spare .*"dwcp revive revived" resumes from it/)
 
   expect(await dwcp('a', 'revive', 'revived')).toMatchObject({ status: 0, stderr: expect.stringContaining('copy that is left on c') })
   expect(await dwcp('b', 'end', 'ended')).toMatchObject({ status: 0, stderr: expect.stringContaining('gives up the lost state') })
@@ -279,6 +279,8 @@ test('a member that was removed, and not buried, counts nowhere', LONG, async ()
   expect((await dwcp('a', 'cluster', 'bury', 'c', '--force')).stderr).toContain('without c, last is lost')
   expect(node('a').ownership.known('last')?.ended).toBeDefined()
   await expect.poll(() => node('a').ownership.known('spare'), WAIT).toMatchObject({ owner: 'b' })
+  // The group's record comes first, and b starts the workload once it has seen that.
+  await expect.poll(() => node('b').workloads('spare')[0]?.state, WAIT).toBe('running')
   await node('b').end('spare')
   // It is not missed.
   await expect.poll(async () => (await dwcp('a', 'fleet', '--check')).stderr, WAIT).toBe('')

@@ -7,7 +7,8 @@ import released from './released/commands.json' with { type: 'json' }
 function commandsOf(command: Command, path = command.name()): readonly (readonly [string, readonly string[]])[] {
   const options = command.options.flatMap(({ long, short }) => [long, short].filter((one) => one !== undefined && one !== null))
   const parameters = command.registeredArguments.map((one) => (one.required ? `<${one.name()}>` : `[${one.name()}]`))
-  return [[path, [...options, ...parameters]], ...command.commands.flatMap((one) => commandsOf(one, `${path} ${one.name()}`))]
+  const below = command.commands.flatMap((one) => [one.name(), ...one.aliases()].flatMap((name) => commandsOf(one, `${path} ${name}`)))
+  return [[path, [...options, ...parameters]], ...below]
 }
 
 test('every command that was released is there, with its options and no more that it needs', () => {

@@ -298,4 +298,5 @@ test('the commands work with the token of a tenant', LONG, async () => {
   await far('kv', 'put', 'shop/colour', 'red')
   expect((await far('kv', 'get', 'shop/colour')).stdout).toContain('red')
   for (const command of ['fleet', 'ps']) expect((await far(command)).stderr).toMatch(/^dwcp: ERR_CORE_DENIED: .*is not for tenants/)
+  expect((await far('end', 'shop/cart')).stderr).toContain('"end" is not for tenants')
 })

@@ -208,7 +208,7 @@ test('Ctrl-C on either side ends it in order: the server with 0, the sender with
   const sending = run('send', join(from, 'large'), at, '--rate', '1MiB/s')
   await staged(to)
   process.emit('SIGINT')
-  expect(await sending).toMatchObject({ status: 130, stderr: expect.stringContaining('run the same command again to go on') })
+  expect(await sending).toMatchObject({ status: 130, stderr: expect.stringContaining('run the same command again to resume') })
   expect((await run('send', join(from, 'large'), at, '--json')).status).toBe(0)
   expect(statSync(join(to, 'large')).size).toBe(16 * MIB)
   child.kill('SIGINT')

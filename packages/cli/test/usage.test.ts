@@ -2,6 +2,7 @@ import { mkdtemp, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
+import { createProgram } from '../src/program.ts'
 import { lastObject, run } from './command-line.ts'
 
 let home: string
@@ -43,8 +44,23 @@ test.each([
   expect((await run('help', command)).stdout).toBe(stdout)
 })
 
-test('the help of the whole groups all commands by job', async () => {
-  const { stdout } = await run('help')
+const commandsIn = (help: string): readonly string[] => help.match(/(?<=^ {2})[a-z][\w-]+/gm) ?? []
+
+test.each(['help', '--help'])('%s lists the commands of daily work, and says where the rest are', async (word) => {
+  const { stdout } = await run(word)
+  expect(commandsIn(stdout).join(' ')).toBe('demo help run start stop upgrade end logs migrate ps fleet apply service')
+  expect(stdout).toContain('"dwcp help --all"')
+  expect(stdout).toMatch(/\n {2}end .*delete the state/)
+})
+
+test('a mistyped command is compared with those that the short help leaves out, too', async () => {
+  expect((await run('drian')).stderr).toContain('Did you mean drain?')
+})
+
+test.each(['help', '--help'])('%s --all groups all commands by job', async (word) => {
+  const { status, stdout } = await run(word, '--all')
+  const names = createProgram('').commands.map((one) => one.name())
+  expect([status, ...names.filter((name) => !commandsIn(stdout).includes(name))]).toEqual([0, 'demo-client', 'transfer-agent'])
   expect(stdout).toMatch(/\nMove workloads:\n {2}migrate .*\n {2}prefetch .*\n {2}drain /)
   expect(stdout).not.toContain('\nCommands:')
 })

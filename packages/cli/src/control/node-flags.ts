@@ -19,11 +19,12 @@ export interface DurableFlags {
   readonly durable?: boolean
   readonly replicas?: number
   readonly waitForCopies?: boolean
+  readonly failoverAfter?: number
   readonly takeOver?: number
 }
 
-/** A keeper waits for two heartbeats in any case. */
-const LEAST_TAKE_OVER_MS = 500
+/** A replica waits for two heartbeats in any case. */
+const LEAST_FAILOVER_MS = 500
 
 /** Adds `--dir` and `--api`, which select the nodes to talk to and may be repeated. The action finds both in `dir`. */
 export function addDirectoryFlag(command: Command): Command {
@@ -74,26 +75,30 @@ export function addRestriction(text: string, before: NodeRights = {}): NodeRight
 
 export function addDurableFlags(command: Command): Command {
   return command
-    .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it goes on')
+    .option('--durable', 'keep the workload on disk, so that it outlives its node; if it exists already, it resumes')
     .parsed(
       '--replicas <count>',
-      'how many other members keep a copy (default: 1 as soon as the group has three voters)',
+      'how many other members hold a replica (default: 1 as soon as the group has three voters)',
       wholeNumber(0, 999),
     )
     .option('--wait-for-copies', 'hold answers back while there are fewer copies than wanted')
-    .option('--take-over <duration>', 'how long the owner may be silent before a keeper takes over (default: 3s)', parseTakeOver)
+    .parsed('--failover-after <duration>', 'how long the owner may be silent before a replica takes its place (default: 3s)', parseFailover)
+    .parsed('--take-over <duration>', 'the deprecated name of --failover-after', parseFailover)
+    .conflicts('failoverAfter')
 }
 
 /** Returns undefined without `--durable`. @throws `ERR_CLI_USAGE` */
-export function readDurable({ durable, replicas, takeOver: takeOverMs, waitForCopies }: DurableFlags): DurableOptions | undefined {
+export function readDurable({ durable, failoverAfter, replicas, takeOver, waitForCopies }: DurableFlags): DurableOptions | undefined {
+  // Operations know only this name.
+  const takeOverMs = failoverAfter ?? takeOver
   if (durable) return { ...withoutUndefined({ replicas, takeOverMs }), ...(waitForCopies ? { whenFewer: 'wait' } : {}) }
   if (replicas !== undefined || waitForCopies) throw usageError('--replicas and --wait-for-copies need --durable')
-  if (takeOverMs !== undefined) throw usageError('--take-over needs --durable')
+  if (takeOverMs !== undefined) throw usageError(`${takeOver === undefined ? '--failover-after' : '--take-over'} needs --durable`)
   return undefined
 }
 
-function parseTakeOver(text: string): number {
-  const takeOverMs = parseDuration(text, '--take-over')
-  if (takeOverMs < LEAST_TAKE_OVER_MS) throw usageError(`--take-over ${text}: give at least ${LEAST_TAKE_OVER_MS}ms`)
-  return takeOverMs
+function parseFailover(text: string, flag: string): number {
+  const afterMs = parseDuration(text, flag)
+  if (afterMs < LEAST_FAILOVER_MS) throw usageError(`${flag} ${text}: give at least ${LEAST_FAILOVER_MS}ms`)
+  return afterMs
 }

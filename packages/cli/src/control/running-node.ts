@@ -9,7 +9,7 @@ import type {
   OffWorkloadStatus,
   WorkloadStatus,
 } from '@dwcp/core'
-import type { Address, LinkForecast } from '@dwcp/interface'
+import { type Address, isDwcpError, type LinkForecast } from '@dwcp/interface'
 import { cliError, usageError } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 import { answerWith, type ControlCaller, hasFields } from './call.js'
@@ -76,6 +76,8 @@ export async function findOrderTaker(operation: string, workload: string, direct
   try {
     return await findWorkload(workload, directories, asked, isForOff)
   } catch (error) {
+    // A tenant may not ask how a node does. The answer to the order itself tells it more.
+    if (isDwcpError(error, 'ERR_CORE_DENIED') && directories.length === 1) return findOnlyNode(directories, 'which one to ask')
     const member = await reachFleet(directories).catch(() => undefined)
     if (member === undefined) throw error
     const { down, off = [], self, unloaded = [], workloads } = member.view

@@ -14,11 +14,11 @@ export function addDashboardCommand(program: Command): void {
   addDirectoryFlag(program.command('dashboard'))
     .summary('show the fleet in a browser')
     .description(
-      'Serves a page that shows the workloads and the fleet of a running node and gives orders, and prints a link that logs in once.',
+      'Serves a page that shows the workloads and the fleet of a running node and takes commands, and prints a link that logs in once.',
     )
     .parsed('--listen <host:port>', 'where to serve the page (default: 127.0.0.1, any free port)', parseAddress)
     .choice('--plaintext <where>', 'serve beyond loopback, although the page has no TLS', ['trusted-network'])
-    .option('--read-only', 'give logins the role of a viewer, which has no orders and no logs')
+    .option('--read-only', 'give logins the role of a viewer, who can change nothing and sees no logs')
     .jsonLines()
     .action(async (flags: DashboardFlags, { output }: Command) => {
       const { dir, listen = { host: '127.0.0.1', port: 0 }, plaintext, readOnly = false } = flags

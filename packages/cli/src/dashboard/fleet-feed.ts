@@ -9,6 +9,9 @@ import { reachNode } from '../state-directory.js'
 import { type DashboardState, withFleet, withMigration } from './dashboard-state.js'
 
 const POLL_MS = 1000
+/** The node sends each change by itself, so a large fleet is asked for more rarely: so long for each node and workload. */
+const POLL_ENTRY_MS = 4
+const POLL_MAX_MS = 10_000
 const RECONNECT_MS = 500
 const ANSWER_TIMEOUT_MS = 10_000
 
@@ -75,7 +78,9 @@ export class FleetFeed {
       node.caller.call('fleet-watch', {}, { onEvent: (event) => show(asFleet(event)) }).catch((error: unknown) => lost.abort(error))
     // Bounded by the signal. A node that hangs keeps its socket open, so only asking shows that it is lost.
     for (;;) {
-      await sleep(systemClock, POLL_MS, lost.signal)
+      const { nodes, workloads } = this.#state.fleet
+      const bySizeMs = POLL_ENTRY_MS * (nodes.length + workloads.length)
+      await sleep(systemClock, Math.min(POLL_MAX_MS, Math.max(POLL_MS, bySizeMs)), lost.signal)
       const asked = this.#state
       const fleet = await askForFleet(node.caller, isTenant, lost.signal)
       if (this.#state === asked) show(fleet)

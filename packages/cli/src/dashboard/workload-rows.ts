@@ -1,6 +1,7 @@
 import type { FleetWorkload } from '@dwcp/core'
 import type { FleetView } from '../control/fleet-view.js'
 import { shownState } from '../control/shown-state.js'
+import { restartsText } from '../units.js'
 import { byUrgency, isDown } from './spec-tones.js'
 
 /** What the loop says of a declared workload. */
@@ -13,6 +14,8 @@ export interface DeclaredState {
   readonly state: string
   readonly why: string
   readonly node?: string | undefined
+  /** The digest of its program as a spec has it. That of a shard's module is another one. */
+  readonly program?: string | undefined
 }
 
 /** A workload as the page lists it, whether it runs, is down, is off or is only declared. */
@@ -24,6 +27,8 @@ export interface WorkloadRow {
   readonly why?: string | undefined
   readonly node?: string | undefined
   readonly spec?: string | undefined
+  /** The digest of its program. */
+  readonly program?: string | undefined
   /** The kind of its driver, if it is known and no program. */
   readonly kind?: string | undefined
   /** Whether it is stopped or off, and so can be started. */
@@ -68,7 +73,8 @@ export function workloadRows(
     // The loop is asked less often than the fleet, so its reason may be about an earlier status.
     const isCurrent = report !== undefined && (report.state === 'halted' || (report.status ?? report.state) === row.status)
     const state = shownState({ state: report?.state ?? '', status: row.status })
-    return { ...row, state, spec: report?.spec, ...(isCurrent && { why: report.why }) }
+    const program = report?.program ?? row.hosted?.durable?.program
+    return { ...row, state, program, spec: report?.spec, ...(isCurrent && { why: report.why }) }
   })
   const unseen = declared
     .filter(({ name }) => !names.has(name))
@@ -76,7 +82,7 @@ export function workloadRows(
   return [...joined, ...unseen].toSorted((one, other) => byUrgency(one, other) || collator.compare(one.name, other.name))
 }
 
-function detailsOf({ condition, durable }: FleetWorkload): Pick<WorkloadRow, 'why' | 'isAtRest'> {
+function detailsOf({ condition, durable, restarts }: FleetWorkload): Pick<WorkloadRow, 'why' | 'isAtRest'> {
   if (durable?.stoppedBy !== undefined) return { why: durable.reason ?? 'its state and its copies are kept', isAtRest: true }
-  return { why: condition?.problem ?? durable?.reason ?? condition?.name }
+  return { why: [condition?.problem ?? durable?.reason ?? condition?.name, restartsText(restarts)].filter(Boolean).join('; ') || undefined }
 }

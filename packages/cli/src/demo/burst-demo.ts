@@ -92,7 +92,7 @@ async function runSteps(signal: AbortSignal, output: Output, cleanUp: CleanUp): 
   const machine = await placeOf('shop/report')
   await ask(kv.put('written on', Buffer.from(machine ?? '')))
   const orderToAnswerMs = Date.now() - orderedMs
-  output.line(`shop/report answers on ${machine}, ${orderToAnswerMs} ms after the order.`)
+  output.line(`shop/report answers on ${machine}, ${orderToAnswerMs} ms after the host was requested.`)
   output.line()
   await until('the bill', async () => (await cost()).pools.some(({ tenants }) => tenants.some(({ tenant }) => tenant === 'shop')))
   printCost(await cost(), output)

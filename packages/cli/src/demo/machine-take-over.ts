@@ -75,7 +75,7 @@ export async function killHost({ display, output, signal }: Show, { checkRecords
   output.record({ event: 'killed', node: host.id })
 
   display.begin('taking over')
-  const to = await until('no keeper has taken the guest over', signal, async () => {
+  const to = await until('the guest has not failed over to a replica', signal, async () => {
     const { workloads } = answerWith<{ readonly workloads: readonly FleetWorkload[] }>(
       await door.caller.call('fleet', {}, { signal }),
       'workloads',

@@ -2,13 +2,14 @@ import { createHash } from 'node:crypto'
 import { realpath, stat } from 'node:fs/promises'
 import { withoutUndefined } from '@dwcp/base'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { addShardsFlag } from '../control/node-flags.js'
 import { usageError } from '../errors.js'
 import { type NodeFlags, nodeFlags, startForeground } from '../node/commands.js'
 import { defaultName, isClassFile } from '../program-source.js'
 import { addEnvFlags, type EnvFlags } from '../settings/env-flags.js'
 
-interface DevFlags extends NodeFlags, EnvFlags {
+interface DevFlags extends NodeFlags, EnvFlags, Pick<ConfirmFlags, 'yes'> {
   readonly id?: string
   readonly shards?: number
   readonly fresh?: boolean
@@ -23,11 +24,12 @@ export function addDevCommand(program: Command): void {
   addEnvFlags(addShardsFlag(dev))
     .summary('run a class, and upgrade it at each save')
     .description(
-      'Runs a class as a durable workload, and upgrades it whenever its file, or one that it imports, is saved. The state is kept and the sockets stay open. After a mistake the former code runs on. The settings come from .env, unless --env-file names other files. The other options of "dwcp node" work here too.',
+      'Runs a class as a durable workload, and upgrades it whenever its file, or one that it imports, is saved. The state is kept and the sockets stay open. After a mistake the former code keeps running. The settings come from .env, unless --env-file names other files. The other options of "dwcp node" work here too.',
     )
     .argument('<file>', 'a .ts or .js file whose default export is the class')
     .option('--id <name>', 'the name of the workload (default: the name of the file)')
     .option('--fresh', 'delete the state that former runs have left')
+    .yes('with --fresh: do not ask at a terminal')
     .action(runDev)
 }
 
@@ -35,6 +37,7 @@ async function runDev(file: string, flags: DevFlags): Promise<void> {
   if (!isClassFile(file)) throw usageError(`${file}: give the .ts or .js file of a class; "dwcp run" runs other programs`)
   if (!(await stat(file).catch(() => undefined))?.isFile()) throw usageError(`there is no file ${file}; "dwcp init" writes a project`)
   const { id = defaultName(file), shards, fresh, env, envFile } = flags
+  if (fresh) await confirmLoss(flags, { question: `Delete the state that former runs of ${id} have left?` })
   // Each file has a node of its own, so that two projects with a room.ts do not share their state.
   const hash = createHash('sha256')
     .update(`${await realpath(file)}\n${id}`)

@@ -162,7 +162,7 @@ class DevLoop {
     if (!isSaved && record.message === this.#failure) return
     this.#failure = record.message
     const { id } = this.#options
-    const outcome = this.exists ? `${id} runs on with its former code` : `${id} starts when that is mended`
+    const outcome = this.exists ? `${id} runs on with its former code` : `${id} starts when that is fixed`
     const remedy = isBuilt && this.exists ? '; to begin with an empty state instead, start again with --fresh' : ''
     this.#tell('error', [...record.message.trimEnd().split('\n'), `  ${outcome}${remedy}`], {
       event: 'dev',

@@ -12,11 +12,11 @@ export function addDoctorCommand(program: Command): void {
     .description(
       `Tests the features of this host that DWCP can use. For each missing one it prints the reason and the remedy. The exit status is ${EXIT.failed} only if a required feature is missing.`,
     )
-    .option('--dir <directory>', 'the data directory to check (default: the one that nodes use)')
+    .option('--dir <directory>', 'the data directory to check, whose node is asked for its fleet (default: the one that nodes use)')
     .json()
     .action(async ({ dir }: { readonly dir?: string }, { output }: Command) => {
       const { examineHost, hasEverythingNeeded: isFit } = await import('./doctor.js')
-      const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir))
+      const checks = await examineHost(dir === undefined ? stateRoot() : resolve(dir), dir === undefined ? [] : [dir])
       const fit = isFit(checks)
       print(checks, output)
       output.line()

@@ -6,12 +6,13 @@ import * as addon from './addon-checks.js'
 import { type Check, type CheckDefinition, runCheck } from './check.js'
 import { checkCompiler, checkKernel, checkKvm, checkNode, checkQemu, checkStorage } from './host-checks.js'
 import * as network from './network-checks.js'
+import { checkProcessor } from './processor-check.js'
 
 /** The other checks are about parts of Linux, so elsewhere they have no remedy. */
 const ON_EACH_SYSTEM = ['node', 'zstd', 'lz4', 'xxh3', 'qemu', 'storage']
 
 /** Runs all checks one after the other, so that they do not disturb each other's measurements. */
-export async function examineHost(dataDirectory: string): Promise<readonly Check[]> {
+export async function examineHost(dataDirectory: string, nodeDirectories: readonly string[] = []): Promise<readonly Check[]> {
   let host: Promise<MachineHost> | undefined
   const definitions: readonly CheckDefinition[] = [
     { id: 'node', title: 'Node.js', needed: true, find: checkNode },
@@ -31,6 +32,7 @@ export async function examineHost(dataDirectory: string): Promise<readonly Check
     { id: 'compiler', title: 'compiler', find: checkCompiler },
     { id: 'qemu', title: 'QEMU', find: async () => checkQemu(await (host ??= inspectHost())) },
     { id: 'kvm', title: 'KVM', find: async () => checkKvm(await (host ??= inspectHost())) },
+    { id: 'processor', title: 'processor for images', find: async () => checkProcessor(await (host ??= inspectHost()), nodeDirectories) },
     { id: 'kernel', title: 'kernel for images', find: () => checkKernel(findKernel(), existsSync('/etc/debian_version')) },
     { id: 'storage', title: 'data directory', needed: true, find: () => checkStorage(dataDirectory) },
   ]

@@ -44,8 +44,10 @@ export function addFlagsCommand(program: Command): void {
   order('kill', 'make all components of all nodes behave as in v1, at once').action((options: CommonFlags) =>
     ask('flags.kill', {}, options),
   )
-  order('restore', 'undo the kill switch').action((options: CommonFlags) => ask('flags.restore', {}, options))
-  command('rollout', 'bring v3 to more and more nodes, and go back if these do worse than the others')
+  order('unkill', 'undo the kill switch; the name restore is deprecated')
+    .alias('restore')
+    .action((options: CommonFlags) => ask('flags.restore', {}, options))
+  command('rollout', 'bring v3 to more and more nodes, and roll back if these regress')
     .option('--steps <percentages>', 'the share of the nodes in each step (default: 10,50,100)', parseSteps)
     .parsed('--wait <duration>', 'how long each step is watched (default: 5min)', parseDuration)
     .option('--detach', 'return once the rollout has begun')
@@ -66,7 +68,7 @@ async function ask(operation: string, args: object, { dir, json, reason }: Commo
   const result = answerWith<FleetFlags>(answer, 'flags', 'orders', 'nodes')
   outputFor(json).tell(flagLines(result), result)
   const troubles = troublesOf(result)
-  if (operation !== 'flags' && troubles.length > 0) failCheck(`the order is given, but ${troubles.join('; ')}`)
+  if (operation !== 'flags' && troubles.length > 0) failCheck(`the change is made, but ${troubles.join('; ')}`)
 }
 
 function parsePair(text: string): readonly [string, boolean | number] {
@@ -95,7 +97,7 @@ function flagLines({ flags, nodes, orders }: FleetFlags): readonly string[] {
     return [name, String(value), by === undefined ? `on ${node}` : `by ${by} on ${node}`, new Date(serial).toISOString(), reason]
   })
   return [
-    ...(flags.forceV1Mode ? ['the kill switch is on; "dwcp flags restore" undoes it'] : []),
+    ...(flags.forceV1Mode ? ['the kill switch is on; "dwcp flags unkill" undoes it'] : []),
     ...(rows.length === 0 ? ['no flag is set for the fleet'] : formatTable(['flag', 'value', 'set', 'at', 'reason'], rows)),
     '',
     ...formatTable(

@@ -53,7 +53,7 @@ export async function rollOut(caller: ControlCaller, flags: RolloutFlags, output
     if (status || stop || detach || rollout.state === 'done') return
     if (rollout.state !== 'running') return failCheck(text)
     await setTimeout(POLL_MS)
-    if (signal.aborted) printNotice('dwcp: the rollout goes on; "dwcp flags rollout --stop" ends it')
+    if (signal.aborted) printNotice('dwcp: the rollout continues; "dwcp flags rollout --stop" ends it')
     rollout = (await call('flags.rollout-status')) ?? rollout
   }
 }
@@ -62,5 +62,7 @@ function stateText({ backTo, reason, state, step, steps, waitMs }: Rollout): str
   const at = `${steps[step]?.percentage} %`
   if (state === 'running') return `step ${step + 1} of ${steps.length}: watching ${at} for ${formatDuration(waitMs)}`
   if (state === 'done') return `the rollout is done at ${at}`
-  return state === 'stopped' ? `the rollout has stopped at ${at}: ${reason}` : `the rollout went back from ${at} to ${backTo} %: ${reason}`
+  return state === 'stopped'
+    ? `the rollout has stopped at ${at}: ${reason}`
+    : `the rollout was rolled back from ${at} to ${backTo} %: ${reason}`
 }

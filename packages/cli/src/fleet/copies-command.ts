@@ -20,7 +20,7 @@ const UNITS = [
 
 export function addCopiesCommand(program: Command): void {
   addDirectoryFlag(program.command('copies'))
-    .summary('list the copies and backups of workloads, and verify them')
+    .summary('list the replicas and backups of workloads, and verify them')
     .description(
       'Lists each copy of a workload, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. It also works while the owner is gone.',
     )

@@ -10,12 +10,12 @@ import { findSigner, type SigningFlags } from './operators.js'
 
 export type ChangeFlags = MemberFlags & SigningFlags
 
-export const addChangeFlags = (command: Command, identityUse = 'under PBFT, sign the order'): Command =>
+export const addChangeFlags = (command: Command, identityUse = 'under PBFT, sign the command'): Command =>
   addMemberFlags(command)
     .option('--identity <directory>', `${identityUse} with the authority in this directory`)
     .option(
       '--operator-key <file>',
-      'under PBFT, sign the order with this private key (PEM) (default: a key of this user that the group follows)',
+      'under PBFT, sign the command with this private key (PEM) (default: a key of this user that the group follows)',
     )
 
 /** Makes a change, under PBFT with a signed order if there is a key for it. @returns the member's status afterwards. */
@@ -30,7 +30,7 @@ export async function changeGroup(op: string, args: ControlArguments, flags: Cha
       const how = 'give --identity with the directory of the authority, or --operator-key'
       throw new DwcpError(
         'ERR_ACP_ORDER_NEEDED',
-        `under Raft one member that lies can break the group, so an operator must sign this order: ${how}`,
+        `under Raft one member that lies can break the group, so an operator must sign this command: ${how}`,
       )
     }
     const answer = await ask(member, op, sign ? { ...args, toSign: true } : args, limits)

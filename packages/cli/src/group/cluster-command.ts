@@ -3,6 +3,7 @@ import { PassThrough } from 'node:stream'
 import { type ControlArguments, readFileLimited, writeWholeFile } from '@dwcp/base'
 import { Argument } from 'commander'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { isApi } from '../control/control-socket.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { usageError } from '../errors.js'
@@ -12,7 +13,7 @@ import { checkNodeId } from '../state-directory.js'
 import { addChangeFlags, type ChangeFlags, changeGroup } from './change-group.js'
 import { addInitCommand } from './init-command.js'
 import { addMemberFlags, ask, type MemberFlags, type ReachedMember, withMember } from './members.js'
-import { addRecoveryCommands, warnOfLosses } from './recovery-commands.js'
+import { addRecoveryCommands, confirmForce } from './recovery-commands.js'
 import { addEvidenceCommand, addStatusCommand } from './status-commands.js'
 
 /** The timeout is long, because a store may contain a gigabyte. */
@@ -34,14 +35,15 @@ export function addClusterCommand(program: Command): void {
   addEvidenceCommand(cluster)
   addMemberFlags(cluster.command('bury'))
     .description(
-      'Declares a node dead. Its workloads then count as ended, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice. A virtual machine runs on even then, until its host is off.',
+      'Declares a node dead. Its workloads then count as ended, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice. A virtual machine keeps running even then, until its host is off.',
     )
     .argument('<name>')
     .option('--force', 'also if the node has a virtual machine, or the only copy of a durable workload, which it deletes if it comes back')
+    .yes('with --force: do not ask at a terminal')
     .dryRun()
-    .action(async (name: string, { force, ...flags }: MemberFlags & { readonly force?: boolean }) => {
+    .action(async (name: string, { force, ...flags }: MemberFlags & ConfirmFlags & { readonly force?: boolean }) => {
       const args = { node: checkNodeId(name), ...(force && { force }) }
-      if (force) await warnOfLosses([name], flags)
+      if (force) await confirmForce('Bury', [name], flags)
       return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
     })
   addMemberFlags(cluster.command('backup'), BACKUP_TIMEOUT_MS)
@@ -53,11 +55,19 @@ export function addClusterCommand(program: Command): void {
       return runOperation('kv.backup', { file, force: flags.force ?? false }, flags, `the store is in ${file}`, LEFT_OUT)
     })
   addMemberFlags(cluster.command('restore'), BACKUP_TIMEOUT_MS)
-    .description('Replaces the whole content of the key-value store by a backup, for all members at once.')
+    .description(
+      'Replaces the whole content of the key-value store by a backup, for all members at once. All that was written since is lost.',
+    )
     .argument('<file>')
+    .yes()
     .dryRun()
-    .action((name: string, flags: MemberFlags) => {
+    .action(async (name: string, flags: MemberFlags & ConfirmFlags) => {
       const file = resolve(name)
+      await confirmLoss(flags, {
+        preview: () => callOperation('kv.restore', { file, dryRun: true }, flags),
+        question: 'Replace the whole store, and lose all that was written since the backup?',
+        declined: 'nothing was restored',
+      })
       return runOperation('kv.restore', { file }, flags, `the store is as it was in ${file}`)
     })
 }
@@ -69,13 +79,17 @@ async function runOperation(
   flags: MemberFlags & DryRunFlags,
   ...done: readonly string[]
 ): Promise<void> {
-  using signal = listenForInterruption()
-  const options = { signal, timeout: flags.timeout }
   const args = flags.dryRun ? { ...given, dryRun: true } : given
-  const isFar = 'file' in args && flags.dir.some(isApi)
-  const answer = await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
+  const answer = await callOperation(op, args, flags)
   if (flags.dryRun) return printDryRun(answer, outputFor(flags.json))
   outputFor(flags.json).tell(done, { ...args, done: true })
+}
+
+async function callOperation(op: string, args: ControlArguments, flags: MemberFlags): Promise<unknown> {
+  using signal = listenForInterruption()
+  const options = { signal, timeout: flags.timeout }
+  const isFar = 'file' in args && flags.dir.some(isApi)
+  return await withMember(flags, (member) => (isFar ? carryBackup(member, op, args, options) : ask(member, op, args, options)))
 }
 
 /** Adds the commands that change the members or the protocol. */
@@ -92,11 +106,12 @@ function addChangeCommands(cluster: Command): void {
   addChangeFlags(cluster.command('remove'))
     .description('Removes members, even if they do not run any more.')
     .argument('<names...>')
-    .option('--force', 'also if they run workloads, or have the only copy of a durable one')
+    .option('--force', 'also if they run workloads, or have the only copy of a durable one, which is lost')
+    .yes('with --force: do not ask at a terminal')
     .dryRun()
-    .action(async (names: readonly string[], { force, ...flags }: ChangeFlags & { readonly force?: boolean }) => {
+    .action(async (names: readonly string[], { force, ...flags }: ChangeFlags & ConfirmFlags & { readonly force?: boolean }) => {
       const remove = names.map(checkNodeId)
-      if (force) await warnOfLosses(remove, flags)
+      if (force) await confirmForce('Remove', remove, flags)
       return changeMembers({ remove, ...(force && { force }) }, flags, `${names.join(', ')} removed`)
     })
   addChangeFlags(cluster.command('switch'))

@@ -1,8 +1,9 @@
 import { isRecord } from '@dwcp/base'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith } from '../control/call.js'
-import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { printDryRun } from '../control/dry-run.js'
 import { addDirectoryFlag } from '../control/node-flags.js'
 import { cliError, versionMismatch } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
@@ -59,12 +60,15 @@ export function addKvCommand(program: Command): void {
     .argument('<value>', 'the value, or - to read it from standard input')
     .action(put)
   withPrefix(kv.command('del'))
-    .description('Deletes a key.')
+    .description('Deletes a key, or all keys with a prefix.')
     .argument('<key>')
+    .yes()
     .dryRun()
-    .action((key: string, { dryRun, ...flags }: KeyFlags & DryRunFlags) =>
+    .action((key: string, flags: KeyFlags & ConfirmFlags) =>
       withQuestions(flags, async (question, output) => {
-        if (dryRun) return printDryRun(await question('kv.delete', { ...selectionOf(key, flags), dryRun }), output)
+        const preview = (): Promise<unknown> => question('kv.delete', { ...selectionOf(key, flags), dryRun: true })
+        if (flags.dryRun) return printDryRun(await preview(), output)
+        await confirmLoss(flags, { preview, question: `Delete ${flags.prefix ? 'all keys that begin with' : 'the key'} "${key}"?` })
         const deleted = numberIn(await question('kv.delete', selectionOf(key, flags)), 'deleted')
         output.tell(`${deleted} deleted`, { deleted })
       }),
@@ -192,12 +196,15 @@ function numberIn(answer: unknown, name: string): number {
 /** Adds the commands that make room in a full store. */
 function addStoreCommands(kv: Command): void {
   addMemberFlags(kv.command('compact'))
-    .description('Frees space by removing all old values. Watches and reads of earlier revisions then fail.')
+    .description('Frees space by deleting all old values. Watches and reads of earlier revisions then fail.')
+    .yes()
     .dryRun()
-    .action(({ dryRun, ...flags }: MemberFlags & DryRunFlags) =>
+    .action((flags: MemberFlags & ConfirmFlags) =>
       withQuestions(flags, async (question, output) => {
         const before = statusIn(await question('kv.settings', {}))
-        if (dryRun) return printDryRun(await question('kv.compact', { revision: before.revision, dryRun }), output)
+        const preview = (): Promise<unknown> => question('kv.compact', { revision: before.revision, dryRun: true })
+        if (flags.dryRun) return printDryRun(await preview(), output)
+        await confirmLoss(flags, { preview, question: 'Delete the earlier values of all keys?' })
         const status = statusIn(await question('kv.compact', { revision: before.revision }))
         output.tell(`${usageText(status)}; ${formatBytes(Math.max(before.storeBytes - status.storeBytes, 0))} were freed`, status)
       }),

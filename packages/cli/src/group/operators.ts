@@ -28,7 +28,7 @@ export function addProtocolFlags(command: Command): Command {
     .choice('--protocol <name>', protocol, ['raft', 'pbft', 'auto'])
     .repeated(
       '--operator <file>',
-      'a public key or certificate (PEM) whose orders a PBFT group follows; can be repeated (default: the authority of TLS, or else a key of this user)',
+      'a public key or certificate (PEM) whose commands a PBFT group follows; can be repeated (default: the authority of TLS, or else a key of this user)',
     )
 }
 

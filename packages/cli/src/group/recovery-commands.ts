@@ -1,9 +1,8 @@
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
-import { confirm } from '../confirm.js'
+import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
 import { answerWith, isUnknownOperation } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
-import type { DryRunFlags } from '../control/dry-run.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { printNotice } from '../output.js'
@@ -20,25 +19,26 @@ const DRY_RUN = 'this was a dry run: nothing was changed'
 export function addRecoveryCommands(cluster: Command): void {
   addMemberFlags(cluster.command('recover'), TIMEOUT_MS)
     .description(
-      'Lets a group that has lost its majority for good go on with all members that still run. It first shows what they have and what is lost. Make sure that the other hosts are off: their workloads would run twice. If it is interrupted, give it again.',
+      'Lets a group that has lost its majority for good continue with all members that still run. It first shows what they have and what is lost. Make sure that the other hosts are off: their workloads would run twice. If it is interrupted, run it again.',
     )
-    .option('--yes', 'do not ask whether the other members are down')
+    .yes('do not ask whether the other members are down')
     .dryRun()
     .action(recover)
-  addChangeFlags(cluster.command('replace'), 'revoke the old key, and under PBFT sign the order,')
+  addChangeFlags(cluster.command('replace'), 'revoke the old key, and under PBFT sign the command,')
     .description(
-      'Puts a running node in the place of a member that is dead: adds the new one, removes and buries the old one, and revokes its key. It first shows what is lost. Make sure that the old host is off. If it is interrupted, give it again.',
+      'Puts a running node in the place of a member that is dead: adds the new one, removes and buries the old one, and revokes its key. It first shows what is lost. Make sure that the old host is off. If it is interrupted, run it again.',
     )
     .argument('<old>')
     .argument('<new>')
-    .option('--force', 'also if the old member has a virtual machine, or the only copy of a durable workload')
+    .option('--force', 'also if the old member has a virtual machine, or the only copy of a durable workload, which is lost')
+    .yes('with --force: do not ask at a terminal')
     .dryRun()
     .action(replace)
 }
 
-/** Says what a step with `--force` is about to lose. A node of an older version cannot tell. */
-export function warnOfLosses(names: readonly string[], flags: MemberFlags): Promise<void> {
-  return withGroup(flags, async (question) => {
+/** Says what a step with `--force` is about to lose, which a node of an older version cannot tell. At a terminal it then asks. */
+export async function confirmForce(verb: string, names: readonly string[], flags: MemberFlags & ConfirmFlags): Promise<void> {
+  await withGroup(flags, async (question) => {
     try {
       const survey = await surveyOf(question, 'group.survey', { without: names })
       for (const line of lossLines(survey)) printNotice(`dwcp: without ${names.join(', ')}, ${line}`)
@@ -46,9 +46,13 @@ export function warnOfLosses(names: readonly string[], flags: MemberFlags): Prom
       if (!isUnknownOperation(error)) throw error
     }
   })
+  await askToGiveUp(verb, names, flags)
 }
 
-async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boolean }, { output }: Command): Promise<void> {
+const askToGiveUp = (verb: string, names: readonly string[], flags: ConfirmFlags): Promise<unknown> =>
+  confirmLoss(flags, { question: `${verb} ${names.join(', ')}, and lose any state that is only there?`, declined: 'nothing was changed' })
+
+async function recover(flags: MemberFlags & ConfirmFlags, { output }: Command): Promise<void> {
   const plan = await withGroup(flags, (question) => surveyOf(question, 'group.survey', {}))
   output.tell(surveyLines(plan), plan)
   const { lost } = plan
@@ -62,7 +66,7 @@ async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boole
     output.lines(lossLines(done).filter((line) => !said.includes(line)))
     const names = done.survivors.map(({ id }) => id).join(', ')
     const next = lost.length === 0 ? [] : ['to replace each lost host: dwcp cluster replace OLD NEW']
-    output.tell([`the group goes on with ${names}`, ...next], { ...done, done: true })
+    output.tell([`the group continues with ${names}`, ...next], { ...done, done: true })
   })
 }
 
@@ -73,7 +77,7 @@ async function recover(flags: MemberFlags & DryRunFlags & { readonly yes?: boole
 async function replace(
   old: string,
   next: string,
-  flags: ChangeFlags & DryRunFlags & { readonly force?: boolean },
+  flags: ChangeFlags & ConfirmFlags & { readonly force?: boolean },
   { output }: Command,
 ): Promise<void> {
   if (checkNodeId(old) === checkNodeId(next))
@@ -95,6 +99,7 @@ async function replace(
     const revoked = authority === undefined ? '' : ', and its key revoked'
     return output.tell([`${next} would be a member; ${old} would be removed and buried${revoked}`, DRY_RUN], { isDryRun: true })
   }
+  if (flags.force) await askToGiveUp('Replace', [old], flags)
   // Under PBFT each change begins an epoch, and so must not be repeated for nothing.
   if (Object.keys(change).length > 0) await changeGroup('group.reconfigure', { ...change, ...forced }, flags)
   output.line(`${next} is a member of the group, and ${old} is not`)
@@ -123,7 +128,7 @@ async function requireBurial(old: string, next: string, check: () => Promise<unk
     await check()
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CLI_NODE_RUNNING')) throw error
-    throw usageError(`${old} still runs: run "dwcp cluster add ${next}", then "dwcp drain" on ${old}, stop it, and give this command again`)
+    throw usageError(`${old} still runs: run "dwcp cluster add ${next}", then "dwcp drain" on ${old}, stop it, and run this command again`)
   }
 }
 

@@ -62,7 +62,7 @@ function fateText({ backup: found, fate, id, node }: Fate): string {
   if (fate === 'ends') return `${id} is lost: it is not durable`
   if (fate === 'lost') return `${id} is lost: no survivor has a copy${node === undefined ? '' : `, but ${node} has older disks`}; ${backup}`
   if (fate === 'stale') return `${id} loses its last answers: only an older copy on ${node} is left; ${backup}`
-  return fate === 'waits' ? `${id} waits for ${node}, which does not answer` : `${id} goes on from its copy on ${node}`
+  return fate === 'waits' ? `${id} waits for ${node}, which does not answer` : `${id} resumes from its copy on ${node}`
 }
 
 function listOf(names: readonly string[]): string {

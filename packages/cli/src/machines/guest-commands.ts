@@ -22,7 +22,7 @@ export function addGuestCommands(program: Command): void {
   add('console')
     .summary('connect to the serial console of a virtual machine')
     .description(
-      'Prints what a guest has written to its serial console, and goes on printing, also when the machine moves. What you type goes to the guest; Ctrl-] ends. Piped input is typed too, and the command ends when the guest has been silent for two seconds after it.',
+      'Prints what a guest has written to its serial console, and keeps printing, also when the machine moves. What you type goes to the guest; Ctrl-] ends. Piped input is typed too, and the command ends when the guest has been silent for two seconds after it.',
     )
     .option('--history', 'print what the guest has written until now, and end')
     .option('--follow', 'type nothing, and print until Ctrl-C')
@@ -49,8 +49,8 @@ export function addGuestCommands(program: Command): void {
       output.tell(conditionText(workload, outcome), outcome)
     })
   add('resume')
-    .summary('let a paused virtual machine go on')
-    .description('Lets a guest go on that is paused or asleep, also one that a full disk of its host has paused.')
+    .summary('resume a paused virtual machine')
+    .description('Resumes a guest that is paused or asleep, also one that a full disk of its host has paused.')
     .json()
     .action(async (workload: string, { dir }: DirectoryFlags, { output }: Command) => {
       const outcome = await give('resume', { workload }, dir)

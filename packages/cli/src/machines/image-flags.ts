@@ -11,7 +11,10 @@ export interface ImageFlags {
   readonly port?: readonly string[]
   readonly memory?: string
   readonly cpus?: number
+  readonly cpu?: string
   readonly disk?: string
+  readonly volume?: readonly string[]
+  readonly restart?: string
 }
 
 export type OpenedImage = ImageSpec & { readonly image: WorkloadImage }
@@ -22,15 +25,26 @@ export function addImageFlags(command: Command): Command {
     .repeated('--port <[[host:]port:]port>', 'publish a port of the image; can be repeated (default: those that it exposes, on 127.0.0.1)')
     .option('--memory <size>', 'the memory of the image’s machine (default: 256MiB)')
     .parsed('--cpus <count>', 'its processors (default: 1)', wholeNumber(1, 255))
+    .option('--cpu <model>', 'its processor, such as x86-64-v3 or host (default: its own, or the best that its hosts share)')
     .option('--disk <size>', 'its disk, which takes only the room that is used (default: 8GiB)')
+    .repeated('--volume <name:path[:size]>', 'a disk at this path that outlives the image; can be repeated (default: 8GiB for each VOLUME)')
+    .option('--restart <policy>', 'start its command again when it ends: on-failure[:count], always or unless-stopped (default: no)')
 }
 
 /** Opens the image of `--image`. Without that flag it is undefined, and `words` may only name a program. @throws `ERR_CLI_USAGE` */
 export async function readImageFlags(flags: ImageFlags, words: readonly string[]): Promise<OpenedImage | undefined> {
-  const { cpus, disk, image, memory, port = [] } = flags
-  const options = withoutUndefined({ ports: port.length > 0 ? port : undefined, memory, cpus, disk })
+  const { cpu, cpus, disk, image, memory, port = [], volume = [], restart } = flags
+  const options = withoutUndefined({
+    ports: port.length > 0 ? port : undefined,
+    volumes: volume.length > 0 ? volume : undefined,
+    memory,
+    cpus,
+    cpu,
+    disk,
+    restart,
+  })
   if (image === undefined) {
-    if (Object.keys(options).length > 0) throw usageError('--port, --memory, --cpus and --disk are for --image')
+    if (Object.keys(options).length > 0) throw usageError('--port, --volume, --memory, --cpus, --cpu, --disk and --restart are for --image')
     if (words.length > 1) throw usageError(`too many arguments: name one program, not ${words.length}`)
     return undefined
   }

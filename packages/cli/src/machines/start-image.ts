@@ -1,18 +1,14 @@
-import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import type { DwcpNode, ImageSpec, RunOptions, WorkloadStatus } from '@dwcp/core'
 import { DwcpError, isDwcpError, type Logger, type WorkloadImage } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import { cliError } from '../errors.js'
 import { printNotice } from '../output.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import type { OpenedImage } from './image-flags.js'
 import { explainOldNode } from './reach-machine.js'
 
-/** Its base64 fits into one line of the control socket. */
-const PIECE_BYTES = 1 << 20
 const PROGRESS_MS = 5000
 
 /** Uploads an image to a running node, and starts it. @returns the node's answer */
@@ -26,36 +22,31 @@ export async function startImage(
     if (!isDwcpError(cause, 'ERR_OWNERSHIP_EPOCH')) throw cause
     const name = args.id
     // The node's own advice is for any workload, and to end a machine pulls its plug.
-    const advice = `If that is the machine of this image, run "dwcp stop ${name}" first, since "end" pulls its plug. Another image, also a newer version, needs another --id and begins without the data`
+    const advice = `If that is the machine of this image, run "dwcp stop ${name}" first, since "end" pulls its plug. For a new version of its image, run "dwcp upgrade ${name} --image PATH". Any other image needs another --id`
     throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${cause.message}. ${advice}`, { cause, details: { workload: name } })
   })
 }
 
 /** Sends a node what it lacks of an image. @returns the digest by which a start names it */
-async function uploadImage(caller: ControlCaller, image: WorkloadImage): Promise<string> {
-  const hash = createHash('sha256')
-  for await (const piece of image.stream()) hash.update(piece)
-  const file = { digest: hash.digest('hex'), lengthBytes: image.lengthBytes }
-  const send = async (piece: object): Promise<number> =>
-    answerWith<{ receivedBytes: number }>(await caller.call('image.upload', { ...file, ...piece }), 'receivedBytes').receivedBytes
-  let receivedBytes = await send({})
-  let offset = 0
-  let toldMs = performance.now()
-  if (receivedBytes === file.lengthBytes) return file.digest
-  for await (const piece of image.stream()) {
-    // The node may have the beginning already, from an upload that was cut or from another caller.
-    while (receivedBytes < offset + piece.length) {
-      if (receivedBytes < offset)
-        throw cliError('ERR_CLI_CONTROL', 'the node has dropped the upload, as when many arrive at once: try again')
-      const part = Buffer.from(piece.subarray(receivedBytes - offset, receivedBytes - offset + PIECE_BYTES))
-      receivedBytes = await send({ offset: receivedBytes, data: part.toString('base64') })
-    }
-    offset += piece.length
-    if (performance.now() - toldMs < PROGRESS_MS) continue
+export async function uploadImage(caller: ControlCaller, image: WorkloadImage): Promise<string> {
+  const machines = await import('@dwcp/core/machines')
+  const tell = uploadNotices()
+  return machines.uploadImage(image, async (args) => {
+    const answer = answerWith<{ receivedBytes: number }>(await caller.call('image.upload', args), 'receivedBytes')
+    tell(answer.receivedBytes, image.lengthBytes)
+    return answer
+  })
+}
+
+/** Returns a function that prints every few seconds how far an upload has come. */
+export function uploadNotices(): (sentBytes: number, lengthBytes: number) => void {
+  let toldMs: number | undefined
+  return (sentBytes, lengthBytes) => {
+    toldMs ??= performance.now()
+    if (performance.now() - toldMs < PROGRESS_MS) return
     toldMs = performance.now()
-    printNotice(`uploaded ${formatBytes(receivedBytes)} of ${formatBytes(file.lengthBytes)}`)
+    printNotice(`uploaded ${formatBytes(sentBytes)} of ${formatBytes(lengthBytes)}`)
   }
-  return file.digest
 }
 
 /** Runs an image on a node in the foreground. It is shut down with that node, as a program would end, unless a keeper can take it. */
@@ -75,7 +66,7 @@ export async function attendImage(
     })
     if (started?.isNew === false && started.owner !== node.id) logger.info({}, `${id} exists already, on ${started.owner}`)
     else if (started && durable && !hasKeeper())
-      logger.warn({}, `${id} has no keeper, so it outlives a crash but not the loss of this host`)
+      logger.warn({}, `${id} has no replica, so it outlives a crash but not the loss of this host`)
   }
   const stop = async (): Promise<void> => {
     if (here() === undefined || hasKeeper()) return

@@ -139,7 +139,7 @@ export function nodeFlags(command: Command): Command {
     )
     .option(
       '--successor-of <cluster>',
-      'go on with this node’s data of that cluster, whose majority is lost; with --group -, only take its workloads along',
+      'continue with this node’s data of that cluster, whose majority is lost; with --group -, only take its workloads along',
     )
     .parsed('--federation <host:port>', 'the port for other clusters, such as 0.0.0.0:7420; needs --group and --identity', parseAddress)
     .parsed(

@@ -22,7 +22,7 @@ export function addDrainCommand(program: Command): void {
   addDirectoryFlag(program.command('drain'))
     .summary('move all workloads away from a node')
     .description(
-      'Moves all workloads of a node, and the copies that it keeps for others, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay. Ctrl-C cancels the drain.',
+      'Moves all workloads of a node, and the replicas that it holds, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay. Ctrl-C cancels the drain.',
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')

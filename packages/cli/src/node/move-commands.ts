@@ -64,7 +64,7 @@ export function addMoveCommands(program: Command): void {
   addDirectoryFlag(program.command('prefetch'))
     .summary('send most of a workload to another node in advance')
     .description(
-      'Gives another node a baseline of a running machine or program, with only the share of the link that other traffic leaves. The workload runs on where it is, and a later migration to that node sends only what has changed since.',
+      'Gives another node a baseline of a running machine or program, with only the share of the link that other traffic leaves. The workload keeps running where it is, and a later migration to that node sends only what has changed since.',
     )
     .argument('<workload>')
     .requiredOption('--to <host:port>', 'the address or the name of the target')
@@ -132,7 +132,7 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     if (owner !== undefined)
       throw cliError('ERR_CLI_INTERRUPTED', `${owner} was told to give up; dwcp fleet shows where ${workload} is`, error)
     const now = (await statusOf({ caller })).workloads.find(({ id }) => id === workload)
-    const where = now === undefined || now.state === 'running' ? `${workload} runs on where it was` : workloadText(now)
+    const where = now === undefined || now.state === 'running' ? `${workload} keeps running where it was` : workloadText(now)
     throw cliError('ERR_CLI_INTERRUPTED', `the migration was given up; ${where}`, error)
   } finally {
     watching.abort()

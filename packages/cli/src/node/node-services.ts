@@ -58,7 +58,7 @@ export async function loadServices(
         started.push(monitor)
         const served = await gateway.serveApi(node, { ...api, pages: monitor.pages, logger }).catch(asUsageError)
         started.push(served)
-        const note = group || api.oidc ? '' : '; it takes no orders, since tokens need --group'
+        const note = group || api.oidc ? '' : '; it takes no commands, since tokens need --group'
         tell('api', 'info', `the API is at ${served.url}${note}`, { event: 'api', url: served.url })
       }
       return { [Symbol.asyncDispose]: close }

@@ -62,7 +62,7 @@ export function addObjectsCommand(program: Command): void {
         left -= objects.length
         after = next
         if (upgrading && (left === 0 || next === undefined)) printNotice(`the last upgrade has yet to reach ${upgrading} of the objects`)
-        if (left === 0 && next !== undefined) printNotice(`${count - objects.length} more: go on with --after and the last name`)
+        if (left === 0 && next !== undefined) printNotice(`${count - objects.length} more: continue with --after and the last name`)
       } while (left > 0 && after !== undefined)
     })
 }

@@ -3,11 +3,12 @@ import { isDwcpError, type LinkForecast } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { type NodeStatus, statusOf } from '../control/running-node.js'
+import { imageLines } from '../machines/upgrade-image.js'
 import type { Output } from '../output.js'
 import { checkProblems, failCheck, groupText, printProblems } from '../problems.js'
-import { askEach, closeAll, reachNodes } from '../state-directory.js'
+import { askEach, closeAll, noNodeText, reachNodes } from '../state-directory.js'
 import { formatTable, right } from '../table.js'
-import { formatByteRate, formatBytes, formatDuration } from '../units.js'
+import { formatByteRate, formatBytes, formatDuration, restartsText } from '../units.js'
 import { copiesText, offText, portsText } from './workload-text.js'
 
 export function addPsCommand(program: Command): void {
@@ -16,7 +17,7 @@ export function addPsCommand(program: Command): void {
     .description(
       'Lists the running nodes of this user, with their workloads, the measurements of their links, their flags, and what is wrong.',
     )
-    .option('--check', 'fail unless a node runs and all is well with each')
+    .option('--check', 'fail unless a node runs and each is healthy')
     .json()
     .action(async ({ dir, check }: DirectoryFlags & { readonly check?: boolean }, { output }: Command) => {
       const nodes = await reachNodes(dir)
@@ -25,7 +26,7 @@ export function addPsCommand(program: Command): void {
       for (const { error } of failures) if (isDwcpError(error, 'ERR_CORE_DENIED')) throw error
       const statuses = answers.map(({ directory, answer }) => ({ directory, ...answer }))
       const silent = failures.map(({ directory, error }) => ({ directory, message: messageOf(error) }))
-      if (nodes.length === 0) output.line('no node of this user runs; start one with: dwcp run simulation')
+      if (nodes.length === 0) output.line(noNodeText('start one with dwcp run simulation'))
       for (const status of statuses) print(status, status.directory, output)
       output.record({ nodes: statuses, ...(silent.length > 0 ? { silent } : {}) })
       for (const { message } of silent) failCheck(message)
@@ -49,13 +50,20 @@ function print(
   if (workloads.length + resting.length === 0) output.line('  no workloads')
   else {
     const hasCopies = workloads.some(({ durable }) => durable !== undefined)
-    const rows = workloads.map(({ id: name, status, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest }) => {
-      const what = [shards === undefined ? kind : `one of ${shards} shards`, guest?.name !== status && guest?.name]
-        .filter(Boolean)
-        .join(', ')
-      const more = phase ?? reason ?? (state === 'moved' ? `on ${owner ?? 'another node'}` : what)
-      return [name, status, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
-    })
+    const rows = workloads.map(
+      ({ id: name, status, state, epoch, owner, phase, reason, durable, kind, shards, condition: guest, restarts, whyEmulated }) => {
+        const what = [
+          shards === undefined ? kind : `one of ${shards} shards`,
+          whyEmulated && 'emulated',
+          guest?.name !== status && guest?.name,
+          restartsText(restarts),
+        ]
+          .filter(Boolean)
+          .join(', ')
+        const more = phase ?? reason ?? (state === 'moved' ? `on ${owner ?? 'another node'}` : what)
+        return [name, status, String(epoch), ...(hasCopies ? [durable ? copiesText(durable) : '—'] : []), more]
+      },
+    )
     for (const one of resting) {
       const { epoch = '—', reason } = all.find(({ id: name }) => name === one.id) ?? {}
       rows.push([
@@ -67,10 +75,11 @@ function print(
       ])
     }
     output.lines(formatTable(['workload', 'status', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
+    output.lines(workloads.flatMap(imageLines), '  ')
   }
   if (doors.length > 0) {
     const rows = doors.map((door) => [door.workload, portsText(door), String(door.connections)])
-    output.lines(formatTable(['door to', 'ports', right('connections')], rows), '  ')
+    output.lines(formatTable(['workload', 'published ports', right('connections')], rows), '  ')
   }
   const known = links.filter(({ up, samples }) => up || samples > 0)
   if (known.length > 0) {

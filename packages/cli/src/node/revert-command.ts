@@ -10,13 +10,14 @@ import { findOrderTaker } from '../control/running-node.js'
 type RevertFlags = DirectoryFlags & DryRunFlags & { readonly yes?: boolean }
 
 export function addRevertCommand(program: Command): void {
-  addDirectoryFlag(program.command('revert'))
-    .summary('return a workload to its state from before its last upgrade')
+  addDirectoryFlag(program.command('discard-upgrade'))
+    .alias('revert')
+    .summary('undo the last upgrade, and lose what a program has written since')
     .description(
-      'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead.',
+      'Returns a durable workload to the program and the state that it had before its last upgrade, for 24 hours after that. All that was written since is lost, so it asks first. To keep the data, upgrade to the former code instead. The machine of a container image reboots into its former version, and keeps its volumes as they are. The name revert is deprecated.',
     )
     .argument('<workload>')
-    .option('--yes', 'do not ask')
+    .yes('do not ask; a script needs this')
     .dryRun()
     .json()
     .action(async (workload: string, { dir, dryRun, yes }: RevertFlags, { output }: Command) => {
@@ -29,6 +30,9 @@ export function addRevertCommand(program: Command): void {
         await confirm(`${answerWith<DryRun>(preview, 'effects').effects.join('.\n')}.`, 'nothing was changed')
       }
       const status = answerWith<WorkloadStatus>(await caller.call('revert', { workload }), 'id', 'state')
-      output.tell(`${workload} has its program and its state from before the upgrade`, { ...status, directory })
+      const now = status.image
+        ? `runs its former image ${status.image.id.slice(0, 12)}`
+        : 'has its program and its state from before the upgrade'
+      output.tell(`${workload} ${now}`, { ...status, directory })
     })
 }

@@ -3,6 +3,7 @@ import { Readable } from 'node:stream'
 import { writeWholeFile } from '@dwcp/base'
 import type { RunOptions, StartedWorkload } from '@dwcp/core'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
 import { isApi } from '../control/control-socket.js'
 import { tellLosses } from '../control/loss-notice.js'
@@ -26,12 +27,14 @@ import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import { startStopped } from './start-stopped.js'
+import { emulationText } from './workload-text.js'
 
 /** The statuses in which a workload that exists gives no answers. */
 const DOWN_STATUSES: readonly unknown[] = ['failed', 'blocked', 'recovering', 'unreachable']
 
 interface StartFlags
   extends DirectoryFlags,
+    ConfirmFlags,
     DurableFlags,
     EnvFlags,
     ImageFlags,
@@ -46,7 +49,7 @@ export function addStartCommands(program: Command): void {
   addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))))
     .summary('start a program, a virtual machine or a container image on a running node')
     .description(
-      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation. Given only the name of a workload that was stopped, it lets that go on with its state.',
+      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation. Given only the name of a workload that was stopped, it resumes that with its state.',
     )
     .argument(
       '[file...]',
@@ -56,10 +59,14 @@ export function addStartCommands(program: Command): void {
       '--machine <name>',
       'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
     )
-    .option('--no-durable', 'start a machine without keepers, although it was durable when it last ran')
-    .option('--blank-disks', 'give a machine new disks although the fleet knows others under its name, or in place of missing files')
-    .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest')
+    .option('--no-durable', 'start a machine without replicas, although it was durable when it last ran')
+    .option(
+      '--blank-disks',
+      'give a machine empty disks although the fleet knows others under its name, or in place of missing files; it loses what it has written',
+    )
+    .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest; later writes are lost')
     .conflicts('blankDisks')
+    .yes('with --blank-disks or --force-disks: do not ask at a terminal')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
     .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
     .parsed('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', parseResources)
@@ -90,7 +97,11 @@ export function addStartCommands(program: Command): void {
       const { caller, directory } = taker
       // A node of a former version would ignore the demand, and reports no problems.
       if (domain === 'trusted' && (await statusOf({ caller })).problems === undefined) throw versionMismatch()
-      if (useDisks) await tellLosses(caller, `${useDisks}-disks`, name, on)
+      if (useDisks) {
+        await tellLosses(caller, `${useDisks}-disks`, name, on)
+        const question = `Start ${name} ${useDisks === 'blank' ? 'with empty disks' : 'from these disks, and lose any later writes'}?`
+        await confirmLoss(flags, { question, declined: 'nothing was started' })
+      }
       const given =
         source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
       const args = {
@@ -119,6 +130,7 @@ export function addStartCommands(program: Command): void {
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
+      if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)
       if (status.placement) output.line(`  ${status.placement.reason}`)
       const node = durable && (await statusOf({ caller }))

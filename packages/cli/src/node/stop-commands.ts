@@ -41,12 +41,11 @@ const OUTCOMES: Readonly<Record<string, string>> = {
   'was stopped': 'was stopped already',
 }
 
-/** Adds `stop` and `delete-disks`. */
-export function addStopCommands(program: Command): void {
+export function addStopCommand(program: Command): void {
   addDirectoryFlag(program.command('stop'))
     .summary('stop a durable program or a virtual machine, and keep its state')
     .description(
-      'Stops a durable program with all its shards, or all workloads of a spec with count. Their state and copies stay. Of a virtual machine it presses the power button, and pulls the plug if the guest has not shut down in time; its disks stay. Either stays stopped until dwcp start NAME, also if it is declared. Ctrl-C ends the wait, and pulls no plug.',
+      'Stops a durable program with all its shards, or all workloads of a spec with count. Their state and replicas stay. Of a virtual machine it presses the power button, and pulls the plug if the guest has not shut down in time; its disks stay. Either stays stopped until dwcp start NAME, also if it is declared. Ctrl-C ends the wait, and pulls no plug.',
     )
     .argument('<workload>')
     .parsed('--timeout <duration>', 'how long the guest of a machine gets to shut down (default: 90s)', parseDuration)
@@ -66,9 +65,12 @@ export function addStopCommands(program: Command): void {
       const stopped = answerWith<Reached>(answer, 'node', 'outcome')
       const { node, outcome, workloads } = stopped
       display.end()
-      const kept = !outcome.endsWith('stopped') ? `its disks stay on ${node}` : `its state is kept: dwcp start ${workload} lets it go on`
+      const kept = !outcome.endsWith('stopped') ? `its disks stay on ${node}` : `its state is kept: dwcp start ${workload} resumes it`
       output.tell(`${nameOfAll(workload, workloads)} ${OUTCOMES[outcome] ?? 'is off'}; ${kept}`, { workload, ...stopped })
     })
+}
+
+export function addDeleteDisksCommand(program: Command): void {
   addDirectoryFlag(program.command('delete-disks'))
     .summary('delete the disks of a virtual machine that is off')
     .description(
@@ -77,7 +79,7 @@ export function addStopCommands(program: Command): void {
     .argument('<machine>')
     .option('--on <node>', 'delete only the disks on this node, such as an old copy of a machine that runs elsewhere')
     .option('--dry-run', 'only list what would be deleted')
-    .option('--yes', 'do not ask')
+    .yes('do not ask; a script needs this')
     .json()
     .action(async (workload: string, { dir, on, dryRun = false, yes }: DeleteFlags, { output }: Command) => {
       using taker = await (dir.length === 1 ? findOnlyNode(dir, 'which one to ask') : reachFleet(dir))

@@ -6,15 +6,30 @@ export function copiesText({ keepers, wanted }: Pick<DurableStatus, 'keepers' | 
   return `${keepers.length}/${wanted}${keepers.length > 0 ? ` on ${keepers.join(', ')}` : ''}`
 }
 
+/** Completes a sentence that begins with the name of a machine. */
+export const emulationText = (why: string): string => `is emulated, which is many times slower than KVM, since ${why}`
+
 /** A sentence about a workload of this node, or about one that has left it. */
-export function workloadText({ id, status, state, epoch, owner, reason, phase, durable, outlivesNode, condition }: WorkloadStatus): string {
+export function workloadText({
+  id,
+  status,
+  state,
+  epoch,
+  owner,
+  reason,
+  phase,
+  durable,
+  outlivesNode,
+  condition,
+  whyEmulated,
+}: WorkloadStatus): string {
   if (state === 'moved') return `${id} has moved to ${owner ?? 'another node'} (epoch ${epoch})`
   const here = `here (epoch ${epoch})${durable ? `, copies ${copiesText(durable)}` : ''}`
   const why = reason ?? (condition?.problem && `it ${condition.problem}`)
   if (status === 'failed')
     return `${id} has failed: ${why ?? 'no reason was given'}${durable?.condition === 'failed' ? `; its state is kept: dwcp revive ${id}` : ''}`
   if (state === 'ended') return `${id} has ended: ${reason ?? 'no reason was given'}`
-  if (status === 'running') return `${id} runs ${here}`
+  if (status === 'running') return `${id} runs ${here}${whyEmulated ? `; it ${emulationText(whyEmulated)}` : ''}`
   if (state === 'settling' && status === 'blocked' && why === undefined)
     return `${id} is blocked: ${outlivesNode ? 'it is left as it is, until it is known which node owns it' : 'it is not known yet whether it has moved; nothing runs until its target answers'}`
   if (state === 'waiting' && status === 'blocked' && why === undefined) return `${id} is blocked: its source may take it back`

@@ -67,7 +67,7 @@ export function addTrustCommand(program: Command): void {
     .action(rotate)
   withCommon(trust.command('share'))
     .description(
-      'Prints the keys of the authority, encrypted for one member. After "dwcp trust add" there, that machine renews, admits and revokes too. This cannot be taken back.',
+      'Prints the keys of the authority, encrypted for one member. After "dwcp trust add" there, that machine renews, admits and revokes too. This cannot be undone.',
     )
     .argument('<node>', 'the name or key id of a member of the trusted domain')
     .action(share)
@@ -102,7 +102,7 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly 
   output.line(token)
   if (!output.json)
     printNotice(
-      `for one node, until ${new Date(expiresAtMs).toISOString()}: dwcp trust join TOKEN HOST:PORT, or dwcp identity request --token -`,
+      `for one node, until ${new Date(expiresAtMs).toISOString()}: on the new host, dwcp service --token TOKEN --join HOST:PORT, or without a service dwcp trust join TOKEN HOST:PORT`,
     )
   output.record({ token, expiresAtMs })
 }

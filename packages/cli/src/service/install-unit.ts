@@ -114,7 +114,8 @@ function identitySteps({ newCluster, node, nodeId, token }: ServiceOrder, member
     const { cluster } = member.certificate
     const is = `this host is ${member.nodeId} of the cluster ${cluster}`
     if ((nodeId ?? member.nodeId) !== member.nodeId || (newCluster ?? cluster) !== cluster) throw usageError(`${is}, and keeps these names`)
-    if (token !== undefined) printNotice(`${is} already, so the token is not used`)
+    if (token !== undefined)
+      printNotice(`${is} already, so the token is not used; to join anew, stop the service and move ~${USER}/${IDENTITY} away`)
     return []
   }
   const naming = nodeId === undefined ? [] : ['--node-id', checkNodeId(nodeId)]

@@ -3,15 +3,16 @@ import { Writable } from 'node:stream'
 import type { ControlArguments } from '@dwcp/base'
 import type { EnvEntry, EnvReport } from '@dwcp/core'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith, printWarning } from '../control/call.js'
-import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { printDryRun } from '../control/dry-run.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { cliError, usageError } from '../errors.js'
 import { outputFor } from '../output.js'
 import { addEnvFileFlag, type EnvFlags, readEnv } from './env-flags.js'
 import { reachAny } from './reach-any.js'
 
-type Flags = DirectoryFlags & DryRunFlags & EnvFlags & { readonly replace?: boolean; readonly file?: string }
+type Flags = DirectoryFlags & ConfirmFlags & EnvFlags & { readonly replace?: boolean; readonly file?: string }
 
 export function addEnvCommands(program: Command): void {
   const subcommand = (parent: Command, name: string, description: string): Command =>
@@ -23,19 +24,22 @@ export function addEnvCommands(program: Command): void {
   addEnvFileFlag(subcommand(env, 'set', 'change settings, all or none'))
     .argument('[NAME=value...]')
     .option('--replace', 'delete the settings that are not named')
+    .yes('with --replace: do not ask at a terminal')
     .dryRun()
     .action(async (workload: string, pairs: readonly string[], flags: Flags) => {
       const settings = await readEnv({ ...flags, env: pairs })
       if (settings === undefined && !flags.replace) throw usageError('give NAME=value, or a file with --env-file')
-      await change('env.set', { workload, settings: settings ?? {}, replace: flags.replace }, flags, `set ${namesOf(settings)}`)
+      const question = flags.replace ? `Delete all other settings of ${workload}?` : undefined
+      await change('env.set', { workload, settings: settings ?? {}, replace: flags.replace }, flags, `set ${namesOf(settings)}`, question)
     })
   subcommand(env, 'delete', 'delete settings')
     .alias('unset')
     .argument('<NAME...>')
+    .yes()
     .dryRun()
     .action(async (workload: string, names: readonly string[], flags: Flags) => {
       const settings = Object.fromEntries(names.map((name) => [name, null]))
-      await change('env.set', { workload, settings }, flags, `has no setting ${names.join(', ')} now`)
+      await change('env.set', { workload, settings }, flags, `has no setting ${names.join(', ')} now`, `Delete ${names.join(', ')}?`)
     })
   subcommand(env, 'list', 'list the names of the settings and secrets, without their values').action((workload: string, flags: Flags) =>
     list(workload, flags, () => true),
@@ -63,9 +67,10 @@ export function addEnvCommands(program: Command): void {
     })
   subcommand(secret, 'delete', 'delete secrets')
     .argument('<NAME...>')
+    .yes()
     .dryRun()
     .action((workload: string, names: readonly string[], flags: Flags) =>
-      change('secret.delete', { workload, names }, flags, `has no secret ${names.join(', ')} now`),
+      change('secret.delete', { workload, names }, flags, `has no secret ${names.join(', ')} now`, `Delete ${names.join(', ')}?`),
     )
   subcommand(secret, 'list', 'list the names of the secrets').action((workload: string, flags: Flags) =>
     list(workload, flags, ({ source }) => source === 'secret'),
@@ -74,10 +79,19 @@ export function addEnvCommands(program: Command): void {
 
 const namesOf = (values: object = {}): string => Object.keys(values).join(', ') || '(none)'
 
-async function change(operation: string, args: ControlArguments & { workload: string }, flags: Flags, done: string): Promise<void> {
+/** @param question - What to ask at a terminal, if the change deletes anything. */
+async function change(
+  operation: string,
+  args: ControlArguments & { workload: string },
+  flags: Flags,
+  done: string,
+  question?: string,
+): Promise<void> {
   const output = outputFor(flags.json)
   using node = await reachAny(operation, args.workload, flags.dir)
-  if (flags.dryRun) return printDryRun(await node.caller.call(operation, { ...args, dryRun: true }), output)
+  const preview = (): Promise<unknown> => node.caller.call(operation, { ...args, dryRun: true })
+  if (flags.dryRun) return printDryRun(await preview(), output)
+  if (question !== undefined) await confirmLoss(flags, { preview, question })
   const report = answerWith<EnvReport>(await node.caller.call(operation, args), 'names', 'notes')
   output.tell([`${args.workload}: ${done}`, ...report.notes.map((note) => `  ${note}`)], { workload: args.workload, ...report })
 }

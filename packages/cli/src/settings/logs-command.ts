@@ -26,7 +26,7 @@ export function addLogsCommand(program: Command): void {
       'Prints the lines that a program has logged, with time, level and object, from all nodes on which it has run. It also works after the workload has ended. For a spec with count, each line names its workload.',
     )
     .argument('<workload>')
-    .option('-f, --follow', 'go on printing new lines, also through moves and upgrades')
+    .option('-f, --follow', 'keep printing new lines, also through moves and upgrades')
     .option('--object <name>', 'only the lines of this object; "" is the main object')
     .choice('--level <level>', 'only the lines of this level and above', ['debug', 'info', 'warn', 'error'])
     .parsed('--since <when>', 'only the lines of the last 10m, or since 2026-01-31T12:00Z', parseSince)

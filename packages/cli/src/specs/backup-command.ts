@@ -2,7 +2,7 @@ import { basename, resolve } from 'node:path'
 import { faultOfName, isAbsoluteAnywhere, NAME_FAULTS, system } from '@dwcp/base'
 import type { BackupReport, InPlaceReport } from '@dwcp/control'
 import type { Command } from '../command.js'
-import { confirm } from '../confirm.js'
+import { confirm, confirmLoss } from '../confirm.js'
 import { answerWith } from '../control/call.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
@@ -65,10 +65,9 @@ export function addBackupCommand(program: Command): void {
     .parsed('--keep <count>', 'then delete all but so many backups, and those that they build on', wholeNumber(1, 999_999))
     .option('--tenant <name>', "take only this tenant's data")
     .option('--jurisdiction <name>', 'where the place is, for rules of residence')
+    .yes('with --keep: do not ask at a terminal')
     .dryRun()
-    .action((flags: BackupFlags) =>
-      report('backup.run', flags, (one) => `wrote ${one.id} to ${one.place}: ${contentOf(one)}, ${formatBytes(one.storedBytes)} added`),
-    )
+    .action(backUp)
   reading('list')
     .description('Lists the backups, oldest first.')
     .action((flags: BackupFlags) => callWithPlace('backup.list', flags, (answer, output) => printList(answer, output, flags)))
@@ -77,7 +76,7 @@ export function addBackupCommand(program: Command): void {
     .action((flags: BackupFlags) => report('backup.drill', flags, (one) => `${one.id} restores with the same digests: ${contentOf(one)}`))
   choosing('restore')
     .description(
-      'Restores a backup into this empty cluster, one workload of it into any cluster, or a workload or a tenant in place. It verifies the backup first.',
+      'Restores a backup into this empty cluster, one workload of it into any cluster, or a workload or a tenant in place, which loses all that was written since. It verifies the backup first.',
     )
     .option('--workload <name>', 'restore only this workload')
     .option('--as <name>', 'under this name')
@@ -85,8 +84,17 @@ export function addBackupCommand(program: Command): void {
     .option('--in-place', 'replace the present state of --workload, or else the state and the keys of --tenant')
     .conflicts('as', 'identity', 'passphraseFile')
     .option('--dry-run', 'with --in-place: only print what would be replaced')
-    .option('--yes', 'do not ask')
+    .yes('do not ask; a script needs this')
     .action((flags: BackupFlags) => (flags.inPlace ? restoreInPlace(flags) : restore(flags)))
+}
+
+async function backUp(flags: BackupFlags): Promise<void> {
+  if (flags.keep !== undefined) {
+    const preview = (): Promise<unknown> => answerOf('backup.run', { ...flags, dryRun: true })
+    const question = `Take a backup, and then delete all but the newest ${flags.keep} and those that they build on?`
+    await confirmLoss(flags, { preview, question, declined: 'no backup was taken or deleted' })
+  }
+  await report('backup.run', flags, (one) => `wrote ${one.id} to ${one.place}: ${contentOf(one)}, ${formatBytes(one.storedBytes)} added`)
 }
 
 async function restore(flags: BackupFlags): Promise<void> {
@@ -113,11 +121,8 @@ async function restore(flags: BackupFlags): Promise<void> {
 async function restoreInPlace(flags: BackupFlags): Promise<void> {
   const { dryRun = false, tenant, workload, yes } = flags
   if ((workload ?? tenant) === undefined) throw usageError('--in-place needs --workload or --tenant')
-  const call = async (more: Pick<BackupFlags, 'at' | 'dryRun'> & { readonly basis?: string }): Promise<InPlaceReport> => {
-    let answer: unknown
-    await callWithPlace('backup.restore-in-place', { ...flags, ...more }, (given) => (answer = given))
-    return answerWith<InPlaceReport>(answer, 'time', 'replaces', 'stays')
-  }
+  const call = async (more: Pick<BackupFlags, 'at' | 'dryRun'> & { readonly basis?: string }): Promise<InPlaceReport> =>
+    answerWith<InPlaceReport>(await answerOf('backup.restore-in-place', { ...flags, ...more }), 'time', 'replaces', 'stays')
   const linesOf = (head: string, { note, replaces, stays, time }: InPlaceReport): readonly string[] => [
     `${head} from the backup of ${time}:${replaces.length === 0 ? ' nothing' : ''}`,
     ...replaces.map((what) => `  ${what}`),
@@ -155,6 +160,12 @@ export function callWithPlace(operation: string, flags: BackupFlags, print: (ans
     const args = Object.fromEntries(Object.entries(flags).filter(([name]) => !OF_COMMAND.includes(name)))
     print(await caller.call(operation, { ...args, ...(caller.input && { environment }) }, { signal, onEvent }), output)
   })
+}
+
+async function answerOf(operation: string, flags: BackupFlags): Promise<unknown> {
+  let answer: unknown
+  await callWithPlace(operation, flags, (given) => (answer = given))
+  return answer
 }
 
 function report(

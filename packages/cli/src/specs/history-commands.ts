@@ -40,7 +40,7 @@ export function addHistoryCommands(program: Command): void {
         const { dryRun, kind, to } = flags
         const report = await control.rollback(name, { dryRun, kind, to })
         const isThere = report.changes.every(({ change }) => change === 'unchanged')
-        output.line(`${name} ${isThere ? 'already has the spec of' : `${dryRun ? 'would go' : 'goes'} back to`} revision ${report.to}`)
+        output.line(`${name} ${isThere ? 'already has the spec of' : `${dryRun ? 'would be' : 'is'} rolled back to`} revision ${report.to}`)
         await followChanges(control, report, flags, output)
       }),
     )
@@ -66,18 +66,19 @@ function history(name: string, flags: DirectoryFlags & KindFlag): Promise<void> 
   return withControl(flags, async (control, output) => {
     const found = await control.history(name, { kind: flags.kind })
     output.lines(formatTable(['REVISION', 'TIME', 'WHO', 'PROGRAM', 'CHANGES'], found.revisions.map(rowOf)))
-    for (const { halt, isProgramGone, number } of found.revisions) {
+    for (const { halt, isProgramGone, number, spec } of found.revisions) {
       if (halt !== undefined) output.line(output.palette.yellow(`revision ${number} has halted: ${halt}`))
-      if (isProgramGone) output.line(output.palette.yellow(`the program of revision ${number} is no longer stored`))
+      if (isProgramGone)
+        output.line(output.palette.yellow(`the ${'image' in spec ? 'image' : 'program'} of revision ${number} is no longer stored`))
     }
     output.record(found)
   })
 }
 
 function rowOf({ changes, isCurrent, number, rollbackTo, spec, time = 'unknown', who = 'unknown' }: SpecRevision): readonly string[] {
-  const keys = changes.map((one) => (one.key === 'program' ? 'program' : describeDifference(one))).join(', ')
+  const keys = changes.map((one) => (one.key === 'program' || one.key === 'image' ? one.key : describeDifference(one))).join(', ')
   const text = rollbackTo !== undefined ? `rollback to ${rollbackTo}` : number === 1 ? 'first revision' : keys
-  const source = [spec['machine'], spec['program'], spec['driver']].find((one) => typeof one === 'string') ?? ''
+  const source = [spec['machine'], spec['program'], spec['image'], spec['driver']].find((one) => typeof one === 'string') ?? ''
   const shown = text.length > CHANGES_LENGTH_MAX ? `${text.slice(0, CHANGES_LENGTH_MAX)}…` : text
   return [`${number}${isCurrent ? ' (current)' : ''}`, time, who, source.slice(0, 19), shown]
 }

@@ -29,7 +29,7 @@ export function addPeerCommand(program: Command): void {
   addControlFlags(peer.command('reclaim'))
     .argument('<workload>')
     .description(
-      'Lets a paused workload go on that was offered to a cluster which is lost for good. Delete the card of that cluster first. If it runs the workload after all, both do.',
+      'Resumes a paused workload that was offered to a cluster which is lost for good. Delete the card of that cluster first. If it runs the workload after all, both do.',
     )
     .dryRun()
     .action((workload: string, { dryRun, ...flags }: DirectoryFlags & DryRunFlags) =>
@@ -38,7 +38,7 @@ export function addPeerCommand(program: Command): void {
 }
 
 function printReclaimed(workload: string, output: Output): void {
-  output.tell(`${workload} goes on in this cluster`, { workload })
+  output.tell(`${workload} resumes in this cluster`, { workload })
 }
 
 function ask(flags: DirectoryFlags, operation: string, print: (answer: unknown, output: Output) => void, args = {}): Promise<void> {

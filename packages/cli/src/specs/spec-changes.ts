@@ -53,7 +53,7 @@ export async function followChanges(
 
 /** Describes a changed key in one line. The digest of a program is shortened. */
 export function describeDifference({ from, key, to }: SpecDifference): string {
-  const shown = (value = '(none)'): string => (key === 'program' ? value.slice(0, 19) : value === '' ? '""' : value)
+  const shown = (value = '(none)'): string => (key === 'program' || key === 'image' ? value.slice(0, 19) : value === '' ? '""' : value)
   return `${key}: ${shown(from)} → ${shown(to)}`
 }
 
@@ -68,7 +68,7 @@ export async function follow(
   using signal = listenForInterruption()
   const late = cliError(
     'ERR_CLI_NO_ANSWER',
-    `the loop is not done after ${formatDuration(timeout)}, and goes on: dwcp explain says what it waits for`,
+    `the loop is not done after ${formatDuration(timeout)}, and continues: dwcp explain says what it waits for`,
   )
   using ending = new LinkedAbort(signal).abortAfter(systemClock, Math.min(timeout, 2 ** 31 - 1), () => late)
   const told = new Set<string>()

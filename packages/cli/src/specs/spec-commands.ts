@@ -2,6 +2,9 @@ import type { AuditRecord } from '@dwcp/control'
 import type { Command } from '../command.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
 import { shownState } from '../control/shown-state.js'
+import { toneOf } from '../dashboard/spec-tones.js'
+import { firstOfEach, moreLines, tallyText } from '../large-lists.js'
+import { uploadNotices } from '../machines/start-image.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
 import { addDeleteCommand } from './delete-command.js'
@@ -9,20 +12,30 @@ import { addHistoryCommands } from './history-commands.js'
 import { addControlFlags, withControl } from './reach-control.js'
 import { addWaitFlags, followChanges, shareOf, type WaitFlags } from './spec-changes.js'
 
+interface ListFlags extends DirectoryFlags {
+  readonly all?: boolean
+}
+
+/** With more specs than this, or more nodes in an explanation, the list is summed up. */
+const WHOLE_MAX = 100
+/** How many specs of one state, or nodes with one kind of reason, a summary names. */
+const NAMED_MAX = 10
+
 export function addSpecCommands(program: Command): void {
   addWaitFlags(program.command('apply'), 'all runs as declared; fail if the loop halts or gives up')
     .summary('declare what should run')
     .description(
-      'Stores the specs of a file, and uploads their programs. The loop of the group then makes them true. One mistake refuses the whole file.',
+      'Stores the specs of a file, and uploads their programs. The control loop of the group then makes them true. One mistake refuses the whole file.',
     )
     .argument('<file>', 'specs in YAML or JSON (docs/guides/control-plane.md); - reads the standard input')
     .option('--dry-run', 'only print what would change, and what the loop would do')
     .option('--retry', 'let the loop try again where it has halted or given up')
     .action(apply)
   addControlFlags(program.command('specs'))
-    .summary('list the specs, and say how each does')
-    .description('Lists the specs that were applied, and says how each does.')
+    .summary('list the specs, with the status of each')
+    .description('Lists the specs that were applied, with the status of each.')
     .argument('[name]', 'only the spec of this name')
+    .option('--all', `list every spec; otherwise more than ${WHOLE_MAX} are summed up`)
     .action(getSpecs)
   addHistoryCommands(program)
   addDeleteCommand(program)
@@ -32,11 +45,19 @@ export function addSpecCommands(program: Command): void {
       'Says why a workload is on its node, why not on the others, and what it waits for. The last decisions and changes about it follow.',
     )
     .argument('<name>', 'a workload, a spec or a node')
+    .option('--all', `give the reason for every node; otherwise more than ${WHOLE_MAX} are summed up`)
     .action(explain)
-  const control = program.command('control').summary('pause or resume the loop').description('Pauses or resumes the loop of the group.')
+  const control = program
+    .command('control')
+    .summary('pause or resume the control loop')
+    .description('Pauses or resumes the control loop of the group.')
   for (const [name, description, done] of [
-    ['pause', 'Stops the loop from deciding anything. Workloads run on, and their keepers still take over.', 'the loop is paused'],
-    ['resume', 'Lets the loop go on.', 'the loop runs'],
+    [
+      'pause',
+      'Stops the control loop from deciding anything. Workloads keep running, and still fail over to their replicas.',
+      'the loop is paused',
+    ],
+    ['resume', 'Resumes the control loop.', 'the loop runs'],
   ] as const)
     addControlFlags(control.command(name))
       .description(description)
@@ -52,27 +73,32 @@ async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolea
   const { dryRun = false, retry } = flags
   const specs = await (await import('@dwcp/control/client')).readSpecs(file)
   await withControl(flags, async (control, output) => {
-    await followChanges(control, await control.apply(specs, { dryRun, retry }), flags, output)
+    await followChanges(control, await control.apply(specs, { dryRun, retry, onUpload: uploadNotices() }), flags, output)
   })
 }
 
 /** `dwcp specs`, and `dwcp get` with at most one name. */
-export function getSpecs(name: string | undefined, flags: DirectoryFlags): Promise<void> {
+export function getSpecs(name: string | undefined, flags: ListFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const list = await control.get({ name })
-    const rows = list.specs.map((one) => {
+    const isSummed = !flags.all && list.specs.length > WHOLE_MAX
+    const unwell = list.specs.filter((one) => [shownState(one), one.state].some((state) => toneOf(state) !== 'alive'))
+    const named = isSummed ? firstOfEach(unwell, shownState, NAMED_MAX) : list.specs
+    const rows = named.map((one) => {
       const source =
-        one.spec.kind === 'workload' ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.program, one.programs)) : undefined
+        one.spec.kind === 'workload'
+          ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.image ?? one.spec.program, one.programs))
+          : undefined
       return [one.kind, one.name, shownState(one) + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })
-    output.lines(
-      rows.length === 0
-        ? ['nothing is declared: see dwcp help apply']
-        : formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows),
-    )
+    if (list.specs.length === 0) output.line('nothing is declared: see dwcp help apply')
+    if (isSummed) output.line(`specs: ${tallyText(list.specs.map(shownState))}`)
+    if (rows.length > 0) output.lines(formatTable(['KIND', 'NAME', 'STATE', 'NODE', 'RUNS', 'WHY'], rows))
+    if (isSummed)
+      output.lines([...moreLines(unwell, named, 'specs that need attention'), 'This is a summary: "dwcp specs --all" lists everything.'])
     for (const { left, name: spec } of list.specs)
       if (left) output.line(output.palette.yellow(`${spec} no longer declares these, which run on until dwcp end: ${left.join(', ')}`))
-    if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume lets it go on'))
+    if (list.isPaused) output.line(output.palette.yellow('the loop is paused: dwcp control resume starts it again'))
     output.record(list)
   })
 }
@@ -83,13 +109,18 @@ function programsOf(named: string | undefined, running: readonly string[] | unde
   return running === undefined ? short : `${running.map((one) => one.slice(0, 19)).join(', ')} (spec: ${short})`
 }
 
-function explain(name: string, flags: DirectoryFlags): Promise<void> {
+function explain(name: string, flags: ListFlags): Promise<void> {
   return withControl(flags, async (control, output) => {
     const explanation = await control.explain(name)
     const { health, node, nodes, records, why } = explanation
     output.line(`${output.palette.bold(name)}: ${shownState(explanation)}${node === undefined ? '' : `, on ${node}`}: ${why}`)
     if (health !== undefined) output.line(`  health: ${health}`)
-    for (const [id, reason] of Object.entries(nodes)) output.line(`  ${id}: ${reason}`)
+    const reasons = Object.entries(nodes)
+    // Reasons of one kind differ in their figures.
+    const kindOf = ([, reason]: readonly [string, string]): string => reason.replaceAll(/[\d.,]+/g, '')
+    const named = !flags.all && reasons.length > WHOLE_MAX ? firstOfEach(reasons, kindOf, NAMED_MAX) : reasons
+    for (const [id, reason] of named) output.line(`  ${id}: ${reason}`)
+    output.lines(moreLines(reasons, named, 'nodes with such reasons, which --all lists'), '  ')
     if (records.length > 0) output.line()
     printRecords(records, output)
     output.record(explanation)

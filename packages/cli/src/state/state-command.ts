@@ -3,8 +3,9 @@ import type { StateStatus, WrittenValue } from '@dwcp/core'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { Argument } from 'commander'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith } from '../control/call.js'
-import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
+import { printDryRun } from '../control/dry-run.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
 import { cliError, usageError } from '../errors.js'
@@ -57,8 +58,14 @@ export function addStateCommand(program: Command): void {
   strong('get <map> <key>', 'Prints a value: a text as it is, and anything else as JSON.').action(get)
   strong('delete <map> <key>', 'Deletes a key, and waits until other nodes know that.')
     .alias('del')
+    .yes()
     .dryRun()
-    .action((map: string, key: string, flags: StateFlags) => write({ map, key }, flags))
+    .action(async (map: string, key: string, flags: StateFlags & ConfirmFlags) => {
+      const preview = (): Promise<unknown> => ask('state.write', { map, key, dryRun: true }, flags)
+      if (flags.dryRun) return printDryRun(await preview(), outputFor(flags.json))
+      await confirmLoss(flags, { preview, question: `Delete the key "${key}" of the map ${map}?` })
+      await write({ map, key }, flags)
+    })
   strong('list [map]', 'Prints the keys and values of a map, or the names of all maps.').action(list)
   plain('watch <map>', 'Prints the changes of a map until it is interrupted.').action(async (map: string, flags: StateFlags) => {
     await ask('state.watch', { map }, flags).catch((error: unknown) => {
@@ -74,8 +81,7 @@ export function addStateCommand(program: Command): void {
     })
 }
 
-async function write({ value, ...place }: ControlArguments, flags: StateFlags & DryRunFlags): Promise<void> {
-  if (flags.dryRun) return printDryRun(await ask('state.write', { ...place, dryRun: true }, flags), outputFor(flags.json))
+async function write({ value, ...place }: ControlArguments, flags: StateFlags): Promise<void> {
   const answer = answerWith<{ consistency: string; copies?: number }>(await ask('state.write', { ...place, value }, flags), 'consistency')
   const { copies } = answer
   const others = copies === 0 ? 'only' : `and ${copies} more`

@@ -20,7 +20,7 @@ export function parseValue(text: string): unknown {
   try {
     value = JSON.parse(isNested ? text.trimStart() : text)
   } catch (cause) {
-    if (isNested) throw usageError('the value begins like JSON and is not: mend it, or store it as it is with --text', cause)
+    if (isNested) throw usageError('the value begins like JSON and is not: fix it, or store it as it is with --text', cause)
     return text
   }
   if (isNested) checkTokens(text)

@@ -53,7 +53,7 @@ export async function copy({ address, connect, identity }: Remote, { json, retry
     tell(output, report, performance.now() - startedMs)
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED')) throw error
-    throw cliError('ERR_CLI_INTERRUPTED', `${error.message}; run the same command again to go on where it was`)
+    throw cliError('ERR_CLI_INTERRUPTED', `${error.message}; run the same command again to resume`)
   }
 }
 

@@ -99,6 +99,7 @@ describe.skipIf(!canBoot)('an image', () => {
     User: 'app',
     WorkingDir: '/data',
     StopSignal: 'SIGINT',
+    Volumes: { '/data': {}, '/files': {} },
   })
 
   test('runs with its command, user, files, env and port, moves, and starts again without being unpacked', LONG, async () => {
@@ -131,6 +132,7 @@ describe.skipIf(!canBoot)('an image', () => {
     expect(await boots()).toBe('boot\n')
 
     await a.migrate('app', 'b')
+    await expect.poll(() => b.workloads()[0]?.image?.volumes.map(({ name }) => name), WAIT).toEqual(['data', 'files'])
     expect(await boots()).toBe('boot\n')
     const { names, notes } = await a.env.set('app', { GREETING: 'moved', ODD: null, 'node.name-1': null, DEAF: '1' })
     expect(names.map(({ name, source }) => `${name} ${source}`)).toEqual(['DEAF setting', 'GREETING setting', 'PASSWORD secret'])
@@ -159,18 +161,20 @@ describe.skipIf(!canBoot)('an image', () => {
     await logged('a info dwcp: the command has ended with the status 137')
     expect(await dwcp('fleet', '--check')).toMatchObject({ status: 0 })
 
-    await dwcp('start', '--image', join(folder, 'app-oci'), '--env', 'FAIL=1')
+    await dwcp('start', '--image', join(folder, 'app-oci'), '--env', 'FAIL=1', '--restart', 'on-failure:2')
     await logged('a info kept precious precious precious')
     for (const command of ['ps', 'fleet'])
-      await expect.poll(async () => (await dwcp(command)).stdout, WAIT).toContain('the command has ended with the status 3')
+      await expect.poll(async () => (await dwcp(command)).stdout, WAIT).toContain('with the status 3, and has used all its restarts (2)')
+    await logged('dwcp: restart 2 follows in 0.2 s')
+    expect((await lines()).filter((line) => line.includes('kept precious'))).toHaveLength(3)
     await expect.poll(async () => (await dwcp('fleet', '--check')).status, WAIT).toBe(1)
     await dwcp('stop', 'app')
     await expect.poll(async () => (await dwcp('fleet', '--check')).status, WAIT).toBe(0)
   })
 
-  test('keeps the disk of one image from another, and leaves nothing of a start that is refused', LONG, async () => {
+  test('keeps the path of a volume from another one, and leaves nothing of a start that is refused', LONG, async () => {
     const image = await openImage(layout('other-oci', { Cmd: ['sh'] }))
-    await expect(a.run({ image }, { id: 'app' })).rejects.toThrow('dwcp delete-disks app')
+    await expect(a.run({ image, volumes: ['other:/data'] }, { id: 'app' })).rejects.toThrow('where data is mounted')
     await expect(a.run({ image: Buffer.from('no image') }, { id: 'bad' })).rejects.toMatchObject({ code: 'ERR_MACHINE_IMAGE' })
     await expect(a.run({ machine: 'image:memory=256MiB,cpus=1,disk=8GiB' }, { id: 'bad' })).rejects.toThrow('with that image')
     expect(readdirSync(join(folder, 'a/machines'))).toHaveLength(1)

@@ -15,6 +15,7 @@ const SLOW = [
   'machines',
   'keepers',
   'crowd',
+  'fleet',
   'anywhere',
   'soak',
   'flags',

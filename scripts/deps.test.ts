@@ -37,7 +37,9 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/security',
     ...COMPONENTS,
     '@dwcp/acp/swim',
+    '@dwcp/amst/sessions',
     '@dwcp/migration/durable',
+    '@dwcp/migration/host',
     '@dwcp/migration/qemu',
     '@dwcp/pba/advisor',
     '@dwcp/program/wire',
@@ -52,6 +54,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core',
     '@dwcp/core/consensus',
     '@dwcp/core/delta',
+    '@dwcp/core/machines',
     '@dwcp/core/placement',
     '@dwcp/core/samples',
     '@dwcp/program',
@@ -71,6 +74,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/cli': [
     INTERFACE,
     NATIVE,
+    `${NATIVE}/socket`,
     `${NATIVE}/stream`,
     '@dwcp/core',
     '@dwcp/core/consensus',
@@ -95,11 +99,11 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Private packages that tests may use as well. */
 const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/nat', '@dwcp/sim/process']
-/** A hand-over is tested with a class and with its callers, and the loop with a machine. Only a pipe fills or counts what it carries. */
+/** A hand-over is tested with a class and with its callers, and the loop with identities. Only a pipe fills or counts what it carries. */
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/hde': [`${NATIVE}/pipe`],
   '@dwcp/core': [`${NATIVE}/pipe`],
-  '@dwcp/control': ['@dwcp/core/machines'],
+  '@dwcp/control': ['@dwcp/core/security'],
   '@dwcp/gateway': ['@dwcp/core/testing'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }

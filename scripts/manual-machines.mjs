@@ -44,12 +44,13 @@ export function createMachines() {
       mkdir -p '${files}${repository}'
       mount --bind '${repository}' '${files}${repository}'
       ln -sf '${repository}/packages/cli/dist/main.js' ${files}/usr/local/bin/dwcp`)
-    const [folder, place] = process.env['DWCP_MANUAL_FOLDER']?.split(':') ?? []
-    // A folder of this host stands for one that takes the page long to make. What the page writes to it is thrown away too.
-    if (place !== undefined)
+    // Folders of this host stand for those that take the page long to make. What the page writes to them is thrown away too.
+    for (const [place, folder] of Object.entries(JSON.parse(process.env['DWCP_MANUAL_FOLDERS'] ?? '{}'))) {
+      const given = `${base}/given${place}`
       shell(`
-        mkdir -p ${base}/given/upper ${base}/given/work ${files}${place}
-        mount -t overlay overlay -o 'lowerdir=${folder},upperdir=${base}/given/upper,workdir=${base}/given/work' ${files}${place}`)
+        mkdir -p ${given}/upper ${given}/work ${files}${place}
+        mount -t overlay overlay -o 'lowerdir=${folder},upperdir=${given}/upper,workdir=${given}/work' ${files}${place}`)
+    }
     shell(`cp -R ${SCRATCH}/node_modules ${files}/root/node_modules`)
     for (const command of ['systemctl', 'journalctl']) {
       copyFileSync(join(repository, 'scripts', 'manual-systemctl.sh'), join(files, 'usr/local/bin', command))

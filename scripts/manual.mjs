@@ -44,6 +44,7 @@ async function type(language, text, options, place) {
   if (language === 'text') await last?.shows(text, LONGEST_BLOCK_MS)
   if (language === 'Ctrl-C') await machines.interrupt(place, LONGEST_BLOCK_MS)
   if (language === 'Ctrl-C' || READ.includes(language) || options.has('untested')) return undefined
+  if (options.has('long') && process.env['DWCP_WHOLE'] !== '1') return undefined
   if (options.has('needs') && !machines.has(place, options.get('needs'))) return undefined
   typed++
   if (options.has('save')) return machines.terminal(place).save(options.get('save'), text)

@@ -12,10 +12,10 @@ const LONGEST_PAGE_MS = 480_000
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 
 /** Their commands need what only `npm run test:pods` and `test:machines` have, two hosts with libvirt, a container image, or Windows. */
-const UNTYPED = ['kubernetes.md', 'debian.md', 'libvirt.md', 'images.md', 'windows-and-macos.md']
+const UNTYPED = ['kubernetes.md', 'debian.md', 'postgresql.md', 'libvirt.md', 'images.md', 'windows-and-macos.md']
 
 /** Each of these goes on with the group that the one before has left, so they are typed in one run. */
-const OPERATIONS = ['docs/guides/set-up.md', 'docs/operations.md', 'docs/guides/recovery.md']
+const OPERATIONS = ['docs/guides/set-up.md', 'docs/guides/monitoring.md', 'docs/operations.md', 'docs/guides/recovery.md']
 
 const guides = readdirSync(join(root, 'docs', 'guides')).flatMap((name) => (UNTYPED.includes(name) ? [] : `docs/guides/${name}`))
 const pages = ['README.md', 'docs/start.md', OPERATIONS.join(' + '), ...guides.filter((page) => !OPERATIONS.includes(page))]

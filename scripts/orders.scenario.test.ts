@@ -14,7 +14,7 @@ import { addTokenOperations, type Gateway, serveApi } from '../packages/gateway/
 const LONG = { timeout: 120_000 }
 /** The operations that need more than the right to view, and destroy nothing. Any other must have `dryRun`. */
 const HARMLESS =
-  `run run-durable run-machine run-image image.upload migrate fleet-migrate carry-libvirt prefetch drain revive fleet-security
+  `run run-durable run-machine run-image upgrade-image image.upload migrate fleet-migrate carry-libvirt prefetch drain revive fleet-security
   flags.set flags.kill flags.restore flags.rollout flags.rollout-stop group.switch control.pause program.put audit.report
   kv.range kv.put kv.changes kv.settings kv.lock kv.backup kv.export token.create token.list peer.card
   state.get state.maps state.list state.watch state.conflicts state.consistency

@@ -11,7 +11,7 @@ import { ownPnpm, root, show } from './workspace.mjs'
 const PNPM = 'pnpm@12.21.0'
 /** The first minor version that our tools run on, by major version. They run on all later major versions. */
 const OLDEST_NODE = { 20: 19, 22: 12 }
-const PURPOSES = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'languages', 'install', 'release', 'windows']
+const PURPOSES = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'kvm', 'languages', 'install', 'release', 'windows']
 /** These only run the product, so they go without the linters, the second Node and the benchmarks. */
 const LIGHT_PURPOSES = ['start', 'vm', 'install']
 

@@ -68,7 +68,7 @@ const NEED_ONE: Readonly<Record<string, string>> = {
   objects: WEB,
   upgrade: `${WEB} kv`,
   end: WEB,
-  revert: `${WEB} --yes`,
+  'discard-upgrade': `${WEB} --yes`,
   'delete-disks': `${WEB} --yes`,
   console: `${WEB} --history`,
   reboot: WEB,
@@ -148,7 +148,7 @@ test('each operation does so too, and a tenant learns only of its own', LONG, as
     'copies.list': {},
     'copies.verify': {},
   }
-  const needed = { to: 'b', sizeBytes: 1, data: 'eA==' }
+  const needed = { to: 'b', sizeBytes: 1, data: 'eA==', digest: '0'.repeat(64) }
   const as = (who: string) => createApiClient(api.url, { token: tokens[who] ?? '' })
   const operations = node.operations.list().filter(({ args }) => 'workload' in ((args as { entries?: object }).entries ?? {}))
   // The commands have tried backups, and `revive` has a test of its own.

@@ -4,19 +4,18 @@ import { spawnSync } from 'node:child_process'
 import { existsSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { delimiter, join } from 'node:path'
 
-const ALWAYS = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'languages', 'release', 'windows']
+const ALWAYS = ['develop', 'start', 'vm', 'test', 'bench', 'verbs', 'kvm', 'languages', 'release', 'windows']
 const LABS = ['test', 'bench']
-const MACHINES = ['vm', ...LABS]
+const MACHINES = ['vm', 'kvm', ...LABS]
 /** Debian 12 has QEMU 7.2, which works. This suite has one that a migration can hold until the pause. */
 const BACKPORTS = 'bookworm-backports'
 const BACKPORTS_SOURCE = `/etc/apt/sources.list.d/${BACKPORTS}.list`
 const QEMU = ['qemu-system-x86', 'qemu-utils']
-/** The path by which each package for the guest kernel is recognised. */
-const GUEST_TOOLS = {
+/** The path by which each package for an emulated host is recognised. */
+const HOST_TOOLS = { 'busybox-static': '/usr/share/doc/busybox-static', cpio: '/bin/cpio', kmod: '/sbin/depmod' }
+/** The same for what the tests of RDMA need besides. */
+const VERBS_TOOLS = {
   'qemu-system-x86': '/usr/bin/qemu-system-x86_64',
-  'busybox-static': '/usr/share/doc/busybox-static',
-  cpio: '/bin/cpio',
-  kmod: '/sbin/depmod',
   'xz-utils': '/usr/bin/xz',
   libelf1: '/usr/lib/x86_64-linux-gnu/libelf.so.1',
   'ibverbs-providers': '/etc/libibverbs.d/rxe.driver',
@@ -66,6 +65,13 @@ const PACKAGES = [
     present: () => existsSync(path),
     without: 'the test of a Debian machine',
   })),
+  ...['podman', 'runc'].map((name) => ({ name, for: ['podman'], present: () => onPath(name), without: 'the comparison of images' })),
+  ...Object.entries({ buildah: 'buildah', 'postgresql-client': 'pg_isready' }).map(([name, command]) => ({
+    name,
+    for: ['postgresql'],
+    present: () => onPath(command),
+    without: 'the test of PostgreSQL in an image',
+  })),
   { name: 'e2fsprogs', for: ['bench', 'debian'], present: () => existsSync('/sbin/mkfs.ext4'), without: 'disk images with files' },
   ...Object.entries(WASM_TOOLS).map(([name, path]) => ({
     name,
@@ -113,9 +119,9 @@ const PACKAGES = [
     present: () => existsSync('/usr/share/gocode/src/github.com/hashicorp/memberlist'),
     without: 'the comparison with hashicorp/memberlist',
   },
-  ...Object.entries(GUEST_TOOLS).map(([name, path]) => ({
+  ...Object.entries({ ...HOST_TOOLS, ...VERBS_TOOLS }).map(([name, path]) => ({
     name,
-    for: ['verbs'],
+    for: name in HOST_TOOLS ? ['verbs', 'kvm'] : ['verbs'],
     present: () => existsSync(path),
     without: 'the tests in a guest kernel',
   })),

@@ -3,8 +3,9 @@
 import { spawnSync } from 'node:child_process'
 import { randomInt } from 'node:crypto'
 import { existsSync } from 'node:fs'
+import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { debianSystem, GUIDE, SYSTEM } from './debian-system.mjs'
+import { debianFolders, postgresqlFolders } from './guide-folders.mjs'
 import { FIRST_RELEASE, LAST_RELEASE, releasedBuild, SECOND_RELEASE, THIRD_RELEASE } from './released-build.mjs'
 import { installSystemPackages } from './system-packages.mjs'
 import { root, show, toolEnv } from './workspace.mjs'
@@ -88,7 +89,9 @@ const BOOT_MS = 20 * 60_000
 const MACHINE_PARTS = {
   faults: (words) => runTests(['packages/cli/test/machines/random-faults', ...words], { DWCP_MACHINE_FAULTS: '200' }),
   durable: (words) => runTests(['packages/cli/test/machines/durable-oracle', ...words], { DWCP_DURABLE_FAULTS: '200' }),
-  debian: typeDebianGuide,
+  images: compareWithPodman,
+  debian: () => typeGuide('debian', debianFolders),
+  postgresql: () => typeGuide('postgresql', postgresqlFolders),
 }
 
 /** @type {Record<string, (words: string[]) => number>} */
@@ -132,13 +135,27 @@ function buildsOf(variables) {
   return Object.fromEntries(wanted.map(([variable, release]) => [variable, releasedBuild(release)]))
 }
 
-function typeDebianGuide() {
-  installSystemPackages('debian')
-  const env = { ...toolEnv, DWCP_MANUAL_BLOCK_MS: `${BOOT_MS}`, DWCP_MANUAL_FOLDER: `${debianSystem()}:${SYSTEM}` }
+/** @param {string} topic @param {(guide: string) => Record<string, string>} foldersOf */
+function typeGuide(topic, foldersOf) {
+  const guide = `docs/guides/${topic}.md`
+  installSystemPackages(topic)
+  const env = { ...toolEnv, DWCP_MANUAL_BLOCK_MS: `${BOOT_MS}`, DWCP_MANUAL_FOLDERS: JSON.stringify(foldersOf(guide)) }
   const apart = ['--mount', '--net', '--pid', '--fork', '--kill-child']
   // The shell reaps the processes that the page's commands leave behind.
   const shell = ['sh', '-c', '"$0" "$@"; exit $?']
-  return show('unshare', [...apart, ...shell, process.execPath, join(root, 'scripts', 'manual.mjs'), GUIDE], { env })
+  return show('unshare', [...apart, ...shell, process.execPath, join(root, 'scripts', 'manual.mjs'), guide], { env })
+}
+
+/** @param {readonly string[]} words */
+function compareWithPodman(words) {
+  installSystemPackages('podman')
+  if (process.getuid?.() !== 0 || ['podman', 'runc'].some((program) => spawnSync(program, ['--version']).status !== 0))
+    return refuse('the comparison of images needs root, podman and runc')
+  // Podman's overlayfs cannot lie on another, as /tmp does in the container of a workflow.
+  const variables = { DWCP_PODMAN: '1', TMPDIR: process.env['RUNNER_TEMP'] ?? tmpdir() }
+  const apart = ['unshare', '--mount', '--net', '--pid', '--fork', '--mount-proc', '--kill-child']
+  const shell = ['sh', '-c', 'ip link set lo up && "$0" "$@"; exit $?']
+  return runTests(['packages/cli/test/machines/containers/like-podman', ...words], variables, [...apart, ...shell, process.execPath])
 }
 
 /** @param {string} reason */

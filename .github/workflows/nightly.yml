@@ -15,10 +15,17 @@ jobs:
           - test:long
           - bench:short
           - test:install
+          - test:newest
+          - test:machines -- images
+          - test:machines -- postgresql
           - test:languages
           - test:s3
           - test:cloud
           - test:kube
+          - test:kvm -- move
+          - test:kvm -- throttle
+          - test:kvm -- backup
+          - test:kvm -- failover
     runs-on: ubuntu-latest
     container:
       image: node:20-bookworm

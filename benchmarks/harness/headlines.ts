@@ -125,7 +125,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A million carts, 1,000 in use: memory of the largest node', ...MILLION, metric: 'memory of the largest node' },
     { what: '… disk for each', ...MILLION, metric: 'disk for a cart' },
     { what: '… first answer after a restart of all nodes', ...MILLION, metric: 'first answer after a restart' },
-    { what: '… first answer after a take-over', ...MILLION, metric: 'first answer after a take-over' },
+    { what: '… first answer after a failover', ...MILLION, metric: 'first answer after a take-over' },
     { what: '… pause of an upgrade', ...MILLION, metric: 'pause of an upgrade' },
     {
       what: 'An export of 100,000 carts that sleep',
@@ -179,7 +179,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   ],
   images: [
     {
-      what: 'From the order until Redis answers',
+      what: 'From the command until Redis answers',
       suite: 'images',
       case: 'the second start of an image',
       metric: 'from the order until Redis answers',
@@ -187,7 +187,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   ],
   keepers: [
     { what: 'A synced write', suite: 'keepers', case: 'a synced write, with the keeper 40 ms away', metric: 'median write' },
-    { what: "From the host's death until the guest begins to boot on its keeper", ...HOST_DEATH, metric: 'until the guest begins to boot' },
+    { what: "From the host's death until the guest begins to boot on a replica", ...HOST_DEATH, metric: 'until the guest begins to boot' },
     { what: '… and until its Redis answers there', ...HOST_DEATH, metric: 'until Redis answers' },
   ],
   transport: [
@@ -274,7 +274,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'The owner is killed: a client waits for', suite: 'durable', case: 'take-over after kill -9', metric: 'longest silence' },
     { what: 'The owner is cut off: a client waits for', suite: 'durable', case: 'take-over after a cut link', metric: 'longest silence' },
     { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
-    { what: 'The same to a keeper', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
+    { what: 'The same to a replica', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
     { what: 'An answer while copies of 1 GiB are checked, p99', suite: 'durable', case: 'checks of copies', metric: 'p99' },
   ],
   anywhere: [
@@ -338,7 +338,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   ],
   cloud: [
     {
-      what: 'From the order until a local machine has joined and its workload answers',
+      what: 'From the request until a local host has joined and its workload answers',
       suite: 'cloud',
       case: 'from the order until a local machine runs the workload',
       metric: 'first answer',
@@ -346,7 +346,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   ],
   releases: [
     { what: 'A release whose calls all throw reaches, of 20', ...BAD_RELEASE, metric: 'workloads reached' },
-    { what: '… which answers well again after', ...BAD_RELEASE, metric: 'well again' },
+    { what: '… which is healthy again after', ...BAD_RELEASE, metric: 'well again' },
     { what: '… with a health method', suite: 'releases', case: 'judged by a health method', metric: 'well again' },
     {
       what: 'A failed node returns: seven workloads are spread again after',

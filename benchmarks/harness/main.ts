@@ -19,6 +19,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   chunks: () => import('../suites/chunks.js'),
   consensus: () => import('../suites/consensus.js'),
   crowd: () => import('../suites/crowd.js'),
+  fleet: () => import('../suites/fleet.js'),
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
   documents: () => import('../suites/documents.js'),
@@ -63,7 +64,7 @@ pnpm bench report               writes the tables of README.md and docs/performa
   --case TEXT  only the case TEXT, or the cases whose name holds it; kept beside the other cases that were kept
   --resume     only the cases that are not kept yet from this commit and machine
   --runs N     instead of each case's own number; kept from 3 on
-  --for TIME   how long the suite soak lasts, such as 90s, 30min or 12h
+  --for TIME   how long the suite soak, or the rest of a large fleet, lasts, such as 90s, 30min or 12h
   --json FILE  the results as JSON too: an array with one object for each suite, its rows in \`rows\`; - for stdout alone
   --list       the suites
   --help       this

@@ -36,10 +36,10 @@ async function release(count: number, health: object | undefined): Promise<Measu
     await until('all have had their calls', async () => callers.every(({ answers }) => answers >= CALLS_BEFORE) || undefined)
     writeFileSync(program, classOf(true))
     await group.apply(specs)
-    await until('the release was taken back', async () => {
+    await until('the release was rolled back', async () => {
       await sleep(PAUSE_MS)
       const isWell = callers.some(({ wellAgainMs }) => wellAgainMs) && callers.every((one) => !one.failedMs || one.wellAgainMs)
-      return (isWell && (await group.json<{ why: string }>('explain', 'w')).why.endsWith('was taken back')) || undefined
+      return (isWell && (await group.json<{ why: string }>('explain', 'w')).why.endsWith('was rolled back')) || undefined
     })
   }
   await Promise.all([run().finally(() => over.abort()), load])

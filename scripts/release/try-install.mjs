@@ -1,9 +1,9 @@
 // Installs a release as strangers do, outside the checkout: from a registry on loopback without a compiler, and by the URL of the
 // repository. Other packages come from the registry that npm is set to.
-import { deepStrictEqual, notDeepStrictEqual, strictEqual } from 'node:assert'
+import { deepStrictEqual, notDeepStrictEqual, strictEqual, throws } from 'node:assert'
 import { spawn } from 'node:child_process'
 import { once } from 'node:events'
-import { copyFileSync, mkdirSync, mkdtempSync, rmSync, symlinkSync } from 'node:fs'
+import { copyFileSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync } from 'node:fs'
 import { createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
@@ -43,14 +43,30 @@ export function tryRegistry(folder) {
   })
 }
 
-/** Installs the commit that the checkout is at by its URL, and uses it. */
+/** Installs the commit that the checkout is at with the line of the README, and uses it. */
 export function tryUrl() {
   return inScratch((work) => {
     const commit = capture('git', ['rev-parse', 'HEAD']).trim()
-    const application = install(work, [`@dwcp/core@git+${pathToFileURL(root).href}#${commit}`], userEnv)
+    const application = install(work, wordsOfReadme(commit), userEnv)
     console.log('by the URL: installed')
     use(application, `${readJson(join(root, 'package.json')).version}+${commit.slice(0, 8)}`, userEnv)
   })
+}
+
+/** Checks that pnpm, once it is allowed to build, refuses that URL and names the remedy. */
+export function tryPnpm() {
+  return inScratch((cwd) => {
+    write(cwd, 'package.json', JSON.stringify({ name: 'application', private: true }))
+    write(cwd, 'pnpm-workspace.yaml', 'dangerouslyAllowAllBuilds: true\n')
+    const specifier = wordsOfReadme(capture('git', ['rev-parse', 'HEAD']).trim()).at(-1)
+    throws(() => capture('pnpm', ['add', specifier], { cwd, env: userEnv }), /Use npm for that, or a release/)
+    console.log('by the URL: pnpm fails with the remedy')
+  })
+}
+
+function wordsOfReadme(commit) {
+  const [, flags, specifier] = /^npm install (.*)"(.*)"$/m.exec(readFileSync(join(root, 'README.md'), 'utf8'))
+  return [...flags.split(' ').filter(Boolean), specifier.replace('https://<this repository>', `${pathToFileURL(root).href}#${commit}`)]
 }
 
 async function inScratch(act) {

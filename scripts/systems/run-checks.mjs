@@ -5,7 +5,7 @@ import { closeSync, openSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 
 /** The longest come first, since two run at a time. */
-const CHECKS = ['kills', 'demo', 'group', 'command', 'files', 'readme']
+const CHECKS = ['kills', 'demo', 'group', 'command', 'renames', 'files', 'readme']
 /** This only ends a check that hangs. Wine is ten times slower on a busy host. */
 const CHECK_TIMEOUT_MS = 600_000
 /** Wine would offer to download Mono and Gecko, add menu entries, and write messages of its own. Without a locale, its file names are ASCII. */

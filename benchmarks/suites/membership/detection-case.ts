@@ -100,13 +100,18 @@ async function measure(command: readonly string[], order: Order, { count, settle
 }
 
 /** The processes of one fleet, and what their members have reported. */
-class ObservedFleet implements Disposable {
-  readonly alive = new Set<string>()
+export class ObservedFleet implements Disposable {
+  readonly alive: Set<string> = new Set()
   readonly deaths: { readonly id: string; readonly atMs: number }[] = []
   readonly #children: ChildProcess[] = []
   readonly #atExit = removeAtExit(this)
+  readonly #waitMs: number
 
-  async start(program: string, args: readonly string[], order: Order): Promise<ChildProcess> {
+  constructor(waitMs: number = WAIT_MS_MAX) {
+    this.#waitMs = waitMs
+  }
+
+  async start(program: string, args: readonly string[], order: object): Promise<ChildProcess> {
     const child = spawn(program, args, { stdio: ['pipe', 'pipe', 'inherit'] })
     this.#children.push(child)
     let isStarted = false
@@ -122,7 +127,7 @@ class ObservedFleet implements Disposable {
   }
 
   async until(what: string, isDone: () => boolean): Promise<void> {
-    for (const endMs = performance.now() + WAIT_MS_MAX; !isDone(); await sleep(20))
+    for (const endMs = performance.now() + this.#waitMs; !isDone(); await sleep(20))
       if (performance.now() > endMs || this.#children.some(({ exitCode }) => exitCode !== null))
         throw new Error(`gave up waiting until ${what}`)
   }
@@ -138,7 +143,7 @@ class ObservedFleet implements Disposable {
 }
 
 /** Reads how many IP bytes were sent in the network namespace of a process. */
-async function sentBytes({ pid }: ChildProcess): Promise<number> {
+export async function sentBytes({ pid }: Pick<ChildProcess, 'pid'>): Promise<number> {
   const lines = (await readFile(`/proc/${pid}/net/netstat`, 'utf8')).split('\n')
   const [names = [], values = []] = lines.filter((line) => line.startsWith('IpExt:')).map((line) => line.split(' '))
   return Number(values[names.indexOf('OutOctets')])

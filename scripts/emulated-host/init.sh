@@ -1,5 +1,5 @@
 #!/bin/busybox sh
-# The first process of the guest. Its root is the host's, read-only, under a layer in memory that takes what the guest writes.
+# The first process of the emulated host. Its root is the real one, read-only, under a layer in memory that takes what it writes.
 set -e
 /bin/busybox --install -s /bin
 mount -t devtmpfs dev /dev

@@ -32,6 +32,8 @@ const COPY_BYTES = 256 << 10
 const LOOK_REST_MS = 1
 /** A check that makes no progress for this long is given up, so that one disk or process that hangs does not stop all others. */
 const STALL_MS = { files: 10_000, bytes: 60_000 } as const
+/** How often, and how many times, an ordered check looks whether the copy of a workload that has ended is still being put away. */
+const RETIRING = { lookMs: 50, looks: 100 } as const
 
 const leftInWords = (id: WorkloadId): string =>
   `${id} was lost, and this copy is left: "dwcp revive ${id}" resumes from it, and "dwcp end ${id}" gives it up`
@@ -178,6 +180,7 @@ export class CopyChecks {
       const canAsk = (node: string): boolean => peers.supports(node, 'copy-checks')
       try {
         await rest(depth === 'files' ? LOOK_REST_MS : restMsFor(COPY_BYTES))
+        for (let looks = 0; isOrdered && looks < RETIRING.looks && this.#isRetiring(id); looks++) await rest(RETIRING.lookMs)
         findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, canAsk, signal: ending.signal })))
       } catch (error) {
         signal.throwIfAborted()
@@ -187,6 +190,12 @@ export class CopyChecks {
       if (bytesPerSecond !== undefined) this.#lastRead = id
     }
     return findings
+  }
+
+  /** Such a copy is about to be deleted or to become disks at rest, and neither kind of check can read it yet. */
+  #isRetiring(id: WorkloadId): boolean {
+    const { keepers, stores } = this.#life
+    return this.#parts.ownership.known(id)?.ended !== undefined && stores.get(id) !== undefined && !keepers?.isLeftOver(id)
   }
 
   async #check(id: WorkloadId, check: CopyCheck): Promise<readonly CopyFinding[]> {

@@ -75,6 +75,7 @@ test('what destroys data asks at a terminal, and changes nothing until the answe
     await expect.poll(show, { ...WAIT, message: words }).not.toMatch(kept)
   }
   const forced = [
+    'cluster bury b',
     'cluster bury b --force',
     'cluster remove b --force',
     'start --machine vm --blank-disks',
@@ -101,6 +102,16 @@ test.runIf(IS_WHOLE)('a change of settings asks only if it deletes some', LONG, 
   for (const words of ['env delete shop ONE', 'env set shop THREE=3 --replace'])
     expect(await atTerminal('no', () => dwcp(words)), words).toMatchObject({ status: 130, stderr: expect.stringContaining(QUESTION) })
   expect(await said('env list shop')).toMatch(/^ONE .*\nTWO .*\n$/)
+})
+
+test.runIf(IS_WHOLE)('a start that waits for the majority says so', LONG, async () => {
+  const home = await openHome()
+  await startIn(home, 'node', '--node-id', 'a', '--dir', join(home, 'a'), '--listen', '127.0.0.1:0', '--group', 'a,b,c')
+  const start = spawn(process.execPath, [join(import.meta.dirname, '../dist/main.js'), 'start', 'kv', '--dir', join(home, 'a')])
+  onTestFinished(() => void start.kill('SIGKILL'))
+  let said = ''
+  start.stderr.on('data', (text) => (said += text))
+  await expect.poll(() => said, WAIT).toContain('waiting, since the group has no majority: more than half of a, b, c')
 })
 
 test.runIf(IS_WHOLE && hasScript)('one Ctrl-C at a real terminal declines', LONG, async () => {

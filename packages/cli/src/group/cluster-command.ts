@@ -35,15 +35,17 @@ export function addClusterCommand(program: Command): void {
   addEvidenceCommand(cluster)
   addMemberFlags(cluster.command('bury'))
     .description(
-      'Declares a node dead. Its workloads then count as ended, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice. A virtual machine keeps running even then, until its host is off.',
+      'Declares a node dead. Its workloads that are not durable lose their state, and can be started again elsewhere. First make sure that its process has ended: a node that is only cut off continues to run them, and they would run twice. A virtual machine keeps running even then, until its host is off.',
     )
     .argument('<name>')
     .option('--force', 'also if the node has a virtual machine, or the only copy of a durable workload, which it deletes if it comes back')
-    .yes('with --force: do not ask at a terminal')
+    .yes()
     .dryRun()
     .action(async (name: string, { force, ...flags }: MemberFlags & ConfirmFlags & { readonly force?: boolean }) => {
       const args = { node: checkNodeId(name), ...(force && { force }) }
+      const preview = (): Promise<unknown> => callOperation('group.bury', { ...args, dryRun: true }, flags)
       if (force) await confirmForce('Bury', [name], flags)
+      else await confirmLoss(flags, { preview, question: `Has the process of ${name} ended for good?`, declined: 'nothing was changed' })
       return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
     })
   addMemberFlags(cluster.command('backup'), BACKUP_TIMEOUT_MS)

@@ -1,17 +1,19 @@
-import type { ControlArguments } from '@dwcp/base'
+import { type ControlArguments, disposable } from '@dwcp/base'
 import type { Problem } from '@dwcp/core'
 import type { GroupStatus } from '@dwcp/core/consensus'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { answerWith, type CallOptions, type ControlCaller } from '../control/call.js'
-import { onlyApiIn } from '../control/control-socket.js'
+import { isApi, onlyApiIn } from '../control/control-socket.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { cliError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
+import { type Output, outputFor, printNotice } from '../output.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNode, reachNodes } from '../state-directory.js'
 import { formatDuration, parseDuration } from '../units.js'
 import { quorumText } from './group-text.js'
+
+const SILENT_WAIT_MS = 3000
 
 export interface MemberStatus extends GroupStatus {
   readonly id: string
@@ -132,6 +134,17 @@ export async function statusIn({ caller }: Pick<ReachedNode, 'caller'>): Promise
     if (isDwcpError(error, 'ERR_CORE_NO_GROUP')) return undefined
     throw error
   }
+}
+
+/** A start waits for a majority without a limit, since the other members may still be coming up. Until it is disposed of, this says so. */
+export function tellOfMissingMajority(node: Pick<ReachedNode, 'caller' | 'directory'>): Disposable {
+  const tell = async (): Promise<void> => {
+    // The caller of an API may have no right to ask.
+    const status = isApi(node.directory) ? undefined : await statusIn(node).catch(() => undefined)
+    if (status?.hasMajority === false) printNotice(`dwcp: waiting, since the group has no majority: ${quorumText(status)}`)
+  }
+  const timer = setTimeout(() => void tell(), SILENT_WAIT_MS)
+  return disposable(() => clearTimeout(timer))
 }
 
 /** Calls an operation of a member. It fails after the timeout of the command's flags. */

@@ -31,7 +31,7 @@ export function addRecoveryCommands(cluster: Command): void {
     .argument('<old>')
     .argument('<new>')
     .option('--force', 'also if the old member has a virtual machine, or the only copy of a durable workload, which is lost')
-    .yes('with --force: do not ask at a terminal')
+    .yes('do not ask at a terminal before a workload is lost')
     .dryRun()
     .action(replace)
 }
@@ -83,7 +83,7 @@ async function replace(
   if (checkNodeId(old) === checkNodeId(next))
     throw usageError(`give the new host another name than ${old}; a node that has lost only its data is started as before, and catches up`)
   const forced = flags.force ? { force: true } : {}
-  const { change, identity } = await withGroup(flags, async (question, status) => {
+  const { change, identity, hasLosses } = await withGroup(flags, async (question, status) => {
     if (status.hasMajority === false) {
       const message = `the group has no majority: ${quorumText(status)}. Start them, or if they are lost for good, use "dwcp cluster recover"`
       throw cliError('ERR_CLI_NO_ANSWER', message)
@@ -92,14 +92,14 @@ async function replace(
     const survey = await surveyOf(question, 'group.survey', { without: [old] })
     output.tell(surveyLines(survey), survey)
     await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
-    return { change: changeOf(old, next, status), identity: survey.identity }
+    return { change: changeOf(old, next, status), identity: survey.identity, hasLosses: lossLines(survey).length > 0 }
   })
   const authority = await authorityIn(flags.identity ?? (flags.dir.some(isApi) ? undefined : identity))
   if (flags.dryRun) {
     const revoked = authority === undefined ? '' : ', and its key revoked'
     return output.tell([`${next} would be a member; ${old} would be removed and buried${revoked}`, DRY_RUN], { isDryRun: true })
   }
-  if (flags.force) await askToGiveUp('Replace', [old], flags)
+  if (flags.force || hasLosses) await askToGiveUp('Replace', [old], flags)
   // Under PBFT each change begins an epoch, and so must not be repeated for nothing.
   if (Object.keys(change).length > 0) await changeGroup('group.reconfigure', { ...change, ...forced }, flags)
   output.line(`${next} is a member of the group, and ${old} is not`)

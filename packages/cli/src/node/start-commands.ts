@@ -19,6 +19,7 @@ import { reachFleet } from '../control/reach-fleet.js'
 import { findOnlyNode, statusOf } from '../control/running-node.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
+import { tellOfMissingMajority } from '../group/members.js'
 import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { reachForStart } from '../machines/reach-machine.js'
 import { startImage } from '../machines/start-image.js'
@@ -115,6 +116,7 @@ export function addStartCommands(program: Command): void {
         ...(machine === undefined ? durable : { durable: durable ?? flags.durable }),
       }
       const operation = machine === undefined ? (durable ? 'run-durable' : 'run') : 'run-machine'
+      using _waiting = tellOfMissingMajority(taker)
       const status = answerWith<StartedWorkload>(
         await (image === undefined
           ? caller.call(operation, args)

@@ -22,7 +22,7 @@ export const suite: Suite = {
     return [
       idleCase(60_000, true),
       sizeCase('50 nodes', { ...USUAL, nodes: 50, besideRelease: true }),
-      sizeCase('150 nodes', { ...USUAL, nodes: 150 }),
+      sizeCase('150 nodes', { ...USUAL, nodes: 150, restMs: context.durationMs ?? USUAL.restMs }),
       sizeCase('300 nodes', { ...large, nodesInProcess: 75, nodes: 300 }),
       sizeCase('500 nodes', { ...large, nodes: 500 }),
       sizeCase('1,000 nodes', { ...large, nodes: 1000 }),

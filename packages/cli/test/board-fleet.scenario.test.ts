@@ -86,7 +86,7 @@ test.skipIf(!hasChromium)('three browsers draw while the board moves, is upgrade
   expect(moved.status, moved.stderr).toBe(0)
   await drawsOn()
   await writeFile(file, (await readFile(file, 'utf8')).replace('has left', 'has gone home'))
-  expect(await b.dwcp('upgrade', 'board', file)).toMatchObject(done)
+  expect(await b.dwcp('upgrade', 'board', file), b.printed()).toMatchObject(done)
   await drawsOn()
   await expect.poll(async () => (await b.dwcp('ps')).stdout, WAIT).toMatch(/board +running.* 2\/2/)
   expect(sockets.flat()).toEqual([])

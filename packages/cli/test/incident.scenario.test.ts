@@ -82,7 +82,7 @@ test('status, lists, checks and log follow a group that loses its members', { ti
   await a.close()
   await logging
   expect(logged).toMatch(/Z info {3}node c is in the fleet\n[^]*Z warn {3}node c is gone; it ran ledger\n/)
-  expect(logged).toMatch(/Z warn {3}orders is degraded here \(epoch \d+\), copies 2\/3 on a, b\n/)
+  expect(logged).toMatch(/Z warn {3}orders is degraded: .*c: it is (closing|gone)\n/)
 })
 
 test('the node of an application that cannot be asked is not taken for none', async () => {

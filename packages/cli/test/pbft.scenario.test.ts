@@ -63,7 +63,7 @@ test('members are added and removed by signed orders, and four must stay', { tim
   await startNode('e')
   expect(await run('cluster', 'add', 'e', '--learner', ...at('a'))).toMatchObject(refusal('every member of a PBFT group votes'))
   expect(await run('cluster', 'add', 'e', ...at('a'))).toMatchObject({ status: 0, stdout: 'e added\n' })
-  expect((await run('kv', 'get', 'colour', ...at('e'))).stdout).toBe('red\n')
+  expect(await run('kv', 'get', 'colour', ...at('e'))).toMatchObject({ stdout: 'red\n', stderr: '' })
   expect(await run('cluster', 'remove', 'd', ...at('e'))).toMatchObject({ status: 0, stdout: 'd removed\n' })
   expect(await status('e')).toMatchObject({ epoch: 5, members: { incoming: ['a', 'b', 'c', 'e'] } })
 })

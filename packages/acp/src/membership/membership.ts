@@ -52,8 +52,6 @@ export interface Membership extends Roster, AsyncDisposable {
    * is reported once more as `gone`; `member(id)` is then undefined.
    */
   onChange(listener: (member: Member) => void): Disposable
-  /** Whether several members of a large fleet were wrongly accused in the last minute, as happens when hosts are overloaded. */
-  isStrained?(): boolean
   /** Exchanges lists with a peer that the transport can reach by name, and keeps trying whenever that peer is no live member. */
   join(peer: NodeId): void
   /** Announces a change of this member's profile. @throws RangeError for a part that is too long. */

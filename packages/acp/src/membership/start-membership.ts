@@ -103,7 +103,7 @@ class SwimMembership implements Membership {
     this.#receiver = transport.receive(MEMBERSHIP_CHANNEL, ({ nodeId }, payload) => this.#receive(nodeId, payload))
     this.#probeIntervalMs = tuning.probeIntervalMs
     this.#checkedAtMs = this.#clock.monotonicMs()
-    this.#tick(this.#checkedAtMs)
+    this.#tick()
     this.#inBackground(this.#followLinks())
   }
 
@@ -114,10 +114,6 @@ class SwimMembership implements Membership {
 
   neighbours(): readonly NodeId[] {
     return this.#swim.neighbours
-  }
-
-  isStrained(): boolean {
-    return this.#swim.isStrained
   }
 
   member(id: NodeId): Member | undefined {
@@ -160,10 +156,10 @@ class SwimMembership implements Membership {
     return this.close()
   }
 
-  #tick(dueMs: number): void {
+  #tick(): void {
     const nowMs = this.#clock.monotonicMs()
     this.#timer = undefined
-    this.#step(() => this.#swim.tick(nowMs, nowMs - dueMs))
+    this.#step(() => this.#swim.tick(nowMs))
     if (nowMs - this.#checkedAtMs < SIGNATURE_CHECK_INTERVALS * this.#probeIntervalMs) return
     this.#checkedAtMs = nowMs
     this.#inBackground(this.#renewStaleClaim())
@@ -177,8 +173,7 @@ class SwimMembership implements Membership {
     this.#timer?.[Symbol.dispose]()
     // Node's timers may fire a millisecond early, which would cost another one.
     const delayMs = restMs === undefined ? this.#probeIntervalMs / TICKS_PER_INTERVAL : Math.ceil(restMs) + 1
-    const dueMs = this.#clock.monotonicMs() + delayMs
-    this.#timer = this.#clock.after(delayMs, () => this.#tick(dueMs))
+    this.#timer = this.#clock.after(delayMs, () => this.#tick())
   }
 
   /** New members could not verify the claim that the others keep of this one, once its signature has stopped holding. */

@@ -2,7 +2,6 @@ import type { NodeId } from '@dwcp/interface'
 import type { SwimContext } from './context.js'
 import type { MemberTable } from './member-table.js'
 import type { Claim } from './messages.js'
-import type { Strain } from './strain.js'
 
 interface Probe {
   readonly target: Claim
@@ -19,8 +18,6 @@ const RELAYS = 3
 /** How many pings are remembered, so that late answers still tell the round trip. */
 const PINGS_MAX = 256
 const SLOWNESS_MAX = 4
-const STRETCHED_INTERVALS_MAX = 3
-const SLOW_ANSWER_DECAY = 0.75
 /** How many peers besides the neighbours get rumours, and for how many intervals after their last ping or ack. */
 const GUESTS = { most: 32, intervals: 5 }
 /** A relay may answer for a dead member. After this many relayed answers the member has to show a new claim of its own. */
@@ -30,7 +27,6 @@ const RELAYED_ACKS_MAX = 4
 export class Probes {
   readonly #context: SwimContext
   readonly #table: MemberTable
-  readonly #strain: Strain
   readonly #digest: () => number
   readonly #open = new Map<NodeId, Probe>()
   readonly #pings = new Map<number, { readonly to: NodeId; readonly atMs: number; readonly onAck: (() => void) | undefined }>()
@@ -43,10 +39,9 @@ export class Probes {
   #sequence = 0
   #turn = 0
 
-  constructor(context: SwimContext, table: MemberTable, strain: Strain, digest: () => number) {
+  constructor(context: SwimContext, table: MemberTable, digest: () => number) {
     this.#context = context
     this.#table = table
-    this.#strain = strain
     this.#digest = digest
   }
 
@@ -96,15 +91,8 @@ export class Probes {
     const { nowMs, tuning } = this.#context
     const roundTripMs = this.#roundTripsMs.get(id)
     // The first ping may have to wait for a session, which takes about five round trips.
-    const { lagMs } = this.#strain
-    const timeoutMs =
-      roundTripMs === undefined ? tuning.probeIntervalMs + 10 * lagMs : tuning.probeIntervalMs / 5 + 1.5 * roundTripMs + 2 * lagMs
-    this.#open.set(id, {
-      target,
-      sequence: this.ping(id, false),
-      startedMs: nowMs,
-      timeoutMs: Math.max(timeoutMs * this.#slowness, this.#strain.stretch(timeoutMs, STRETCHED_INTERVALS_MAX)),
-    })
+    const timeoutMs = roundTripMs === undefined ? tuning.probeIntervalMs : tuning.probeIntervalMs / 5 + 1.5 * roundTripMs
+    this.#open.set(id, { target, sequence: this.ping(id, false), startedMs: nowMs, timeoutMs: timeoutMs * this.#slowness })
   }
 
   ping(to: NodeId, isReliable: boolean, onAck?: () => void): number {
@@ -124,9 +112,7 @@ export class Probes {
     if (ping?.to !== from) return
     this.#pings.delete(sequence)
     const sampleMs = Math.min(this.#context.nowMs - ping.atMs, 2 * this.#context.tuning.probeIntervalMs)
-    // A busy member answers at once between its pauses, so one quick answer says little about the next.
-    const rememberedMs = this.#strain.patience > 1 ? SLOW_ANSWER_DECAY * (this.#roundTripsMs.get(from) ?? 0) : 0
-    this.#roundTripsMs.set(from, Math.max(sampleMs, rememberedMs))
+    this.#roundTripsMs.set(from, sampleMs)
     ping.onAck?.()
   }
 

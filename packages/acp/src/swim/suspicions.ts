@@ -3,8 +3,6 @@ import { Budgets } from './budgets.js'
 import type { SwimContext } from './context.js'
 import type { Entry, MemberTable } from './member-table.js'
 import type { Accusation, Claim } from './messages.js'
-import type { Strain } from './strain.js'
-import { SMALL_FLEET } from './tuning.js'
 
 interface Suspicion {
   readonly entry: Entry
@@ -19,8 +17,6 @@ interface Suspicion {
 const WITNESSES = 3
 /** How much longer a suspicion lasts that nobody confirms. */
 const UNCONFIRMED_FACTOR = 5
-/** In an overloaded fleet, a refutation waits at each member on its way. */
-const STRETCHED_INTERVALS_MAX = 15
 
 /**
  * Decides when an accused member is gone. No message declares a death: each member waits for a refutation by its own timer, which gets
@@ -29,17 +25,15 @@ const STRETCHED_INTERVALS_MAX = 15
 export class Suspicions {
   readonly #context: SwimContext
   readonly #table: MemberTable
-  readonly #strain: Strain
   readonly #open = new Map<NodeId, Suspicion>()
   /** A witness is credible until it has been refuted too often. */
   readonly #mistakes: Budgets
   /** Each accusation costs the fleet a refutation, so an accuser may make no more of them than it can make probes. */
   readonly #accusations: Budgets
 
-  constructor(context: SwimContext, table: MemberTable, strain: Strain) {
+  constructor(context: SwimContext, table: MemberTable) {
     this.#context = context
     this.#table = table
-    this.#strain = strain
     this.#mistakes = new Budgets(4, 30 * context.tuning.probeIntervalMs)
     this.#accusations = new Budgets(64, context.tuning.probeIntervalMs)
   }
@@ -81,8 +75,6 @@ export class Suspicions {
     this.#open.delete(id)
     if (suspicion?.entry.claim.instance !== instance) return
     for (const witness of suspicion.witnesses) this.#mistakes.take(witness, this.#context.nowMs)
-    // A member that was gone may have been paused or cut off, which says nothing of the others.
-    if (suspicion.entry.state !== 'gone' && this.#table.liveCount > SMALL_FLEET) this.#strain.refuted(suspicion.first)
   }
 
   tick(roundTripMs: () => number): void {
@@ -92,11 +84,8 @@ export class Suspicions {
       // An expired suspicion is kept while its member is listed, so that a late refutation still counts against the witnesses.
       if (this.#table.get(id) !== suspicion.entry) this.#open.delete(id)
       if (suspicion.entry.state === 'gone') continue
-      shortestMs ??= this.#strain.stretch(
-        (tuning.suspicionIntervals * tuning.probeIntervalMs + 4 * roundTripMs() + 10 * this.#strain.lagMs) *
-          Math.max(1, Math.log2(this.#table.liveCount) / 5),
-        STRETCHED_INTERVALS_MAX,
-      )
+      shortestMs ??=
+        (tuning.suspicionIntervals * tuning.probeIntervalMs + 4 * roundTripMs()) * Math.max(1, Math.log2(this.#table.liveCount) / 5)
       const periods = (nowMs - suspicion.sinceMs) / shortestMs
       if (periods >= this.#periodsFor(suspicion.witnesses.size)) this.#table.setState(suspicion.entry, 'gone')
       else if (periods >= 1 + suspicion.timesTold / 2 && suspicion.witnesses.size < 2) {

@@ -13,7 +13,6 @@ import { MemberTable } from './member-table.js'
 import { type Accusation, type Claim, COUNT_MAX, NO_BYTES, type Rumour, type SwimMessage } from './messages.js'
 import { OwnClaim, type Profile } from './own-claim.js'
 import { Probes } from './probes.js'
-import { Strain } from './strain.js'
 import { Suspicions } from './suspicions.js'
 import { SMALL_FLEET, type SwimTuning, TICKS_PER_INTERVAL } from './tuning.js'
 
@@ -39,7 +38,6 @@ export class Swim {
   readonly #probes: Probes
   readonly #suspicions: Suspicions
   readonly #contacts: Contacts
-  readonly #strain: Strain
   readonly #exchanges: ExchangePace
   readonly #excluded = new Set<NodeId>()
   /** The rumours to pass on, each with the peer that it came from. */
@@ -75,10 +73,9 @@ export class Swim {
       signature: NO_BYTES,
     })
     this.#table = new MemberTable(context)
-    this.#strain = new Strain(context, this.#table)
     this.#exchanges = new ExchangePace(context, this.#table)
-    this.#probes = new Probes(context, this.#table, this.#strain, () => this.#table.digest(this.claim))
-    this.#suspicions = new Suspicions(context, this.#table, this.#strain)
+    this.#probes = new Probes(context, this.#table, () => this.#table.digest(this.claim))
+    this.#suspicions = new Suspicions(context, this.#table)
     this.#contacts = new Contacts(context, this.#table)
     this.#probeBudgets = new Budgets(256, tuning.probeIntervalMs / 32)
     this.#rumourBudgets = new Budgets(4096, tuning.probeIntervalMs / 512)
@@ -90,10 +87,6 @@ export class Swim {
 
   get neighbours(): readonly NodeId[] {
     return this.#table.neighbours()
-  }
-
-  get isStrained(): boolean {
-    return this.#strain.patience > 1
   }
 
   /** Returns what has to be carried out since the last call. */
@@ -139,9 +132,7 @@ export class Swim {
     return isBusy ? undefined : this.#restMs
   }
 
-  /** @param lateMs - How long after its time the driver's timer has fired. */
-  tick(clockMs: number, lateMs = 0): void {
-    this.#strain.timerFired(lateMs)
+  tick(clockMs: number): void {
     this.advance(clockMs)
     this.#maySpread = true
     for (const claim of this.#probes.tick()) this.#accuse(claim, true)

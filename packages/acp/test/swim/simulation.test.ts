@@ -194,23 +194,13 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
   })
 })
 
-it.runIf(IS_WHOLE)('waits longer for a refutation for a minute after many false accusations', () => {
+it.runIf(IS_WHOLE)('notices a death as soon after many false accusations as at rest', () => {
   const fleet = formed(128)
-  const accuseByThree = (id: string): void => {
-    for (const accuser of ['n1', 'n2', 'n3']) accuse(fleet, accuser, id, fleet.without(id, accuser))
-  }
   for (let count = 4; count < 16; count++) accuse(fleet, `n${count}`, `n${count + 12}`, fleet.without(`n${count}`))
   fleet.run(2000)
-  const deaths = fleet.sightings('gone')
   fleet.at('n30').node.pause()
-  accuseByThree('n30')
-  fleet.run(5000)
-  fleet.at('n30').node.resume()
-  fleet.run(62_000)
-  expect(deaths).toEqual([])
-  fleet.at('n31').node.pause()
-  accuseByThree('n31')
-  expect(fleet.msUntil('gone', ['n31'])).toBeLessThan(4000)
+  for (const accuser of ['n1', 'n2', 'n3']) accuse(fleet, accuser, 'n30', fleet.without('n30', accuser))
+  expect(fleet.msUntil('gone', ['n30'])).toBeLessThan(4000)
 })
 
 const LARGE = IS_WHOLE ? 1000 : 60

@@ -36,7 +36,6 @@ function openFleet(ids: readonly string[]) {
     members: () => [...members.values()],
     member: (id: string) => members.get(id),
     neighbours: () => ids.slice(0, 6),
-    isStrained: () => false,
     onChange: (listener: typeof onChange) => ((onChange = listener), disposable(() => undefined)),
   }
   const transport = { peers: changes.listen.bind(changes), sessionStats: (id: string) => sessions.get(id) as SessionStats | undefined }
@@ -51,7 +50,6 @@ function openFleet(ids: readonly string[]) {
   onTestFinished(() => reach[Symbol.dispose]())
   return {
     clock,
-    membership,
     reach,
     dialled,
     declare,
@@ -110,21 +108,12 @@ test('in a fleet of more than seven nothing is dialled, one failure is an accide
   expect(published()).toEqual({})
 })
 
-test('among 400 members a pair is published after 50 s of failed dials, and time in a strained fleet does not count', () => {
-  const { clock, fail, membership, published, reach } = openFleet(names(400))
-  const failFor = (seconds: number): void => {
-    for (let second = 0; second < seconds; second++) {
-      fail('n1')
-      clock.pass(1000)
-    }
+test('among 400 members a pair is published as soon as among eight', () => {
+  const { clock, fail, published } = openFleet(names(400))
+  for (let second = 0; second < 10; second++) {
+    fail('n1')
+    clock.pass(1000)
   }
-  membership.isStrained = () => true
-  failFor(100)
-  expect(reach.isUnreachable('n1')).toBe(false)
-  membership.isStrained = () => false
-  failFor(45)
-  expect([reach.isUnreachable('n1'), published()]).toEqual([true, {}])
-  failFor(15)
   expect(published().unreachable).toHaveLength(1)
 })
 

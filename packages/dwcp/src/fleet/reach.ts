@@ -10,7 +10,7 @@ interface ReachParts {
     readonly transport: Pick<Network['transport'], 'peers' | 'sessionStats'>
     readonly links: Pick<Network['links'], 'isUsed'>
   }
-  readonly membership: Pick<Membership, 'isStrained' | 'members' | 'member' | 'neighbours' | 'onChange'>
+  readonly membership: Pick<Membership, 'members' | 'member' | 'neighbours' | 'onChange'>
   /** Gives the cause and the remedy. `error` is that of a dial, if one has failed yet. */
   readonly explain: (peer: NodeId, error: DwcpError | undefined) => string
   readonly clock: Clock
@@ -37,8 +37,6 @@ const NEIGHBOURS_MAX = 6
 const LOOKS_UNTIL_UNREACHABLE = 7
 /** Without further dials nothing would show that the pair is mended, so it is forgotten after this many looks. */
 const LOOKS_UNTIL_FORGOTTEN = 30
-/** Every member verifies each report. So a pair is published only when it has failed for one look for each so many members. */
-const MEMBERS_PER_LOOK = 8
 /** In a large fleet, the published lists change at most once in this many looks. */
 const LOOKS_BETWEEN_CHANGES = { unreachable: 5, relayed: 30 }
 
@@ -125,8 +123,7 @@ export class Reach implements Disposable {
   /** @returns whether another look is needed although nothing happens. */
   #look(): boolean {
     const { clock, membership, network } = this.#parts
-    // In an overloaded fleet dials time out although each path works, and every member would have to verify each report of that.
-    const counts = clock.monotonicMs() - (this.#lookedAtMs ?? 0) <= LATE_MS && !membership.isStrained?.()
+    const isOnTime = clock.monotonicMs() - (this.#lookedAtMs ?? 0) <= LATE_MS
     this.#looks += 1
     const present = membership.members().filter(({ state }) => state !== 'gone')
     const isSmall = present.length <= NEIGHBOURS_MAX
@@ -138,13 +135,12 @@ export class Reach implements Disposable {
       if (missing.looks % LOOKS_UNTIL_FORGOTTEN === 1) network.greetings.dial(id)
     }
     for (const [peer, missing] of this.#missing) {
-      if (counts) missing.looks += 1
+      if (isOnTime) missing.looks += 1
       this.#judge(peer, missing, isSmall)
     }
     const isDue = (list: keyof typeof LOOKS_BETWEEN_CHANGES): boolean => isSmall || this.#looks % LOOKS_BETWEEN_CHANGES[list] === 0
-    const lasting = [...this.#missing].filter(([, { failedAtLook }]) => isSmall || failedAtLook >= present.length / MEMBERS_PER_LOOK)
     if (isDue('unreachable'))
-      this.#unreachable = listed(lasting.flatMap(([to, { reason }]) => (reason === undefined ? [] : [{ to, reason }])))
+      this.#unreachable = listed([...this.#missing].flatMap(([to, { reason }]) => (reason === undefined ? [] : [{ to, reason }])))
     if (isDue('relayed')) this.#relayed = listed(this.#lastingRelayed())
     const goesOn = this.#missing.size + this.#relays.size + this.#unreachable.length + this.#relayed.length > 0
     this.#lookedAtMs = goesOn ? clock.monotonicMs() : undefined

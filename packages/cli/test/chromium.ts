@@ -16,6 +16,9 @@ const OFFLINE = [
   '--host-resolver-rules=MAP * ~NOTFOUND, EXCLUDE 127.0.0.1',
 ]
 
+const LAUNCHER = join(import.meta.dirname, 'chromium.sh')
+
 export const hasChromium: boolean = executablePath !== ''
 
-export const launchChromium = (): Promise<Browser> => chromium.launch({ executablePath, args: OFFLINE })
+export const launchChromium = (): Promise<Browser> =>
+  chromium.launch({ executablePath: process.platform === 'linux' ? LAUNCHER : executablePath, args: OFFLINE })

@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { configDefaults, defineConfig } from 'vitest/config'
+import { SLOW_SCENARIOS } from './scripts/slow-scenarios.ts'
 import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 
 /** Tests that measure times or rates of the machine: they run one at a time, when all others are done. */
@@ -7,6 +8,7 @@ const ALONE = '**/*.alone.test.ts'
 
 /** Tests that start many processes or virtual machines. They have a command of their own, `test:scenarios`. */
 const SCENARIOS = '**/*.scenario.test.ts'
+const LEFT_OUT = process.env['DWCP_QUICK'] === '1' ? SLOW_SCENARIOS : []
 
 /** These have commands of their own, `test:manual` and `check:deps`, so that `npm test` keeps its time. */
 const MANUAL = ['scripts/manual.test.ts', 'scripts/examples.test.ts']
@@ -46,7 +48,15 @@ export default defineConfig({
           exclude: [...configDefaults.exclude, ALONE, SCENARIOS],
         },
       },
-      { ssr, test: { ...shared, name: 'scenarios', include: [`{packages/*/test,benchmarks/suites,scripts}/${SCENARIOS}`] } },
+      {
+        ssr,
+        test: {
+          ...shared,
+          name: 'scenarios',
+          include: [`{packages/*/test,benchmarks/suites,scripts}/${SCENARIOS}`],
+          exclude: [...configDefaults.exclude, ...LEFT_OUT],
+        },
+      },
       { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES, SCENARIOS] } },
       { test: { ...scripts, name: 'manual', include: MANUAL } },
       { test: { ...scripts, name: 'gates', include: GATES } },

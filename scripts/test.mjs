@@ -1,5 +1,5 @@
 // Runs the whole suite in one vitest, and ends with one line `N passed, N failed`. Arguments go to vitest.
-// With DWCP_COVERAGE=1, as CI runs it, the whole suite and the scenarios record their coverage for `check:coverage`.
+// With DWCP_COVERAGE=1, as `.ci/run --all` sets it, the whole suite and the scenarios record their coverage for `check:coverage`.
 // What is drawn at random follows from DWCP_SEED, which is 1 unless it is set: each commit is judged alike.
 import { copyFileSync, existsSync, mkdirSync, rmSync } from 'node:fs'
 import { cpus } from 'node:os'

@@ -19,10 +19,7 @@ describe.skipIf(obstacle !== undefined && process.env['CI'] !== 'true')('the WAN
     await listening(lab.spawn('b', [process.execPath, probe, 'echo', '9000']))
     for (const rttMs of [40, 100, 4]) {
       await lab.set({ rttMs })
-      const { stdout } = await lab.exec('a', [process.execPath, probe, 'rtt', lab.address('b'), '9000', '15'])
-      // The shortest round trip counts, because a busy host adds time to the others.
-      const leastMs = Math.min(...JSON.parse(stdout))
-      expect(Math.abs(leastMs - rttMs), `set ${rttMs}, measured ${leastMs}`).toBeLessThan(2)
+      await expectRoundTrip(lab, lab.address('b'), rttMs)
     }
   })
 
@@ -59,8 +56,7 @@ describe.skipIf(obstacle !== undefined && process.env['CI'] !== 'true')('the WAN
     await using lab = await openWanLab({ rttMs: 80 })
     await lab.addPath(1, { rttMs: 10 })
     await listening(lab.spawn('b', [process.execPath, probe, 'echo', '9000']))
-    const { stdout } = await lab.exec('a', [process.execPath, probe, 'rtt', lab.address('b', 1), '9000', '5'])
-    expect(Math.abs(Math.min(...JSON.parse(stdout)) - 10)).toBeLessThan(2)
+    await expectRoundTrip(lab, lab.address('b', 1), 10)
   })
 
   test('coexists with others and leaves no namespace, process or folder behind', async () => {
@@ -166,6 +162,17 @@ async function listening(child: ChildProcess): Promise<AsyncIterator<string>> {
   const lines = await linesOf(child)
   expect((await lines.next()).value).toBe('ready')
   return lines
+}
+
+/** The shortest round trip of all counts, because a busy host adds time to the others, at times for seconds on end. */
+async function expectRoundTrip(lab: WanLab, address: string, rttMs: number): Promise<void> {
+  let leastMs = Number.POSITIVE_INFINITY
+  const errorMs = async (): Promise<number> => {
+    const { stdout } = await lab.exec('a', [process.execPath, probe, 'rtt', address, '9000', '15'])
+    leastMs = Math.min(leastMs, ...JSON.parse(stdout))
+    return Math.abs(leastMs - rttMs)
+  }
+  await expect.poll(errorMs, { timeout: 15_000, message: `the error of a round trip of ${rttMs} ms` }).toBeLessThan(2)
 }
 
 async function flood(lab: WanLab, bytes: number, perSecond: number, seconds: number): Promise<{ bytes: number; seconds: number }> {

@@ -6,7 +6,8 @@ import { join } from 'node:path'
 import { createMachines } from './manual-machines.mjs'
 import { root } from './workspace.mjs'
 
-const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 60_000)
+/** This only ends a block that hangs. One of 20 commands takes a minute while five pages share a slow host. */
+const LONGEST_BLOCK_MS = Number(process.env['DWCP_MANUAL_BLOCK_MS'] ?? 180_000)
 /** Matches the blocks that a reader sees, and those in comments, which only the test uses. */
 const BLOCK = /^(?:```(?=\w)|<!-- (?=(?:sh|text|Ctrl-C)\b))([\w-]+)([^\n]*?)(?:\n([^]*?)^(?:```|-->)| -->)$/gm
 /** Languages of blocks that are only read. */

@@ -1,5 +1,5 @@
 // Runs the benchmarks in their short form. Its times mean nothing, but the benchmarks must work, be correct and keep their deterministic
-// limits. With --quick, as CI runs it for each commit, the slow suites are left out.
+// limits. With --quick, as `.ci/run --all` runs it, the slow suites are left out.
 import { join } from 'node:path'
 import { sideBySide } from './side-by-side.mjs'
 import { capture, root, show } from './workspace.mjs'

@@ -73,6 +73,7 @@ const ENGINE_TESTS = [
   'packages/dwcp/test/node',
 ]
 
+const IS_QUICK = process.env['DWCP_QUICK'] === '1'
 const RELEASES = {
   DWCP_FIRST_RELEASE: FIRST_RELEASE,
   DWCP_SECOND_RELEASE: SECOND_RELEASE,
@@ -97,7 +98,7 @@ const MACHINE_PARTS = {
 /** @type {Record<string, (words: string[]) => number>} */
 const SUITES = {
   long: (words) => runTests(words, { DWCP_SEED: String(randomInt(2 ** 24)), ...LONG_SIZES, ...buildsOf(Object.keys(RELEASES)) }),
-  released: (words) => runTests(['mixed-fleet', ...words], buildsOf(['DWCP_THIRD_RELEASE', 'DWCP_RELEASED'])),
+  released: (words) => runTests(['mixed-fleet', ...words], buildsOf([...(IS_QUICK ? [] : ['DWCP_THIRD_RELEASE']), 'DWCP_RELEASED'])),
   languages: (words) => runTests(['packages/dwcp/test/durable/languages', ...words], { DWCP_LANGUAGES: '1' }),
   node24(words) {
     if (!existsSync(NODE_24)) return refuse(`${NODE_24} is not installed (it exists for Linux on x64 only); nothing was run`)

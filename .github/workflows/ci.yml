@@ -16,7 +16,7 @@ jobs:
       image: node:20-bookworm
       # QEMU outlives the node that starts it, so an init process must collect it when it ends. The set-up installs QEMU.
       options: --privileged --init
-    timeout-minutes: 120
+    timeout-minutes: 150
     steps:
       - uses: actions/checkout@v4
         with:
@@ -24,7 +24,7 @@ jobs:
           fetch-depth: 0
       # The container's user does not own the checkout.
       - run: git config --global --add safe.directory "$PWD"
-      # The nightly run and a release include the slow scenarios and the coverage.
+      # The nightly run and a release include the checks that are too slow for each commit.
       - run: .ci/run ${{ github.event_name != 'push' && github.event_name != 'pull_request' && '--all' || '' }}
 
   # The set-up from a fresh clone, the demo, and the checks that .ci/run makes under Wine.

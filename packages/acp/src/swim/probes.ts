@@ -2,6 +2,7 @@ import type { NodeId } from '@dwcp/interface'
 import type { SwimContext } from './context.js'
 import type { MemberTable } from './member-table.js'
 import type { Claim } from './messages.js'
+import { SMALL_FLEET } from './tuning.js'
 
 interface Probe {
   readonly target: Claim
@@ -15,6 +16,8 @@ interface Probe {
 }
 
 const RELAYS = 3
+/** In a large fleet, a late answer shows for so many intervals that hosts are busy. */
+const BUSY_INTERVALS = 30
 /** How many pings are remembered, so that late answers still tell the round trip. */
 const PINGS_MAX = 256
 const SLOWNESS_MAX = 4
@@ -34,6 +37,9 @@ export class Probes {
   readonly #heardAtMs = new Map<NodeId, number>()
   /** How many probes of a neighbour in a row only relays have answered. */
   readonly #relayedAcks = new Map<NodeId, number>()
+  /** The members that have not answered directly since a ping was overdue. */
+  readonly #silent = new Set<NodeId>()
+  #busyUntilMs = 0
   /** Lifeguard's local health multiplier. It stretches timeouts while there are signs that the fault is with this member. */
   #slowness = 1
   #sequence = 0
@@ -63,6 +69,10 @@ export class Probes {
     return this.#open.size > 0
   }
 
+  hasHeard(id: NodeId): boolean {
+    return this.#heardAtMs.has(id)
+  }
+
   heard(id: NodeId): void {
     if (this.#heardAtMs.size < GUESTS.most || this.#table.neighbours().includes(id)) this.#heardAtMs.set(id, this.#context.nowMs)
   }
@@ -76,6 +86,7 @@ export class Probes {
     const neighbours = this.#table.neighbours()
     for (const notes of [this.#roundTripsMs, this.#relayedAcks])
       for (const id of notes.keys()) if (!neighbours.includes(id)) notes.delete(id)
+    for (const id of this.#silent) if (!this.#table.isLive(id)) this.#silent.delete(id)
     const oldestMs = this.#context.nowMs - GUESTS.intervals * this.#context.tuning.probeIntervalMs
     for (const [id, atMs] of this.#heardAtMs) if (atMs < oldestMs && !neighbours.includes(id)) this.#heardAtMs.delete(id)
     const [successor, ...others] = neighbours
@@ -92,7 +103,11 @@ export class Probes {
     const roundTripMs = this.#roundTripsMs.get(id)
     // The first ping may have to wait for a session, which takes about five round trips.
     const timeoutMs = roundTripMs === undefined ? tuning.probeIntervalMs : tuning.probeIntervalMs / 5 + 1.5 * roundTripMs
-    this.#open.set(id, { target, sequence: this.ping(id, false), startedMs: nowMs, timeoutMs: timeoutMs * this.#slowness })
+    const sequence = this.ping(id, false, () => {
+      if (probe.relays) this.#busyUntilMs = this.#context.nowMs + BUSY_INTERVALS * tuning.probeIntervalMs
+    })
+    const probe: Probe = { target, sequence, startedMs: nowMs, timeoutMs: timeoutMs * this.#slowness }
+    this.#open.set(id, probe)
   }
 
   ping(to: NodeId, isReliable: boolean, onAck?: () => void): number {
@@ -108,6 +123,7 @@ export class Probes {
     // Any answer shows that the member lives, even if requests of others have pushed its ping out of memory.
     if (this.#open.delete(from)) this.#slowness = Math.max(1, this.#slowness - 1)
     this.#relayedAcks.delete(from)
+    this.#silent.delete(from)
     const ping = this.#pings.get(sequence)
     if (ping?.to !== from) return
     this.#pings.delete(sequence)
@@ -157,10 +173,23 @@ export class Probes {
     const { random, send } = this.#context
     const target = probe.target.id
     const relays = this.audience().filter((id) => id !== target)
-    while (relays.length > RELAYS) relays.splice(Math.floor(random() * relays.length), 1)
+    const count = this.#relaysFor(target)
+    this.#silent.add(target)
+    while (relays.length > count) relays.splice(Math.floor(random() * relays.length), 1)
     probe.relays = relays
     for (const relay of relays) send(relay, { kind: 'ping-request', sequence: probe.sequence, target })
     // The path may have stopped carrying datagrams only.
     this.ping(target, true)
+    // A second datagram makes up for the relays where the first one was lost.
+    if (count < RELAYS) this.ping(target, false)
+  }
+
+  /**
+   * In a large fleet each relay has to open a session with the target. That helps only if a link is broken. If the hosts are busy, it makes
+   * more answers late.
+   */
+  #relaysFor(target: NodeId): number {
+    if (this.#table.liveCount <= SMALL_FLEET || this.#silent.has(target)) return RELAYS
+    return this.#context.nowMs < this.#busyUntilMs ? 0 : 1
   }
 }

@@ -3,6 +3,7 @@ import { Budgets } from './budgets.js'
 import type { SwimContext } from './context.js'
 import type { Entry, MemberTable } from './member-table.js'
 import type { Accusation, Claim } from './messages.js'
+import { SMALL_FLEET } from './tuning.js'
 
 interface Suspicion {
   readonly entry: Entry
@@ -17,6 +18,8 @@ interface Suspicion {
 const WITNESSES = 3
 /** How much longer a suspicion lasts that nobody confirms. */
 const UNCONFIRMED_FACTOR = 5
+/** In a large fleet about so many members tell the accused at each turn, since each has to open a session with it. */
+const TELLERS = 2
 
 /**
  * Decides when an accused member is gone. No message declares a death: each member waits for a refutation by its own timer, which gets
@@ -78,20 +81,20 @@ export class Suspicions {
   }
 
   tick(roundTripMs: () => number): void {
-    const { nowMs, tuning, send } = this.#context
+    const { nowMs, random, tuning, send } = this.#context
+    const { liveCount } = this.#table
     let shortestMs: number | undefined
     for (const [id, suspicion] of this.#open) {
       // An expired suspicion is kept while its member is listed, so that a late refutation still counts against the witnesses.
       if (this.#table.get(id) !== suspicion.entry) this.#open.delete(id)
       if (suspicion.entry.state === 'gone') continue
-      shortestMs ??=
-        (tuning.suspicionIntervals * tuning.probeIntervalMs + 4 * roundTripMs()) * Math.max(1, Math.log2(this.#table.liveCount) / 5)
+      shortestMs ??= (tuning.suspicionIntervals * tuning.probeIntervalMs + 4 * roundTripMs()) * Math.max(1, Math.log2(liveCount) / 5)
       const periods = (nowMs - suspicion.sinceMs) / shortestMs
       if (periods >= this.#periodsFor(suspicion.witnesses.size)) this.#table.setState(suspicion.entry, 'gone')
       else if (periods >= 1 + suspicion.timesTold / 2 && suspicion.witnesses.size < 2) {
         // Its neighbours would have confirmed a death by now. The accusation may have been kept from it.
         suspicion.timesTold += 1
-        send(id, { kind: 'rumours', rumours: [suspicion.first] })
+        if (liveCount <= SMALL_FLEET || random() * liveCount < TELLERS) send(id, { kind: 'rumours', rumours: [suspicion.first] })
       }
     }
   }

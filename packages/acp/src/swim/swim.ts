@@ -28,7 +28,10 @@ export interface SwimOptions {
 const HELD_MAX = 4096
 /** In a large fleet, the claims of members that join or change are passed on at most so often in an interval, so that they share messages. */
 const PLAIN_SPREADS_PER_INTERVAL = 2
-const heldBy = (peer: NodeId, { id, incarnation, instance }: Claim): string => `${incarnation} ${instance} ${peer.length} ${peer}${id}`
+function heldBy(peer: NodeId, rumour: Rumour): string {
+  const detail = rumour.kind === 'claim' ? rumour.instance : `${rumour.isWitness} ${rumour.accuser.length} ${rumour.accuser}`
+  return `${rumour.incarnation} ${detail} ${peer.length} ${peer}${rumour.id}`
+}
 
 /** A driver passes each message through `admit`, drops the rumours whose signatures fail, and gives the rest to `receive`. */
 export class Swim {
@@ -42,7 +45,7 @@ export class Swim {
   readonly #excluded = new Set<NodeId>()
   /** The rumours to pass on, each with the peer that it came from. */
   readonly #fresh = new Map<Rumour, NodeId>()
-  /** The claims that peers have sent in this interval, and so need not get back. Each neighbour passes a claim on at about the same time. */
+  /** The rumours that peers have sent in this interval, and so need not get back. Each neighbour passes one on at about the same time. */
   readonly #held = new Set<string>()
   /** The peers that have sent a rumour against this member, and get its refutation even if they are no neighbours. */
   readonly #doubters = new Set<NodeId>()
@@ -122,7 +125,8 @@ export class Swim {
   /** Looks at a member at once because its session has opened or ended. */
   linkChanged(peer: NodeId, isUp: boolean): void {
     if (!isUp) this.#probes.probe(peer)
-    else if (this.#table.get(peer)) this.#probes.ping(peer, true)
+    // A greeting begins a full exchange, and makes the peer a guest that gets all rumours. A live member of a large fleet needs neither.
+    else if (this.#table.get(peer) && (this.#table.liveCount <= SMALL_FLEET || !this.#table.isLive(peer))) this.#probes.ping(peer, true)
   }
 
   /** Lets the driver leave out ticks while nothing is awaited. @returns how long the next one can wait, or undefined if it is needed. */
@@ -148,8 +152,7 @@ export class Swim {
   /** Charges a message to its sender's budget, and removes the rumours that are known. @returns undefined if it is to be dropped. */
   admit(from: NodeId, message: SwimMessage): SwimMessage | undefined {
     if (this.#excluded.has(from)) return undefined
-    if (message.kind === 'rumours' && this.#held.size < HELD_MAX)
-      for (const rumour of message.rumours) if (rumour.kind === 'claim') this.#held.add(heldBy(from, rumour))
+    if (message.kind === 'rumours' && this.#held.size < HELD_MAX) for (const rumour of message.rumours) this.#held.add(heldBy(from, rumour))
     const rumours = message.kind === 'rumours' ? this.newsIn(message.rumours) : undefined
     if (rumours?.length === 0) return undefined
     const budgets = rumours ? this.#rumourBudgets : this.#probeBudgets
@@ -169,11 +172,13 @@ export class Swim {
     switch (message.kind) {
       case 'ping':
       case 'ack': {
+        // An overdue probe is repeated reliably too.
+        const isGreeting = message.isReliable && !this.#probes.hasHeard(from)
         this.#probes.heard(from)
         const digest = this.#table.digest(this.claim)
         if (message.kind === 'ping') send(from, { ...message, kind: 'ack', digest })
         else this.#probes.acknowledged(from, message.sequence)
-        if (digest !== message.digest && this.#exchanges.begin(from, message.isReliable)) send(from, digestsOf(this.#table, this.claim))
+        if (digest !== message.digest && this.#exchanges.begin(from, isGreeting)) send(from, digestsOf(this.#table, this.claim))
         return
       }
       case 'ping-request':
@@ -268,9 +273,7 @@ export class Swim {
       (rumour) => rumour === this.claim || rumour.incarnation === this.#table.get(rumour.id)?.claim.incarnation,
     )
     for (const peer of this.#probes.audience()) {
-      const rumours = current.filter(
-        (rumour) => this.#fresh.get(rumour) !== peer && !(rumour.kind === 'claim' && this.#held.has(heldBy(peer, rumour))),
-      )
+      const rumours = current.filter((rumour) => this.#fresh.get(rumour) !== peer && !this.#held.has(heldBy(peer, rumour)))
       this.#tell(peer, rumours)
     }
     this.#fresh.clear()

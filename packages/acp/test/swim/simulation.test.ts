@@ -89,6 +89,31 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     expect(suspects).toEqual([])
   })
 
+  it('of 48 suspects nobody because of one cut link', () => {
+    const fleet = formed(48, { seed })
+    const suspects = fleet.sightings('suspect')
+    fleet.world.network.cut('n1', fleet.at('n1').swim.neighbours[0])
+    fleet.run(30_000)
+    expect(suspects).toEqual([])
+  })
+
+  it('of 48 needs few new sessions when a third of its members stall again and again', () => {
+    const fleet = formed(48, { seed })
+    const pairs = () => new Set(fleet.ids.flatMap((id) => [...fleet.at(id).sentTo].map((peer) => [id, peer].sort().join()))).size
+    for (const id of fleet.ids) fleet.at(id).sentTo.clear()
+    fleet.run(12_000)
+    const atRest = pairs()
+    const deaths = fleet.sightings('gone')
+    for (let stall = 0; stall < 8; stall += 1) {
+      for (const id of fleet.ids.slice(32)) fleet.at(id).node.pause()
+      fleet.run(1500)
+      for (const id of fleet.ids.slice(32)) fleet.at(id).node.resume()
+      fleet.run(1800)
+    }
+    expect(pairs()).toBeLessThan(1.5 * atRest)
+    expect(deaths).toEqual([])
+  })
+
   it('takes nobody for dead on far links that lose a tenth', () => {
     const fleet = formed(16, { seed, network: { ...FAR, lossRatio: 0.1 } })
     const deaths = fleet.sightings('gone')
@@ -161,8 +186,8 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
     expect(fleet.at('n3').view.get('n2')).toEqual({ state: 'alive', claim })
   })
 
-  it('has six neighbours for a member, and keeps one whose neighbours all hide an accusation from it', () => {
-    const fleet = formed(24, { seed })
+  it.each([24, 48])('of %i has six neighbours for a member, and keeps one whose neighbours all hide an accusation from it', (count) => {
+    const fleet = formed(count, { seed })
     const liars = neighboursOf(fleet, 'n9')
     expect(liars.length).toBeLessThanOrEqual(6)
     for (const liar of liars) fleet.silent.add(liar)
@@ -199,7 +224,12 @@ it.runIf(IS_WHOLE)('notices a death as soon after many false accusations as at r
   for (let count = 4; count < 16; count++) accuse(fleet, `n${count}`, `n${count + 12}`, fleet.without(`n${count}`))
   fleet.run(2000)
   fleet.at('n30').node.pause()
-  for (const accuser of ['n1', 'n2', 'n3']) accuse(fleet, accuser, 'n30', fleet.without('n30', accuser))
+  const accusers = ['n1', 'n2', 'n3']
+  // These accusations bypass their authors' cores, and nobody sends a rumour back, so each author is told of its own by the next one.
+  for (const [at, accuser] of accusers.entries()) {
+    accuse(fleet, accuser, 'n30', fleet.without('n30', accuser))
+    accuse(fleet, accusers[(at + 1) % 3], 'n30', [accuser], { accuser })
+  }
   expect(fleet.msUntil('gone', ['n30'])).toBeLessThan(4000)
 })
 

@@ -15,6 +15,8 @@ const DOUBLINGS_MAX = 3
 export const HOLDERS_PER_RETRY = 3
 /** The first answer may be late because the link is full, so a repeated attempt gets only small answers. The peer pulls the rest. */
 const MAX_REPEATED_BYTES = 8192
+/** Distant peers guard against neighbours that withhold news, so they can hear of it up to so many rounds later. */
+const DISTANT_ROUNDS = 100
 
 interface Rumor {
   /** The turn at which every peer of the view has been told. */
@@ -32,6 +34,8 @@ export class Gossip {
   /** The peers that have named each record that this node is asking for. */
   readonly #wants = new Map<number, NodeId[]>()
   readonly #wantCounts = new Map<NodeId, number>()
+  /** What each distant peer is yet to be told. */
+  readonly #postponed = new Map<NodeId, number[]>()
   #turn = 0
   #isRunning = false
 
@@ -115,7 +119,7 @@ export class Gossip {
   }
 
   #round(): void {
-    const { host, links, tuning, view } = this.#context
+    const { host, tuning, view } = this.#context
     this.#isRunning = this.#rumors.size > 0
     if (!this.#isRunning) return
     for (let told = 0; told < tuning.fanout; told++) {
@@ -125,8 +129,26 @@ export class Gossip {
         if (peer !== undefined && !holders.includes(peer)) news.push(shortId)
         if (this.#turn >= lastTurn) this.#rumors.delete(shortId)
       }
-      if (peer !== undefined) for (const shortIds of piecesOf(news, MAX_LIST)) links.send(peer, { kind: 'have', shortIds })
+      if (peer === undefined || news.length === 0) continue
+      if (view.isDistant(peer)) this.#postpone(peer, news)
+      else this.#name(peer, news)
     }
     host.after(tuning.gossipMs, () => this.#round())
+  }
+
+  #postpone(peer: NodeId, news: readonly number[]): void {
+    const { host, index, tuning } = this.#context
+    const waiting = this.#postponed.get(peer)
+    this.#postponed.set(peer, [...(waiting ?? []), ...news].slice(-MAX_RUMORS))
+    if (waiting !== undefined) return
+    host.after((host.random.uint32() / 2 ** 32) * DISTANT_ROUNDS * tuning.gossipMs, () => {
+      const held = (this.#postponed.get(peer) ?? []).filter((shortId) => index.getShort(shortId) !== undefined)
+      this.#postponed.delete(peer)
+      this.#name(peer, held)
+    })
+  }
+
+  #name(peer: NodeId, news: readonly number[]): void {
+    for (const shortIds of piecesOf(news, MAX_LIST)) this.#context.links.send(peer, { kind: 'have', shortIds })
   }
 }

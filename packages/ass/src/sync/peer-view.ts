@@ -47,6 +47,11 @@ export class PeerView {
     return dials ? this.#draw() : neighbours[Math.floor(round / stride) % neighbours.length]
   }
 
+  /** Whether telling a peer may cost a new session, in a fleet where all nodes would open theirs at the same moment. */
+  isDistant(peer: NodeId): boolean {
+    return this.isLarge && this.#neighbours()?.includes(peer) === false
+  }
+
   member(id: NodeId): RosterEntry | undefined {
     return this.#members.get(id)
   }

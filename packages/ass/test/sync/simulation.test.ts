@@ -65,7 +65,22 @@ describe('a simulated fleet', () => {
       writer.write('k', at)
       expect(fleet.converges(fleet.members, 2500)).toBe(true)
     }
+    // Their sessions do not all open at once.
+    expect(strangers.size).toBeLessThan(40)
+    fleet.run(20_000)
     expect(strangers.size).toBeLessThanOrEqual(2 * 40)
+  })
+
+  test('in a large fleet, soon reaches a member whose neighbours withhold what they have', () => {
+    const fleet = new SimFleet(40)
+    fleet.formRings()
+    fleet.run(5000)
+    const isDrawnBy = (victim, { id, core }) => !victim.neighbours.includes(id) && core.stats().peers.includes(victim.id)
+    const victim = fleet.members.find((one) => fleet.members.some((other) => isDrawnBy(one, other)))
+    for (const member of fleet.members)
+      if (victim.neighbours.includes(member.id)) member.tamper = (bytes, to) => (to === victim.id ? undefined : bytes)
+    fleet.members.findLast((member) => member !== victim).write('k', 1)
+    expect(fleet.reaches(() => victim.get('k') === 1, 25_000)).toBe(true)
   })
 
   test('with neighbours, reaches a member all of whose peers withhold what they have', () => {

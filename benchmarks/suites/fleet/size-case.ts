@@ -25,6 +25,7 @@ const FIGURES = {
   'processor at rest': 'ms/s',
   'traffic at rest': 'B/s',
   'open files': 'files',
+  'processor for a write': 'ms',
   'processor for an admission': 'ms',
   'processor for a join': 'ms',
   'processor for a restart of all': 'ms',
@@ -101,10 +102,17 @@ async function measure(size: FleetSize, build: string, identities: string, note:
   await keepEach('traffic at rest', (host) => rest.growth(host, 'sentBytes') / rest.seconds)
   await keepEach('open files', (host) => rest.after.get(host)?.files ?? Number.NaN)
   if (falseDeaths.length > 0) throw new Error(`${falseDeaths[0]} while the fleet was at rest; false deaths in all: ${falseDeaths.length}`)
-  await time('a write reaches all', async () => {
-    await fleet.hostOf('n0').process.ask({ method: 'write', argument: { id: 'n0', value: 'written' } })
-    await fleet.untilNobody('whoLacks', 'written', WAIT_MS)
+  const aboveRest = (busy: Period, host: FleetHost): number =>
+    busy.growth(host, 'processorMs') - (busy.seconds / rest.seconds) * rest.growth(host, 'processorMs')
+  const writing = await during(fleet, async () => {
+    await time('a write reaches all', async () => {
+      await fleet.hostOf('n0').process.ask({ method: 'write', argument: { id: 'n0', value: 'written' } })
+      await fleet.untilNobody('whoLacks', 'written', WAIT_MS)
+    })
+    // The sessions that a write opens would be charged to the next figure.
+    await sleep(size.settleMs)
   })
+  await keepEach('processor for a write', (host) => aboveRest(writing, host))
 
   const newHost = await fleet.addHost()
   const eachNewcomer = async (figure: keyof typeof FIGURES, step: (id: string) => Promise<void>): Promise<void> => {
@@ -112,8 +120,7 @@ async function measure(size: FleetSize, build: string, identities: string, note:
       for (const id of NEWCOMERS) await step(id).then(() => sleep(size.gapMs))
       await sleep(size.gapMs)
     })
-    const restShare = busy.seconds / rest.seconds
-    await keepEach(figure, (host) => (busy.growth(host, 'processorMs') - restShare * rest.growth(host, 'processorMs')) / NEWCOMERS.length)
+    await keepEach(figure, (host) => aboveRest(busy, host) / NEWCOMERS.length)
   }
   await eachNewcomer('processor for an admission', (id) => admit(root, SEED, id))
   await eachNewcomer('processor for a join', (id) => fleet.start(newHost, [{ id }]))

@@ -34,6 +34,8 @@ interface KnownNodeParts {
 const STANDBYS_EVERY_MS = 5_000
 /** The most standbys of all workloads together. The one that was learned first is forgotten first. */
 const MAX_KNOWN_STANDBYS = 32
+/** Up to so many nodes, asking all of them ten times a second costs little. */
+const FEW_NODES = 8
 
 /** One node that a client asks. The link to it is opened when there is something to send. */
 export class KnownNode {
@@ -130,7 +132,8 @@ export class KnownNodes {
   readonly #open: OpenLink
   readonly #parts: KnownNodeParts
   readonly #closing = new SharedAbort()
-  readonly #durable = new Set<WorkloadId>()
+  /** The names of the standbys of each durable workload. */
+  readonly #durable = new Map<WorkloadId, readonly NodeId[]>()
   readonly #homes = new KnownHomes((home) => this.#all.find((node) => node.isFromUser && node.name === home)?.address)
   #all: readonly KnownNode[]
 
@@ -166,6 +169,14 @@ export class KnownNodes {
     return this.isDurable(workload) ? this.#all : this.all
   }
 
+  /** The candidates that are the first to know of a failover. Any member learns of it, so the others need to be asked only now and then. */
+  likely(workload: WorkloadId): readonly KnownNode[] {
+    const standbys = this.#durable.get(workload)
+    if (standbys === undefined || this.#all.length <= FEW_NODES) return this.candidates(workload)
+    const given = this.#all.filter(({ isFromUser }) => isFromUser).slice(0, FEW_NODES)
+    return this.#all.filter((node) => given.includes(node) || standbys.some((name) => name === node.name))
+  }
+
   /** Returns the node of that name, or undefined if its address is not known. */
   find(name: NodeId, address: Address | undefined): KnownNode | undefined {
     const known = this.#all.filter((node) => node.name === name)
@@ -195,7 +206,10 @@ export class KnownNodes {
   }
 
   #learn(owner: KnownNode, { workload, nodes }: StandbyReply): void {
-    this.#durable.add(workload)
+    this.#durable.set(
+      workload,
+      nodes.map(({ name }) => name),
+    )
     for (const { name, address } of nodes) {
       // On another host, an address on loopback would mean the client's own.
       if (isLoopback(address) && !isLoopback(owner.address) && this.#homes.of(name).length === 0) continue

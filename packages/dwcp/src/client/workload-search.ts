@@ -26,6 +26,8 @@ export interface Seeker {
 const MAX_SILENCES = 3
 /** The pauses between questions grow up to this multiple of the first one, to spare a busy node. */
 const MAX_PAUSE_RATIO = 10
+/** One of the nodes that are unlikely to know more is asked at every so many silences, since the likely ones may be cut off. */
+const SILENCES_PER_BYSTANDER = 10
 
 /** Looks for a workload, from the first request that is not answered at once until the next answer. */
 export class WorkloadSearch {
@@ -48,6 +50,8 @@ export class WorkloadSearch {
   /** How many moves of the workload were reported. */
   #round = 0
   #silences = 0
+  /** The silences while the location was lost, also those that were not in a row. */
+  #lostSilences = 0
   #isLocationLost = false
 
   /** @param from - `node` has been asked already. */
@@ -69,6 +73,10 @@ export class WorkloadSearch {
 
   onSilence(): void {
     const asked = [...this.#asked]
+    const likely = this.#nodes.likely(this.#workload)
+    const bystanders = this.#nodes
+      .candidates(this.#workload)
+      .filter((node) => !likely.includes(node) && node !== this.#seeker.location?.node)
     if (++this.#silences >= MAX_SILENCES) {
       asked.push(...[...this.#tried].filter((node) => !this.#asked.has(node)))
       this.askAll()
@@ -76,7 +84,11 @@ export class WorkloadSearch {
       const isDown = this.#unreachable.size > 0 && this.#nodes.isDurable(this.#workload)
       this.pauseRatio = Math.min(2 * this.pauseRatio, isDown ? 1 : MAX_PAUSE_RATIO)
     }
-    for (const node of asked) if (this.#nodes.has(node)) this.#ask(node)
+    const isSpared = (node: KnownNode): boolean => bystanders.includes(node) && (this.#fates.has(node) || this.#unreachable.has(node))
+    for (const node of asked) if (this.#nodes.has(node) && !isSpared(node)) this.#ask(node)
+    if (!this.#isLocationLost || ++this.#lostSilences % SILENCES_PER_BYSTANDER !== 0) return
+    const due = bystanders[(this.#lostSilences / SILENCES_PER_BYSTANDER) % bystanders.length]
+    if (due !== undefined) this.#ask(due)
   }
 
   /** Called when a link to `node` has been opened, or could not be opened. */
@@ -108,7 +120,7 @@ export class WorkloadSearch {
       if (next !== undefined) this.#seeker.aim(this.#note(next))
     } else if (reply.kind === 'unknown') {
       this.#askFate(node)
-      this.askAll()
+      this.askAll(this.#nodes.candidates(this.#workload))
     } else if (reply.round === this.#round && !(node.isStandby && reply.state === 'unknown')) {
       this.#fates.set(node, reply)
       this.#giveUpIfOver()
@@ -116,10 +128,10 @@ export class WorkloadSearch {
     return true
   }
 
-  /** Asks all nodes: those that were not asked yet at once, and the others after the next pause. */
-  askAll(): void {
+  /** Asks all of these nodes: those that were not asked yet at once, and the others after the next pause. */
+  askAll(nodes: readonly KnownNode[] = this.#nodes.likely(this.#workload)): void {
     this.#isLocationLost = true
-    for (const node of this.#nodes.candidates(this.#workload)) {
+    for (const node of nodes) {
       if (this.#tried.has(node)) this.#asked.add(node)
       else this.#ask(node)
     }
@@ -127,7 +139,7 @@ export class WorkloadSearch {
 
   #follow(from: KnownNode, { owner: name, address, epoch }: Extract<LocationReply, { readonly kind: 'moved' }>): void {
     const owner = this.#nodes.find(name, address)
-    if (owner === undefined) return this.askAll()
+    if (owner === undefined) return this.askAll(this.#nodes.candidates(this.#workload))
     if (owner === from) return
     if (this.#awaitsTakeOver(owner)) return void this.#fates.set(from, undefined)
     if (!this.#isLocationLost && epoch < (this.#seeker.location?.epoch ?? 0)) return

@@ -1,0 +1,44 @@
+import { systemClock } from '@dwcp/interface'
+import { expect, it } from 'vitest'
+import { encodeMessage, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
+import { KnownNodes } from './known-nodes.js'
+import { WorkloadSearch } from './workload-search.js'
+
+const placeOf = (at) => ({ name: `n${at}`, address: { host: '192.0.2.1', port: 7400 + at } })
+
+/** A client that was given n0, and knows that n1 runs a durable workload with a standby on n2. All others go on naming the silent n1. */
+function searchAmong(count) {
+  const nodes = new KnownNodes([placeOf(0).address], { open: () => undefined, listener: { onLink() {} }, clock: systemClock })
+  const others = Array.from({ length: count - 1 }, (_, at) => nodes.find(placeOf(at + 1).name, placeOf(at + 1).address))
+  const [owner] = others
+  const listen = (on) => on(WORKLOAD_CHANNEL, encodeMessage({ kind: 'standbys', workload: 'w', nodes: [placeOf(2)] }))
+  owner.useLink({ name: 'n1', listen, closed: new Promise(() => undefined) })
+  const asked = []
+  const seeker = {
+    location: { node: owner, epoch: 1 },
+    isHeld: true,
+    aim() {},
+    probe: (node) => asked.push(node) > 0,
+    giveUp: expect.unreachable,
+  }
+  const search = new WorkloadSearch({ workload: 'w', sequence: 1, node: owner }, { nodes, seeker })
+  const silence = () => {
+    search.onSilence()
+    for (const node of asked) if (node !== owner) search.onReply(node, { kind: 'moved', workload: 'w', owner: 'n1', epoch: 1 })
+    return asked.splice(0).map(({ name = 'n0' }) => name)
+  }
+  return Array.from({ length: 500 }, silence).slice(2)
+}
+
+it('asks each of a few nodes at every silence of the owner', () => {
+  for (const names of searchAmong(8)) expect(new Set(names).size).toBe(8)
+})
+
+it('of many nodes, asks the given one and the standby at every silence of the owner, and the others in turn', () => {
+  const rounds = searchAmong(40)
+  for (const names of rounds) {
+    expect(names).toEqual(expect.arrayContaining(['n0', 'n1', 'n2']))
+    expect(names.length).toBeLessThanOrEqual(4)
+  }
+  expect(new Set(rounds.flat()).size).toBe(40)
+})

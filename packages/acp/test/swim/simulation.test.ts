@@ -92,7 +92,7 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
   it('of 48 suspects nobody because of one cut link', () => {
     const fleet = formed(48, { seed })
     const suspects = fleet.sightings('suspect')
-    fleet.world.network.cut('n1', fleet.at('n1').swim.neighbours[0])
+    fleet.world.network.cut('n1', fleet.at('n1').swim.neighbours[0] as string)
     fleet.run(30_000)
     expect(suspects).toEqual([])
   })
@@ -228,7 +228,7 @@ it.runIf(IS_WHOLE)('notices a death as soon after many false accusations as at r
   // These accusations bypass their authors' cores, and nobody sends a rumour back, so each author is told of its own by the next one.
   for (const [at, accuser] of accusers.entries()) {
     accuse(fleet, accuser, 'n30', fleet.without('n30', accuser))
-    accuse(fleet, accusers[(at + 1) % 3], 'n30', [accuser], { accuser })
+    accuse(fleet, accusers[(at + 1) % 3] as string, 'n30', [accuser], { accuser })
   }
   expect(fleet.msUntil('gone', ['n30'])).toBeLessThan(4000)
 })

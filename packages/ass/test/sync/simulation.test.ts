@@ -75,11 +75,13 @@ describe('a simulated fleet', () => {
     const fleet = new SimFleet(40)
     fleet.formRings()
     fleet.run(5000)
-    const isDrawnBy = (victim, { id, core }) => !victim.neighbours.includes(id) && core.stats().peers.includes(victim.id)
-    const victim = fleet.members.find((one) => fleet.members.some((other) => isDrawnBy(one, other)))
+    const victim =
+      fleet.members.find((one) =>
+        fleet.members.some(({ id, core }) => !one.neighbours?.includes(id) && core.stats().peers.includes(one.id)),
+      ) ?? expect.unreachable()
     for (const member of fleet.members)
-      if (victim.neighbours.includes(member.id)) member.tamper = (bytes, to) => (to === victim.id ? undefined : bytes)
-    fleet.members.findLast((member) => member !== victim).write('k', 1)
+      if (victim.neighbours?.includes(member.id)) member.tamper = (bytes, to) => (to === victim.id ? undefined : bytes)
+    fleet.members.findLast((member) => member !== victim)?.write('k', 1)
     expect(fleet.reaches(() => victim.get('k') === 1, 25_000)).toBe(true)
   })
 

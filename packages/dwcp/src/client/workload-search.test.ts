@@ -1,28 +1,37 @@
-import { systemClock } from '@dwcp/interface'
+import { type Address, systemClock } from '@dwcp/interface'
 import { expect, it } from 'vitest'
 import { encodeMessage, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
-import { KnownNodes } from './known-nodes.js'
-import { WorkloadSearch } from './workload-search.js'
+import { type KnownNode, KnownNodes } from './known-nodes.js'
+import { type Seeker, WorkloadSearch } from './workload-search.js'
 
-const placeOf = (at) => ({ name: `n${at}`, address: { host: '192.0.2.1', port: 7400 + at } })
+const addressOf = (at: number): Address => ({ host: '192.0.2.1', port: 7400 + at })
+const ignore = (): void => undefined
 
 /** A client that was given n0, and knows that n1 runs a durable workload with a standby on n2. All others go on naming the silent n1. */
-function searchAmong(count) {
-  const nodes = new KnownNodes([placeOf(0).address], { open: () => undefined, listener: { onLink() {} }, clock: systemClock })
-  const others = Array.from({ length: count - 1 }, (_, at) => nodes.find(placeOf(at + 1).name, placeOf(at + 1).address))
-  const [owner] = others
-  const listen = (on) => on(WORKLOAD_CHANNEL, encodeMessage({ kind: 'standbys', workload: 'w', nodes: [placeOf(2)] }))
-  owner.useLink({ name: 'n1', listen, closed: new Promise(() => undefined) })
-  const asked = []
-  const seeker = {
+function searchAmong(count: number): string[][] {
+  const listener = { onLink: ignore, onReply: ignore, onResults: ignore }
+  const nodes = new KnownNodes([addressOf(0)], { open: () => expect.unreachable(), listener, clock: systemClock })
+  const owner = nodes.find('n1', addressOf(1)) as KnownNode
+  for (let at = 2; at < count; at++) nodes.find(`n${at}`, addressOf(at))
+  owner.useLink({
+    name: 'n1',
+    takesBatches: true,
+    closed: new Promise(ignore),
+    send: () => true,
+    listen: (on) =>
+      on(WORKLOAD_CHANNEL, encodeMessage({ kind: 'standbys', workload: 'w', nodes: [{ name: 'n2', address: addressOf(2) }] })),
+    close: async () => undefined,
+  })
+  const asked: KnownNode[] = []
+  const seeker: Seeker = {
     location: { node: owner, epoch: 1 },
     isHeld: true,
-    aim() {},
+    aim: ignore,
     probe: (node) => asked.push(node) > 0,
-    giveUp: expect.unreachable,
+    giveUp: () => expect.unreachable(),
   }
   const search = new WorkloadSearch({ workload: 'w', sequence: 1, node: owner }, { nodes, seeker })
-  const silence = () => {
+  const silence = (): string[] => {
     search.onSilence()
     for (const node of asked) if (node !== owner) search.onReply(node, { kind: 'moved', workload: 'w', owner: 'n1', epoch: 1 })
     return asked.splice(0).map(({ name = 'n0' }) => name)

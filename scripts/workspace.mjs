@@ -74,7 +74,8 @@ export function show(command, parameters, options = {}) {
  * @param {import('node:child_process').SpawnSyncOptions} [options]
  */
 export function capture(command, parameters, options = {}) {
-  const limits = { maxBuffer: 256 * 1024 * 1024 }
+  // A command that hangs may ignore SIGTERM, and its timeout would then end nothing.
+  const limits = /** @type {const} */ ({ maxBuffer: 256 * 1024 * 1024, killSignal: 'SIGKILL' })
   const { status, stdout, stderr, error } = run(command, parameters, { ...limits, ...options, encoding: 'utf8' })
   if (status === 0) return String(stdout)
   throw new Error(`${[command, ...parameters].join(' ')} ended with ${status ?? error?.message}\n${[stdout, stderr].join('')}`, {

@@ -23,6 +23,11 @@ test.runIf(IS_WHOLE)(
     await eventually(async () => expect((await store.range({ prefix: 'election/' })).entries).toHaveLength(5))
 
     const grantNow = (): { owner?: string; keepers?: readonly string[] } => voter.node.ownership.known('w-0') ?? {}
+    // Copies must not share the stream of the heartbeats.
+    await eventually(() => {
+      const [owner = '', replica] = grantNow().keepers ?? []
+      expect(learners.get(owner)?.node.links(replica)[0]?.streams).toBeGreaterThan(1)
+    })
     const used = voter.node.ownership.allKnown().flatMap(({ keepers = [] }) => keepers)
     const target = LEARNERS.findLast((id) => !used.includes(id)) ?? ''
     await learners.get(grantNow().owner ?? '')?.node.migrate('w-0', target)

@@ -11,7 +11,7 @@ const STREAMS_AUTO = { near: 4, wideArea: 17 } as const
 const RTT_GROWTH_MIN = 1.5
 /** How often the wanted number of streams is determined again. */
 const ADJUST_MS = 1000
-/** A session of one stream that may rest, as those of gossip do, should not wake its node. Setting its mode ends this wait. */
+/** A session of one or two streams that may rest, as those of gossip do, should not wake its node. Setting its mode ends this wait. */
 const RESTING_ADJUST_MS = 10_000
 
 /** Decides how many streams a session should have: as the application says, or as many as deliver most. */
@@ -57,7 +57,7 @@ export class WantedStreams {
       delivered = countOf(this.#streams) === 'auto' ? (delivered ?? deliveryMeter(session, clock)) : undefined
       if (delivered) this.#observe(session, delivered())
       adjust()
-      const rests = mayRest && countOf(this.#streams) === 1
+      const rests = mayRest && delivered === undefined && this.count <= 2
       const timer = clock.after(rests ? RESTING_ADJUST_MS : ADJUST_MS, step)
       const stepNow = (): void => {
         timer[Symbol.dispose]()

@@ -22,7 +22,7 @@ export interface TransportOptions extends Omit<SecurityOptions, 'nodeId'>, Sessi
    * are authenticated like peers, but the transport neither lists nor uses them, so their names need not be unique.
    */
   readonly services?: Readonly<Record<string, (session: Session) => void>>
-  /** How many streams the session with a peer has, as for `connect`. Called again every second; while it gives 1 and `limits.restMs` is set, every 10 s and by `setMode`. @defaultValue 'auto' */
+  /** How many streams the session with a peer has, as for `connect`. Called again every second; while it gives 1 or 2 and `limits.restMs` is set, every 10 s and by `setMode`. @defaultValue 'auto' */
   readonly streams?: (peer: NodeId) => StreamCount
   /**
    * Gets measurements and the backlog of each link. Ten times a second it is asked for the caps and floors of the link's traffic classes.

@@ -56,6 +56,9 @@ export interface Links extends Disposable {
   /** Whether the link has carried workloads or a group's log, so that its session is worth keeping. */
   isUsedForWork(peer: NodeId): boolean
   isUsed(peer: NodeId): boolean
+  /** Notes that copies may travel to or from a peer, although its link is not measured. */
+  expectCopies(peer: NodeId): void
+  expectsCopies(peer: NodeId): boolean
   /** Lists the link to a member that is gone as down, if it has no session whose end would do that. */
   lose(peer: NodeId): void
   /** Resolves when the link has been measured as well as its purpose needs, or after `withinMs`. */
@@ -102,6 +105,7 @@ export function createLinks(parts: {
   const classifiers = new Map<NodeId, LinkClassifier>()
   const up = new Set<NodeId>()
   const used = new Map<NodeId, LinkPurpose>()
+  const copying = new Map<NodeId, true>()
   const applied = new Map<NodeId, NetworkMode>()
   const probing = new Set<NodeId>()
   const estimates = new Map<NodeId, Estimate>()
@@ -252,6 +256,13 @@ export function createLinks(parts: {
     },
     isUsedForWork: (peer) => (used.get(peer) ?? 'joining') !== 'joining',
     isUsed: (peer) => used.has(peer),
+    expectCopies(peer) {
+      if (copying.has(peer)) return
+      setBounded(copying, peer, true)
+      // This makes an open session count its streams now.
+      watched?.setMode(peer, transportMode(peer))
+    },
+    expectsCopies: (peer) => copying.has(peer),
     classified,
     applyModes: () => [...used.keys()].forEach(applyMode),
     watchSessions(transport) {

@@ -135,7 +135,11 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         self: options.id,
         directory: peers,
         listen: { ...options.listen, host, ...port },
-        streams: (peer) => (!links.isUsed(peer) ? 1 : isV1('transport') ? V1_STREAMS : 'auto'),
+        streams: (peer) => {
+          if (links.isUsed(peer)) return isV1('transport') ? V1_STREAMS : 'auto'
+          // On a single stream, heartbeats would wait behind a copy, and healthy workloads would fail over.
+          return links.expectsCopies(peer) ? 2 : 1
+        },
         // Without TLS, everyone who can connect is trusted.
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
         services: {

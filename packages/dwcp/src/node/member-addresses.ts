@@ -50,6 +50,7 @@ export function shareMemberAddresses(
     // The log and its snapshots travel over these links. Hundreds of them are not worth probes and parallel streams.
     const measured = !isLarge ? others : incoming.includes(group.id) ? incoming : []
     for (const member of measured) if (member !== group.id) links.use(member)
+    if (isLarge) for (const member of others) links.expectCopies(member)
     for (const [member, address] of heard) if (others.includes(member) && peers.lookup(member).length === 0) peers.set(member, address)
     // Most members of a large group have never greeted this one, and gossip all the same.
     const withoutGossip = others.filter((other) => !gossips(other) && (!isLarge || greetings.fleets.has(other)))

@@ -1,7 +1,7 @@
 import { DwcpError, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
 import { siteOf } from '../fleet/node-filter.js'
-import { membersOf } from '../membership/group-members.js'
+import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
 import { isOldCopy } from './workload-marks.js'
@@ -43,6 +43,7 @@ export function keeperOptions(
     keepsNoCopies: SPOT_LABEL in room.labels,
     isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
     isOldCopy,
+    pacesHealing: () => isLargeGroup(group),
     members: () => membersOf(group),
     onWaiting(workload, reason) {
       const message = `${workload} does not resume after a restart, because ${reason}`

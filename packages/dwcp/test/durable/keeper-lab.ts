@@ -43,6 +43,7 @@ export class KeeperLab {
   better: Name | undefined
   /** The members that the owner would try as a better keeper, when it has last asked for one. */
   worthTrying: readonly string[] = []
+  pacesHealing = false
   readonly random: () => number
   answered: readonly number[] = []
   /** The group's latest record. */
@@ -260,6 +261,7 @@ export class KeeperLab {
         this.worthTrying = [...this.members].filter((node) => mayTry?.(node))
         return from && this.better && ![name, from].includes(this.better) ? { from, to: this.better } : undefined
       },
+      pacesHealing: () => this.pacesHealing,
       isOldCopy: (error) => error === OLD_COPY,
       onWaiting: (_, reason) => (this.waiting = reason),
       isHere: () => process.isLoading === true || process.workload !== undefined,
@@ -268,7 +270,7 @@ export class KeeperLab {
     // A client asks every node that runs the workload, until the process is killed.
     for (;;) {
       await sleep(clock, REQUEST_EVERY_MS)
-      process.workload?.request()
+      if (!store.isAsleep) process.workload?.request()
     }
   }
 

@@ -3,7 +3,7 @@ import { Deferred } from '@dwcp/base'
 import type { Grant } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { KeeperLab, type Kind, NAMES, type Name } from './keeper-lab.ts'
+import { KeeperLab, NAMES, type Name } from './keeper-lab.ts'
 import type { Copy } from './memory-workload.ts'
 
 const keepersOf = (lab: KeeperLab) => lab.grant?.keepers?.join('')
@@ -255,12 +255,13 @@ test('a copy that is newer than the record of the group is not deleted', async (
 })
 
 const SEEDS = Array.from({ length: 200 }, (_, index) => index + 1)
-const STORMS = (['program', 'machine'] as const).flatMap((kind) =>
-  shareOf(`keeper storms of a ${kind}`, SEEDS, 2).map((seed): [Kind, number] => [kind, seed]),
+const STORMS = (['program', 'machine', 'sleeper in a large group'] as const).flatMap((kind) =>
+  shareOf(`keeper storms of a ${kind}`, SEEDS, 2).map((seed): [typeof kind, number] => [kind, seed]),
 )
 
 test.each(STORMS)('no answer of a %s is lost or contradicted in storm %i, and it goes on', async (kind, seed) => {
-  const lab = new KeeperLab(seed, kind)
+  const lab = new KeeperLab(seed, kind === 'machine' ? kind : 'program')
+  lab.pacesHealing = kind === 'sleeper in a large group'
   const pick = <Item>(items: readonly Item[]): Item => items[Math.floor(lab.random() * items.length)] as Item
   const replicas = pick([1, 1, 2])
   await lab.open({ replicas, whenFewer: pick(['go on', 'go on', 'wait'] as const), takeOverMs: pick([600, 1000, 3000]) })
@@ -283,9 +284,11 @@ test.each(STORMS)('no answer of a %s is lost or contradicted in storm %i, and it
   ]
   for (let step = 0; step < 40; step += 1) {
     pick(faults)()
+    if (lab.pacesHealing) lab.stores[pick(NAMES)].isAsleep = pick([true, true, false])
     await lab.pass(pick([5, 320, 1200, 3100]))
   }
   repair()
+  for (const name of NAMES) lab.stores[name].isAsleep = false
   Object.assign(lab.weather, { lossRatio: 0, doubleRatio: 0, delayMs: 0 })
   await lab.answers(20_000)
   await lab.until(15_000, () => lab.grant?.keepers?.length === replicas + 1)

@@ -14,6 +14,7 @@ export class MemoryStore {
   copy: Copy | undefined
   isFull = false
   outlivesNode = false
+  isAsleep = false
   /** Whether a guest runs on this copy, with or without its node. */
   isRunning = false
   /** While this is set, appends hang, and they fail afterwards. */
@@ -97,8 +98,8 @@ export class MemoryWorkload {
     this.#written.notify()
   }
 
-  durableStats(): { readonly state: string } {
-    return { state: this.#store.isFull ? 'disk full' : 'running' }
+  durableStats(): { readonly state: string; readonly isAsleep: boolean } {
+    return { state: this.#store.isFull ? 'disk full' : 'running', isAsleep: this.#store.isAsleep }
   }
 
   holdAnswers(isHeld: boolean): void {

@@ -36,6 +36,8 @@ export interface KeepersOptions {
   readonly hasFailedDisk?: (node: NodeId) => boolean
   /** Whether a workload of this node cannot go on here, so that a keeper should take over. @defaultValue none is stuck */
   readonly isStuck?: (workload: WorkloadId) => boolean
+  /** Whether the group is so large that replicas for which no answer waits are replaced later, and a few at a time. @defaultValue it is not */
+  readonly pacesHealing?: () => boolean
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */
@@ -53,6 +55,8 @@ export interface KeepersOptions {
 /** What the parts of {@link Keepers} share. */
 export interface KeepersContext extends KeepersOptions {
   readonly heartbeats: Heartbeats
+  /** The links of this node's sleeping workloads whose new replicas are catching up. */
+  readonly healing: Set<object>
 }
 
 export const HEARTBEAT_MS = 250

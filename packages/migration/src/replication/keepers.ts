@@ -10,6 +10,9 @@ import type { ReplicatedWorkload } from './state-disk.js'
 
 export type { KeepersStatus }
 
+/** The copies on the disk are listed at every so many heartbeats. A node may have thousands. */
+const TICKS_PER_LISTING = 4
+
 /** Most of these are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {
   transport: withMethods('send', 'receive', 'receiveObject'),
@@ -35,13 +38,14 @@ export class Keepers implements AsyncDisposable {
   readonly #led = new Map<WorkloadId, { readonly epoch: number; readonly replication: Replication }>()
   readonly #subscriptions: readonly Disposable[]
   #timer: Disposable
+  #ticks = 0
 
   constructor(options: KeepersOptions) {
     checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
     const isMember = (node: NodeId): boolean => options.members?.().includes(node) ?? true
     const heartbeats = new Heartbeats({ transport, isMember, deliver: (from, beat) => this.#deliver(from, beat) })
-    this.#options = { ...options, heartbeats }
+    this.#options = { ...options, heartbeats, healing: new Set() }
     this.stopDraining()
     this.#subscriptions = [
       transport.receive(CHANNEL, (from, payload) => this.#receive(from.nodeId, payload)),
@@ -133,7 +137,7 @@ export class Keepers implements AsyncDisposable {
     this.#timer = this.#options.clock.after(HEARTBEAT_MS, () => this.#tick())
     this.#options.heartbeats.gather('owner', () => this.#tickWorkloads())
     // A restart or a failed migration may have left a copy that no record names.
-    for (const { id } of this.#options.store.list()) this.#standbyOf(id)
+    if (this.#ticks++ % TICKS_PER_LISTING === 0) for (const { id } of this.#options.store.list()) this.#standbyOf(id)
   }
 
   #tickWorkloads(): void {

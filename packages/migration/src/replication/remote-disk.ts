@@ -50,6 +50,11 @@ export class RemoteDisk implements StateDisk {
     return this.#closing.signal
   }
 
+  /** For how long the keeper has not answered. */
+  get silentMs(): number {
+    return this.#silentMs
+  }
+
   /** Ends all earlier links to the keeper, and returns what its disk has. */
   open(): Promise<DiskContent | undefined> {
     const ask = (waitMs: number): void => {

@@ -7,6 +7,11 @@ import { RemoteDisk } from './remote-disk.js'
 import type { ReplicatedWorkload } from './state-disk.js'
 
 const KEEPER_SILENCE_MS = 1_000
+/**
+ * How much longer a large group waits for a silent replica that holds no answer back, and how many sleeping workloads a node copies at a
+ * time. If that replica's host is only busy, each replacement makes further hosts busy.
+ */
+const PACED = { graceMs: 8_000, copies: 2 }
 const LONGEST_RETRY_MS = 8_000
 /** How long the owner's disk may be full before a keeper is asked to take over. An owner waits at least as long for its group. */
 const STALL_MS = 2_000
@@ -66,6 +71,8 @@ export class Replication {
   #isClosed = false
   #lastReplicas: number
   #lastWaitsFor: KeepersStatus['waitsFor']
+  /** The keepers that are silent, and are reported as failed, but whose links stay for the grace period. */
+  #silent: readonly NodeId[] = []
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
   constructor(options: KeepersContext, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
@@ -86,9 +93,9 @@ export class Replication {
 
   /** The keepers that are not known to have failed, and how many there should be. Both include this node. */
   get status(): KeepersStatus {
-    const sound = this.#confirmed.filter((node) => !this.#failures.has(node))
+    const sound = this.#confirmed.filter((node) => !this.#failures.has(node) && !this.#silent.includes(node))
     const replicas = this.#replicas
-    const failures = sound.length < replicas && { failures: new Map([...this.#failures].map(([node, { reason }]) => [node, reason])) }
+    const failures = sound.length < replicas && { failures: this.#reasons() }
     const status = { keepers: [this.#grant.owner, ...sound], wanted: replicas + 1, ...failures }
     if (this.#cutOffMs >= STALL_MS && [...this.#listed].some((node) => this.#failures.has(node))) return { ...status, waitsFor: 'group' }
     // A new number of replicas holds answers only from the next tick on.
@@ -101,6 +108,16 @@ export class Replication {
 
   get #replicas(): number {
     return Math.min(this.#options.replicasOf?.(this.#grant.workload) ?? this.#workload.settings.replicas, MAX_REPLICAS)
+  }
+
+  get #awaitsTurn(): boolean {
+    const { healing, pacesHealing } = this.#options
+    // Without its group, an owner could not name the new replica, and is probably being replaced itself.
+    return pacesHealing?.() === true && (this.#cutOffMs > HEARTBEAT_MS || (healing.size >= PACED.copies && this.#isAsleep))
+  }
+
+  get #isAsleep(): boolean {
+    return this.#workload.durableStats().isAsleep === true
   }
 
   receive(from: NodeId, message: Message): void {
@@ -120,11 +137,7 @@ export class Replication {
     const { hasFailedDisk, heartbeats, isStuck, transport } = this.#options
     const noLink = { ...this.#grant, link: 0 }
     const { takeOverMs } = this.#workload.settings
-    for (const [node, { disk }] of [...this.#links]) {
-      if (!this.#isMember(node)) disk.close('it is no longer a member of the group')
-      else if (hasFailedDisk?.(node)) disk.close('its disk has failed')
-      else disk.tick(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
-    }
+    this.#tickLinks(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
     for (const node of this.#listed) if (!this.#links.has(node)) heartbeats.send(node, noLink, 'heartbeat')
     const { isStoppedForMove, state } = this.#workload.durableStats()
     this.#diskFullMs = state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
@@ -156,6 +169,33 @@ export class Replication {
     this.#copied.resolve()
   }
 
+  #tickLinks(silenceMs: number): void {
+    const { hasFailedDisk, onChange } = this.#options
+    const silent: NodeId[] = []
+    for (const [node, { disk }] of [...this.#links]) {
+      const hasGrace = disk.silentMs >= silenceMs && this.#hasGrace(node)
+      if (hasGrace) silent.push(node)
+      if (!this.#isMember(node)) disk.close('it is no longer a member of the group')
+      else if (hasFailedDisk?.(node)) disk.close('its disk has failed')
+      else disk.tick(silenceMs + (hasGrace ? PACED.graceMs : 0))
+    }
+    const isNews = silent.join() !== this.#silent.join()
+    this.#silent = silent
+    if (isNews) onChange(this.#grant.workload)
+  }
+
+  /** A listed keeper takes over if only its link is cut. That costs a sleeping workload nothing, but a machine would reboot. */
+  #hasGrace(node: NodeId): boolean {
+    if (this.#options.pacesHealing?.() !== true) return false
+    return this.#isAsleep || (!this.#listed.has(node) && this.#workload.durableStats().unsafeBytes === 0)
+  }
+
+  #reasons(): ReadonlyMap<NodeId, string> {
+    const reasons = new Map(this.#silent.map((node) => [node, 'it is silent']))
+    for (const [node, { reason }] of this.#failures) reasons.set(node, reason)
+    return reasons
+  }
+
   /** If only the link to the group's leader has failed, the keepers still hear this owner, and would wait for it without end. */
   async #askGroup(): Promise<void> {
     this.#isAskingGroup = true
@@ -168,7 +208,7 @@ export class Replication {
     if (this.#swap && (!this.#links.has(this.#swap.to) || this.#confirmed.includes(this.#swap.to))) this.#swap = undefined
     const isSettled = this.#proposal === 'confirmed' && this.#swap === undefined && this.#confirmed.every((node) => this.#isSound(node))
     this.#soundMs = isSettled && this.#confirmed.length === this.#replicas ? this.#soundMs + HEARTBEAT_MS : 0
-    if (this.#soundMs < SWAP_AFTER_MS || this.#isClosed) return
+    if (this.#soundMs < SWAP_AFTER_MS || this.#isClosed || this.#awaitsTurn) return
     this.#soundMs = 0
     const mayTry = (node: NodeId): boolean => (this.#failures.get(node)?.count ?? 0) < SWAP_FAILURES_MAX
     const swap = this.#options.betterKeeper?.(this.#grant.workload, this.#confirmed, mayTry)
@@ -199,7 +239,7 @@ export class Replication {
   /** Begins to copy to as many nodes as are missing. @returns false if no further keeper can be expected soon. */
   #recruit(): boolean {
     const useful = [...this.#links.keys()].filter((node) => this.#isWanted(node) && !(this.#listed.has(node) && this.#failures.has(node)))
-    if (useful.length >= this.#replicas) return true
+    if (useful.length >= this.#replicas || this.#awaitsTurn) return true
     const failuresOf = (node: NodeId): number => this.#failures.get(node)?.count ?? 0
     const candidates = this.#options
       .candidates(this.#grant.workload)
@@ -255,6 +295,7 @@ export class Replication {
     const onError = (error: unknown): void => disk.close(messageOf(error))
     this.#links.set(node, link)
     onAbort(disk.closed, () => this.#lose(node, link))
+    if (!this.#listed.has(node) && this.#isAsleep) this.#options.healing.add(link)
     try {
       const content = await disk.open()
       disk.closed.throwIfAborted()
@@ -262,6 +303,8 @@ export class Replication {
       disk.closed.throwIfAborted()
     } catch (error) {
       return onError(error)
+    } finally {
+      this.#options.healing.delete(link)
     }
     link.isReady = true
     this.#awaited.add(node)

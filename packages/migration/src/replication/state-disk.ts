@@ -34,6 +34,6 @@ export interface Copies {
 /** As much of a durable workload as its keepers use. */
 export interface ReplicatedWorkload
   extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'removeDisk' | 'requireDisk' | 'settings'> {
-  durableStats(): Pick<ReplicaStats, 'isStoppedForMove' | 'state' | 'unsafeBytes'>
+  durableStats(): Pick<ReplicaStats, 'isAsleep' | 'isStoppedForMove' | 'state' | 'unsafeBytes'>
   addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
 }

@@ -1,0 +1,118 @@
+import { setImmediate as turn } from 'node:timers/promises'
+import { Deferred } from '@dwcp/base'
+import { silentLogger } from '@dwcp/interface'
+import { expect, test } from 'vitest'
+import { HEARTBEAT_MS } from './context.js'
+import { decodeMessage, type LinkId } from './messages.js'
+import { Replication } from './replication.js'
+
+/** The node "a", whose workloads have their replicas on "b". The next candidates are "c" and "d". */
+async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
+  const world = { isAsleep, unsafeBytes: 0, nowMs: 0, hasGroup: true, copying: Promise.resolve() }
+  const silent = new Set<string>()
+  const asked = new Set<string>()
+  const proposals: string[] = []
+  const answer = (node: string, id: LinkId, kind: string): void => {
+    const reply = { ...id, kind, token: 1 } as never
+    if (!silent.has(node)) queueMicrotask(() => all[Number(id.workload)]?.receive(node, reply))
+  }
+  const fromGroup = () => (world.hasGroup ? Promise.resolve({}) : new Deferred().promise)
+  const context = {
+    transport: {
+      self: 'a',
+      send(node: string, _: string, bytes: Uint8Array) {
+        const message = decodeMessage(bytes)
+        if (message?.kind !== 'open') return
+        if (node !== 'b') asked.add(`${message.workload} ${node}`)
+        answer(node, message, 'opened')
+      },
+    },
+    heartbeats: { send: (node: string, id: LinkId) => answer(node, id, 'alive') },
+    ownership: { current: fromGroup, keep: (_: unknown, keepers: string[]) => (proposals.push(keepers.join('')), fromGroup()) },
+    clock: { monotonicMs: () => world.nowMs, after: () => ({ [Symbol.dispose]() {} }) },
+    logger: silentLogger,
+    healing: new Set(),
+    candidates: () => ['c', 'd'],
+    pacesHealing: () => isLarge,
+    onChange() {},
+  }
+  const workload = {
+    settings: { replicas: 1, takeOverMs: 3000, whenFewer: 'go on' },
+    durableStats: () => ({ state: 'running', ...world }),
+    addDisk: () => world.copying,
+    requireDisk() {},
+    removeDisk() {},
+  }
+  const all = Array.from({ length: count }, (_, at) => {
+    const grant = { workload: String(at), owner: 'a', epoch: 1, keepers: ['a', 'b'] }
+    return new Replication(context as never, workload as never, grant as never, undefined)
+  })
+  const pass = async (forMs: number): Promise<void> => {
+    for (const endMs = world.nowMs + forMs; world.nowMs < endMs; world.nowMs += HEARTBEAT_MS) {
+      for (const replication of all) replication.tick()
+      await turn()
+    }
+  }
+  await pass(500)
+  return { world, silent, asked, proposals, pass, keepers: () => all.map(({ status }) => status.keepers.join('')) }
+}
+
+test.each([{ isLarge: false }, { isAsleep: false }])('with %o a silent replica is replaced after a second', async (options) => {
+  const { keepers, pass, silent } = await owner(options)
+  silent.add('b')
+  await pass(1250)
+  expect(keepers()).toEqual(['ac'])
+})
+
+test('the silent replica of a sleeper is reported as soon, and stays if it answers within the grace period', async () => {
+  const { keepers, pass, proposals, silent } = await owner()
+  silent.add('b')
+  await pass(1250)
+  expect(keepers()).toEqual(['a'])
+  await pass(7000)
+  silent.clear()
+  await pass(500)
+  expect([keepers(), proposals]).toEqual([['ab'], []])
+  silent.add('b')
+  await pass(9250)
+  expect(keepers()).toEqual(['ac'])
+})
+
+test('the grace period ends when the workload wakes', async () => {
+  const { keepers, pass, silent, world } = await owner()
+  silent.add('b')
+  await pass(2000)
+  world.isAsleep = false
+  await pass(HEARTBEAT_MS)
+  expect(keepers()).toEqual(['ac'])
+})
+
+test('a new replica may be slow until an answer waits', async () => {
+  const { asked, keepers, pass, silent, world } = await owner({ isAsleep: false })
+  silent.add('b').add('c')
+  await pass(6000)
+  expect([...asked]).toEqual(['0 c'])
+  world.unsafeBytes = 1
+  await pass(HEARTBEAT_MS)
+  expect(keepers()).toEqual(['ad'])
+})
+
+test('a node copies two sleepers at a time, and all in the end', async () => {
+  const { asked, keepers, pass, silent, world } = await owner({ count: 5 })
+  const copied = new Deferred()
+  world.copying = copied.promise
+  silent.add('b')
+  await pass(15_000)
+  expect([...asked]).toEqual(['0 c', '1 c'])
+  copied.resolve()
+  await pass(1000)
+  expect(keepers()).toEqual(Array(5).fill('ac'))
+})
+
+test('an owner that is cut off from its group tries no further nodes', async () => {
+  const { asked, pass, silent, world } = await owner()
+  world.hasGroup = false
+  silent.add('b').add('c')
+  await pass(60_000)
+  expect([...asked]).toEqual(['0 c'])
+})

@@ -2,10 +2,12 @@ import { type Clock, silentLogger } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { Publisher } from './publisher.js'
 
-/** A publisher of a node that is alone. `advance` returns the times at which it has published meanwhile. */
-function open() {
+/** A publisher of a node with so many other members. `advance` returns the times at which it has published meanwhile. */
+function open(others = 0) {
   const nothing = { [Symbol.dispose]() {} }
-  const node = { nowMs: 0, isMigrating: false, publishedMs: [] as number[] }
+  const node = { nowMs: 0, isMigrating: false, publishedMs: [] as number[], freeBytes: 1000, updates: 0 }
+  const records = new Map<string, unknown>()
+  const written = new Map<string, unknown>()
   let timer = { atMs: 0, task: (): void => undefined }
   const clock: Clock = {
     nowMs: () => node.nowMs,
@@ -16,11 +18,16 @@ function open() {
     clock,
     logger: silentLogger,
     network: { transport: { self: 'a' } },
-    shared: { entries: () => [], onChange: () => nothing },
-    membership: { members: () => [], update() {}, onChange: () => nothing },
+    shared: {
+      entries: () => [],
+      onChange: () => nothing,
+      get: (_: string, key: string) => written.get(key),
+      set: written.set.bind(written),
+    },
+    membership: { members: () => Array(others), update: () => node.updates++, onChange: () => nothing },
     view: { report() {} },
-    ownMetadata: () => ({}),
-    ownRecords: () => (node.publishedMs.push(node.nowMs), new Map()),
+    ownMetadata: () => ({ free: { cpuMilli: 0, memoryBytes: node.freeBytes } }),
+    ownRecords: () => (node.publishedMs.push(node.nowMs), records),
     isMigrating: () => node.isMigrating,
   }
   const publisher = new Publisher(parts as never)
@@ -33,7 +40,15 @@ function open() {
     node.nowMs = untilMs
     return node.publishedMs
   }
-  return { node, publisher, advance }
+  /** Gives a durable workload a status, and returns the one that the fleet has been told after `withinMs`. */
+  const become = (status: string, withinMs: number, more = {}): unknown => {
+    const durable = { wanted: 2, ...(status === 'sleeping' && { isAsleep: true }), ...more }
+    records.set('workloads/w', { workload: { status, durable } })
+    publisher.publishSoon()
+    advance(node.nowMs + withinMs)
+    return (written.get('workloads/w') as { workload: { status: string } } | undefined)?.workload.status
+  }
+  return { node, publisher, advance, become }
 }
 
 test('news waits for a short migration, and follows its end', () => {
@@ -60,4 +75,44 @@ test('urgent news waits for no migration, and no later change puts it off', () =
   publisher.publishNext()
   publisher.publishSoon()
   expect(advance(100)).toEqual([0])
+})
+
+test('up to 24 other members hear of everything at once', () => {
+  const { become } = open(24)
+  for (const status of ['degraded', 'running', 'sleeping']) expect(become(status, 200)).toBe(status)
+})
+
+test('a large fleet hears of a start in one piece, of a lasting sleep late, and of a short waking not at all', () => {
+  const { become } = open(25)
+  expect(become('degraded', 1000)).toBeUndefined()
+  expect(become('running', 5000)).toBe('running')
+  expect(become('sleeping', 29_000)).toBe('running')
+  expect(become('sleeping', 3000)).toBe('sleeping')
+  expect(become('running', 20_000)).toBe('sleeping')
+  expect(become('sleeping', 20_000)).toBe('sleeping')
+  expect(become('running', 20_000)).toBe('sleeping')
+})
+
+test('a large fleet hears of trouble and of the result of a command at once, and of a recovery when it has lasted', () => {
+  const { become, publisher } = open(25)
+  become('sleeping', 0)
+  publisher.publish()
+  expect(become('running', 1000)).toBe('sleeping')
+  expect(become('running', 200, { lastTrap: 'it has thrown' })).toBe('running')
+  for (const status of ['failed', 'blocked', 'degraded']) expect(become(status, 200)).toBe(status)
+  expect(become('running', 3000)).toBe('degraded')
+  expect(become('running', 3000)).toBe('running')
+})
+
+test.each([
+  [900, 1],
+  [899, 2],
+  [1001, 2],
+])('in a large fleet only a small loss of room waits: %i of 1,000 bytes', (freeBytes, updates) => {
+  const { advance, node } = open(25)
+  node.freeBytes = freeBytes
+  advance(2000)
+  expect(node.updates).toBe(updates)
+  advance(32_000)
+  expect(node.updates).toBe(2)
 })

@@ -6,6 +6,7 @@ import type { Network } from '../links/network.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { PublishedWorkload } from './fleet-types.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
+import { delayOfMetadata, delayOfRecord } from './news-delays.js'
 
 /** How long changes are collected. */
 const COLLECT_MS = 200
@@ -16,6 +17,8 @@ const COMPARE_MS = 2_000
 /** A rate is published again when it differs by this factor. */
 const RATE_CHANGE_RATIO = 1.25
 const FORECAST_MS = 10_000
+/** With up to so many other members, no news is held back. */
+const SMALL_FLEET = 24
 
 interface PublisherParts extends FleetViewParts {
   readonly view: FleetView
@@ -30,6 +33,10 @@ export class Publisher implements Disposable {
   /** Undefined at first, since the metadata may have changed after gossip began. */
   #metadata: NodeMetadata | undefined
   #records: FleetRecords = new Map()
+  /** The records as they were last written to the shared state. */
+  #written: FleetRecords = new Map()
+  /** When the changes that are held back must go out. */
+  readonly #dueMs = { metadata: Infinity, records: Infinity }
   /** The keys of this node's entries in the shared state, including those of its former processes. */
   readonly #stored = new Set<string>()
   readonly #listeners: readonly Disposable[]
@@ -70,14 +77,15 @@ export class Publisher implements Disposable {
     this.#schedule(0, () => this.publish())
   }
 
-  publish(): void {
+  /** @param mayDelay - Whether a large fleet may hear later of records that are no bad news. */
+  publish(mayDelay = false): void {
     if (this.#isClosed) return
     this.#isCollecting = false
     this.#schedule(COMPARE_MS)
     const { logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
     const { self } = network.transport
     const metadata = ownMetadata()
-    if (!isDeepStrictEqual(metadata, this.#metadata)) {
+    if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
       this.#metadata = metadata
       membership.update({ metadata: encode(metadata) })
       view.report('nodes', self)
@@ -86,6 +94,11 @@ export class Publisher implements Disposable {
     this.#records = new Map([...ownRecords()].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
     for (const key of new Set([...former.keys(), ...this.#records.keys()]))
       if (former.get(key) !== this.#records.get(key)) view.report(key, self)
+    const delaysMs = [...new Set([...this.#written.keys(), ...this.#records.keys()])]
+      .map((key) => [this.#written.get(key), this.#records.get(key)] as const)
+      .flatMap(([told, next]) => (isDeepStrictEqual(told, next) ? [] : [mayDelay ? delayOfRecord(told, next) : 0]))
+    // Without a change, the write still corrects what a former process has left.
+    if (!this.#isDue('records', delaysMs) && delaysMs.length > 0) return
     try {
       if (membership.members().length > 0) this.#write()
     } catch (error) {
@@ -107,7 +120,17 @@ export class Publisher implements Disposable {
     const nowMs = this.#parts.clock.monotonicMs()
     this.#migratingSinceMs = this.#parts.isMigrating() ? (this.#migratingSinceMs ?? nowMs) : undefined
     if (nowMs - (this.#migratingSinceMs ?? Number.NEGATIVE_INFINITY) < MIGRATION_WAIT_MS) this.#schedule(COLLECT_MS)
-    else this.publish()
+    else this.publish(true)
+  }
+
+  /** Whether changes that may wait so long go out now. One that is undone in time is never published. */
+  #isDue(part: 'metadata' | 'records', delaysMs: readonly number[]): boolean {
+    const { clock, membership } = this.#parts
+    const nowMs = clock.monotonicMs()
+    const dueMs = delaysMs.reduce((soonest, delayMs) => Math.min(soonest, nowMs + delayMs), this.#dueMs[part])
+    const isHeld = delaysMs.length > 0 && nowMs < dueMs && membership.members().length > SMALL_FLEET
+    this.#dueMs[part] = isHeld ? dueMs : Infinity
+    return delaysMs.length > 0 && !isHeld
   }
 
   #write(): void {
@@ -120,6 +143,7 @@ export class Publisher implements Disposable {
     }
     for (const [key, record] of this.#records)
       if (!isDeepStrictEqual(shared.get(network.transport.self, key), record)) shared.set(key, record)
+    this.#written = this.#records
   }
 }
 

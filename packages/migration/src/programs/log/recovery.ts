@@ -28,6 +28,8 @@ interface Attempt {
   readonly isFromBackup?: boolean
   /** Whether another instance goes on writing checkpoints to the disk, so that this one cannot read its pages from there later. */
   readonly isCopy?: boolean
+  /** Whether this process has run the same module, so that its code need not be scanned again. */
+  readonly skipsCode?: boolean
   /** Takes the place of the checkpoint's. */
   readonly profile?: Profile
 }
@@ -41,7 +43,14 @@ export async function recover(
   runtime: Runtime,
   disk: Pick<LocalDisk, 'damage' | 'id' | 'read' | 'state'> & Partial<Pick<LocalDisk, 'imageFile'>>,
   records: readonly LogRecord[],
-  { stackSizeMb = STACK_MB, runsUnconfirmed = true, isFromBackup = false, isCopy = false, profile = disk.state.profile }: Attempt = {},
+  {
+    stackSizeMb = STACK_MB,
+    runsUnconfirmed = true,
+    isFromBackup = false,
+    isCopy = false,
+    skipsCode = false,
+    profile = disk.state.profile,
+  }: Attempt = {},
 ): Promise<Instance> {
   const { program, maxMemoryBytes, memoryBytes, host, failure, refused } = disk.state
   const thread = new WorkerThread(runtime, disk.id, stackSizeMb)
@@ -52,7 +61,7 @@ export async function recover(
     const first = await parts.next()
     if (first.done || first.value.kind !== 'module' || programDigest(first.value.module) !== program)
       throw invalidState('its module has changed')
-    const image = checkModule(first.value.module, maxMemoryBytes).sleeps && !isCopy ? disk.imageFile : undefined
+    const image = checkModule(first.value.module, maxMemoryBytes, { skipsCode }).sleeps && !isCopy ? disk.imageFile : undefined
     const instance = new Instance(runtime, { id: disk.id, profile, module: first.value.module, maxMemoryBytes, thread, digest })
     await instance.load({ seed: 0, restoring: true, memoryBytes, image })
     isPiped = isWorthPiping(memoryBytes) && (image !== undefined || (await thread.call('lend', 0)) !== undefined)

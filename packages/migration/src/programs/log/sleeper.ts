@@ -28,6 +28,8 @@ export class Sleeper implements WorkloadSleep {
   readonly program: string
   readonly note: string | undefined
   readonly isBusy: boolean
+  /** Whether it has fallen asleep in this process. */
+  readonly hasRunHere: boolean
   hasBase = true
   readonly #disk: LocalDisk
   readonly #mark: SleepMark
@@ -62,6 +64,7 @@ export class Sleeper implements WorkloadSleep {
     this.#disk = disk
     this.#mark = mark
     this.outline = known.outline ?? new Uint8Array(Buffer.from(mark.outline, 'base64'))
+    this.hasRunHere = known.outline !== undefined
     this.program = program
     this.note = mark.note
     this.isBusy = mark.isBusy

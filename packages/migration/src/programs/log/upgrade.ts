@@ -98,7 +98,7 @@ const allowing = (methods: readonly string[]): string => `\`static interruptible
 /** Only a class numbers effects and events, and so has to know that it was rewound. */
 const canRewind = ({ module, currentWork }: Instance): boolean => currentWork === undefined || hasExport(module, 'rewind')
 
-const hasExport = (module: Uint8Array, name: string): boolean => readModule(module).exports.has(name)
+const hasExport = (module: Uint8Array, name: string): boolean => readModule(module, { skipsCode: true }).exports.has(name)
 
 /** Loads the new program for `use`, and closes it if that fails. */
 async function withNew<Result>(
@@ -172,7 +172,7 @@ function stillBusy({ workload }: Instance, busy: number, { runtime }: Change, re
 
 function checkExport(which: string, module: Uint8Array, name: string): void {
   try {
-    checkFunction(readModule(module), name, '->', true)
+    checkFunction(readModule(module, { skipsCode: true }), name, '->', true)
   } catch (cause) {
     const message = `an upgrade needs the ${which} program to export a function ${name} without parameters or results`
     throw wasmError('ERR_MIGRATION_UNSUPPORTED', message, {}, cause)

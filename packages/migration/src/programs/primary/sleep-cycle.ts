@@ -214,7 +214,7 @@ export class SleepCycle {
     const { disk, disks, ending, files, runtime } = this.#parts
     const load = async (): Promise<Instance> => {
       ending.throwIfAborted()
-      const instance = await recover(runtime, disk, [...disks().records])
+      const instance = await recover(runtime, disk, [...disks().records], { skipsCode: sleeper.hasRunHere })
       try {
         instance.outline = sleeper.outline
         await instance.thread.call('replay', [sleepRecord(sleeper.sinceMs)])

@@ -117,6 +117,17 @@ test('while a third of the nodes is missing, only the moves go on that a drain n
   expect(words(planAfter(0, [shop(1, 0.6), { kind: 'node', name: 'a', drain: true }], nodes, [on('a'), on('a')]))).toEqual(['move w-0 b'])
 })
 
+test('workloads are not spread while one is healing, unless that has lasted five minutes', () => {
+  const movesAfter = (laterMs: number, last: ObservedWorkload) =>
+    words(planAfter(laterMs, [shop(3, 0.1)], [node('a'), node('b')], [on('a'), on('a'), last]))
+  expect(movesAfter(10_000, on('a'))).toEqual(['move w-0 b'])
+  const report = { condition: 'short of copies', program: 'v1', demand: NOTHING } as const
+  for (const healing of [on('a', { report }), on('a', { report: undefined, whySlow: 'it is recovering' })]) {
+    expect(movesAfter(299_999, healing)).toEqual([])
+    expect(movesAfter(300_000, healing)).toEqual(['move w-0 b'])
+  }
+})
+
 test('a failed workload gets the new program instead of a revival', () => {
   const failed = on('a', { report: { condition: 'failed', program: 'v0', trap: 'unreachable', demand: NOTHING } })
   expect(words(planAfter(0, [shop(2, 0)], [node('a')], [failed, failed]))).toEqual(['upgrade w-0 a', 'revive w-1 a'])
@@ -334,6 +345,7 @@ test('a workload that answers nothing, or has no state, says so and names the ca
   const whyDown = 'w-0 is down: a newer copy may be on b'
   for (const stopped of [false, true])
     expect(reportOf([on('a', { report: undefined, whyDown })], { stopped })).toMatchObject({ state: 'failed', why: whyDown })
+  expect(reportOf([on('a', { report: undefined, whySlow: 'it is slow' })])).toMatchObject({ state: 'degraded', why: 'it is slow' })
   const report = { condition: 'held up', reason: 'it answers nothing', program: 'v1', demand: NOTHING } as const
   expect(reportOf([on('a', { report })])).toMatchObject({ state: 'degraded', why: 'it is held up: it answers nothing' })
   const alone = [node('a'), node('b', { state: 'gone' }), node('c', { state: 'gone' })]

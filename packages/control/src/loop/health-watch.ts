@@ -52,15 +52,14 @@ export class HealthWatch {
   async #tick(): Promise<void> {
     const { contents, node, store } = this.#parts
     const owned = contents.declared.size === 0 ? [] : node.ownership.allKnown(node.id)
-    const here = owned.flatMap(({ ended, workload }) => (ended === undefined ? node.workloads(workload) : []))
+    const here = owned.filter(({ ended }) => ended === undefined)
     const isMarkDue = here.length > 0 && store.clock.monotonicMs() - this.#markedMs >= MARK_MS
     const checks = new Map<string, HealthCheck>()
     const notes: (readonly [key: string, note: CallsNote | CheckNote | string | undefined])[] = []
     let figures: ReadonlyMap<string, WorkloadFigures> | undefined
     const figuresNow = (): ReadonlyMap<string, WorkloadFigures> => (figures ??= new Map(node.figures().map((one) => [one.workload, one])))
     this.#isWatching = false
-    for (const status of here) {
-      const { id } = status
+    for (const { workload: id } of here) {
       const workload = contents.declared.get(id)
       if (workload === undefined) continue
       const settings = releasedTo(this.#parts, workload, (program) => program === this.#programOf(id))
@@ -70,7 +69,8 @@ export class HealthWatch {
       // What it does with its former settings says nothing about the new ones.
       if (hasTaken === false) continue
       if (isChanging && settingsNoteOf(store, id) !== settings) notes.push([`settings/${id}`, settings])
-      if (healthRulesOf(workload.spec).check !== undefined) notes.push([`checks/${id}`, this.#check(workload, status, settings, checks)])
+      const [status] = healthRulesOf(workload.spec).check === undefined ? [] : node.workloads(id)
+      if (status !== undefined) notes.push([`checks/${id}`, this.#check(workload, status, settings, checks)])
       const release = this.#releaseOf(workload, settings)
       const counted = release && figuresNow().get(id)
       if (!release || !counted) continue

@@ -56,8 +56,8 @@ export function observe(parts: Parts): Observed {
     const settings = settingsIn(memo, (one) => one === (program ?? declared?.spec.program))
     const health = declared && healthOf(parts.store, declared, checkSubject(declared, epoch, program, settings))
     const problem = report === undefined ? down.get(`${owner} ${workload}`) : undefined
-    const whyDown = problem && `${problem}; ${backupInWords(workload, lastBackupOf(parts.store, workload))}`
-    workloads.set(workload, { node: owner, epoch, ended, keepers, report, whyDown, health, use: usage.get(owner)?.get(workload) })
+    const why = problem === undefined ? undefined : whyUnloaded(parts, workload, problem)
+    workloads.set(workload, { node: owner, epoch, ended, keepers, report, health, use: usage.get(owner)?.get(workload), ...why })
   }
   const handOvers = new Map<string, WorkloadReport>()
   const split = splitShards(contents.handOvers, node)
@@ -89,6 +89,11 @@ export function programOf({ contents, store }: Parts, id: string, program: strin
   if (isSame(spec.program)) return spec.program
   const former = revisionsIn(store.get(specKey(spec))).map((revision) => revision.spec['program'])
   return former.findLast(isSame) ?? `sha256:${hash}`
+}
+
+function whyUnloaded({ node, store }: Parts, workload: string, problem: string): Pick<ObservedWorkload, 'whyDown' | 'whySlow'> {
+  if (node.workloads(workload)[0]?.status === 'recovering') return { whySlow: problem }
+  return { whyDown: `${problem}; ${backupInWords(workload, lastBackupOf(store, workload))}` }
 }
 
 function reportOf(parts: Parts, said: FleetWorkload): ObservedWorkload['report'] {

@@ -61,6 +61,8 @@ export interface ObservedWorkload {
     | undefined
   /** Why its owner cannot load it. There is no `report` then. */
   readonly whyDown?: string | undefined
+  /** Present instead of `whyDown` while its owner is only slow to load it. */
+  readonly whySlow?: string | undefined
   /** Present for a declared workload whose owner's version checks it and counts its calls. */
   readonly health?: ObservedHealth | undefined
   /** What it was measured to use, if that is more than its demand. */

@@ -158,6 +158,7 @@ class Planner {
       return this.#tell(name, 'ending', 'it ends after its other shards')
     if (workload.isDeleted) return void this.#order(workload, 'end', 'its spec was deleted')
     if (seen.whyDown !== undefined) return this.#tell(name, 'failed', seen.whyDown)
+    if (seen.whySlow !== undefined) return this.#tell(name, 'degraded', seen.whySlow)
     const lack = workload.spec.image === undefined ? 'has not loaded it yet' : 'is booting it, or trying its new version'
     if (report === undefined) return this.#tell(name, 'starting', `${node} ${lack}; if that lasts, dwcp ps there says why`)
     if (isStopped(workload, seen)) {

@@ -6,6 +6,8 @@ import type { Placement } from './placement.js'
 
 /** How long a better place must be free before a workload moves there, so that a node that comes and goes gets none. */
 const GRACE_MS = 10_000
+/** How long such moves wait for failovers and new replicas, which need the same nodes. Some workloads never get all their replicas. */
+const HEALING_MS = 300_000
 /** How full such a move may make its target. It is well below the limit, so that a change of load does not send the workload back. */
 const TARGET_FULL_RATIO = 0.8
 /** By how many workloads two nodes must differ at least before any of other specs is moved between them. */
@@ -33,7 +35,7 @@ export class Spreading {
   readonly #moves: Moves
   /** The nodes that take part. Rented machines are filled one by one on purpose. */
   readonly #nodes: ReadonlyMap<string, NodeLoad>
-  /** Moves that are needed go first. */
+  /** Healing, and moves that are needed, go first. */
   readonly #mustWait: boolean
 
   constructor(round: MovesRound, placement: Placement, moves: Moves) {
@@ -41,7 +43,11 @@ export class Spreading {
     this.#placement = placement
     this.#moves = moves
     this.#nodes = new Map([...placement.nodes].filter(([, { isOpen, isRented }]) => isOpen && !isRented))
-    this.#mustWait = moves.hasMoved
+    const isHealing = [...round.declared.keys()].some((name) => {
+      const { report, whySlow } = round.live(name) ?? {}
+      return whySlow !== undefined || report?.condition === 'short of copies'
+    })
+    this.#mustWait = (isHealing && round.lasts('healing') < HEALING_MS) || moves.hasMoved
   }
 
   run(): void {

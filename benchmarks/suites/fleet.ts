@@ -7,7 +7,9 @@ import { canGoOn } from './machines.js'
 
 const USUAL = { nodesInProcess: 25, settleMs: 50_000, restMs: 60_000, gapMs: 4000, besideRelease: false }
 const SHORT: FleetSize = { ...USUAL, nodes: 10, settleMs: 1000, restMs: 1000, gapMs: 1000 }
-const PLANE = { nodesInProcess: 25, restMs: 20_000, splitMs: 60_000, patienceMs: 300_000 }
+const PLANE = { nodesInProcess: 25, classesAtOnce: 4, restMs: 20_000, splitMs: 60_000, patienceMs: 300_000 }
+/** Half of the nodes must have room for all classes. They share one disk, so together they check it about as fast as one node would. */
+const DENSE = { demand: { cpu: 0.01 }, verifyBytesPerSecond: 384 << 10 }
 const SHORT_PLANE: PlaneSize = { ...PLANE, nodes: 10, classes: 3, restMs: 200, splitMs: 2000 }
 
 export const suite: Suite = {
@@ -28,6 +30,7 @@ export const suite: Suite = {
       sizeCase('1,000 nodes', { ...large, nodes: 1000 }),
       planeCase('the control plane with 30 classes', { ...PLANE, nodes: 50, classes: 30 }),
       planeCase('the control plane with 100 classes', { ...PLANE, nodes: 50, classes: 100 }),
+      planeCase('1,000 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 1000, classesAtOnce: 1000, dense: DENSE }),
       planeCase('the control plane with 1,000 classes', { ...PLANE, nodes: 500, classes: 1000 }),
     ]
   },

@@ -13,6 +13,10 @@ export interface PlaneSize {
   /** They include the seed, the voters, and the member through which the classes are called. */
   readonly nodes: number
   readonly classes: number
+  /** How many classes each revision of the spec adds. */
+  readonly classesAtOnce: number
+  /** What each class demands, and how fast each node checks its copies, if those are not the defaults. */
+  readonly dense?: { readonly demand: { readonly cpu: number }; readonly verifyBytesPerSecond: number }
   readonly nodesInProcess: number
   /** How long the fleet is left alone before it is measured at rest, and how long it is measured. */
   readonly restMs: number
@@ -42,8 +46,8 @@ const METRICS: readonly Metric[] = [
 const CALLER = 'caller'
 const SPEC = 'counter'
 const WORKER = { role: 'worker' }
-/** So many nodes join the group in one change, and so many classes are added to the spec. All nodes share the cores of one host. */
-const AT_ONCE = { learners: 50, classes: 4 }
+/** So many nodes join the group in one change. All nodes share the cores of one host. */
+const LEARNERS_AT_ONCE = 50
 /** Nearly each call wakes a class, of which every node hears. */
 const CALL_GAP_MS = 2000
 const SLEEP_AFTER_MS = 3000
@@ -94,11 +98,12 @@ class PlaneRun {
   }
 
   async grow(workers: readonly string[]): Promise<void> {
-    const { nodes, nodesInProcess } = this.#size
+    const { dense, nodes, nodesInProcess } = this.#size
     const fleet = this.#fleet
     const beganMs = performance.now()
     const group = { members: [] }
     await fleet.start(await fleet.addHost(), [{ id: CALLER, group }])
+    const options = { group, wasm: { sleepAfterMs: SLEEP_AFTER_MS }, ...(dense && { verifyBytesPerSecond: dense.verifyBytesPerSecond }) }
     const left = [...workers]
     // With the leader of the group, the first rack is a tenth of the fleet.
     const racks = [left.splice(0, Math.max(1, Math.round(nodes / 10) - 1))]
@@ -107,12 +112,12 @@ class PlaneRun {
     for (const [at, ids] of racks.entries()) {
       const host = await fleet.addHost()
       this.#racks.push(host)
-      const plans = ids.map((id) => ({ id, group, labels: { ...WORKER, zone: `rack-${at}` }, wasm: { sleepAfterMs: SLEEP_AFTER_MS } }))
+      const plans = ids.map((id) => ({ id, labels: { ...WORKER, zone: `rack-${at}` }, ...options }))
       await fleet.grow(new Map([[host, plans]]))
     }
     await fleet.untilNobody('whoDoubts', fleet.size, this.#size.patienceMs)
     const learners = [CALLER, ...workers]
-    while (learners.length > 0) await this.#addLearners(learners.splice(0, AT_ONCE.learners))
+    while (learners.length > 0) await this.#addLearners(learners.splice(0, LEARNERS_AT_ONCE))
     await this.#until('all members have caught up', async () => {
       const { newcomers } = await this.#askLeader<ReturnType<DwcpNode['group']['status']>>('groupStatus', (id) => id)
       return newcomers.length === 0 ? undefined : `${newcomers.length} have not, such as ${newcomers[0]}`
@@ -121,11 +126,11 @@ class PlaneRun {
   }
 
   async declare(): Promise<void> {
-    const { classes, patienceMs, splitMs } = this.#size
+    const { classes, classesAtOnce, patienceMs, splitMs } = this.#size
     const program = await buildProgram(new URL('../idle/counter.js', import.meta.url))
     const beganMs = performance.now()
     for (let count = 0; count < classes; ) {
-      count = Math.min(classes, count + AT_ONCE.classes)
+      count = Math.min(classes, count + classesAtOnce)
       await this.#apply(program, count)
     }
     this.#keepTime('all classes run', beganMs)
@@ -216,7 +221,10 @@ class PlaneRun {
 
   /** Gives the spec, and waits until all of its classes run. */
   async #apply(program: Uint8Array, count: number): Promise<void> {
-    const specs = [{ kind: 'workload', name: SPEC, count, program, nodeLabels: WORKER, upgradePause: '0s' }]
+    const { dense } = this.#size
+    const specs = [
+      { kind: 'workload', name: SPEC, count, program, nodeLabels: WORKER, upgradePause: '0s', ...(dense && { demand: dense.demand }) },
+    ]
     await this.#askCaller('apply', { id: CALLER, specs })
     await this.#untilRunning()
   }

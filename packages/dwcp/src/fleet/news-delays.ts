@@ -2,17 +2,17 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 
-/** The steps of a start or a recovery follow each other within this time. */
+/** How long the steps of a start or a recovery are collected, so that they share a write. */
 const PROGRESS_MS = 4_000
 const ROUTINE_MS = 30_000
-/** Free room that has shrunk by less than this share seldom changes a placement. A node that is full refuses in any case. */
+/** The share of its free room that a node may lose without telling at once. It still refuses a workload that does not fit. */
 const ROOM_RATIO = 0.1
 
 /** The delay for a record that has changed. Bad news has none. */
 export function delayOfRecord(told: FleetRecord | undefined, next: FleetRecord | undefined): number {
   if (next === undefined) return told !== undefined && 'warnings' in told ? PROGRESS_MS : 0
   if ('warnings' in next) return next.warnings.length === 0 ? PROGRESS_MS : 0
-  // Other workloads may be found only by their records.
+  // A workload without replicas may be outside any group, and is then found only by its record.
   if (!('workload' in next) || next.workload.durable === undefined || next.workload.durable.wanted < 2) return 0
   const { durable, status } = next.workload
   const isHealthy = status === 'running' || status === 'sleeping'

@@ -212,6 +212,6 @@ test('a node with --tls-cert serves its renewed files, but not those of another 
   install(renewed)
   await expect.poll(() => servedAt(b.address.port, renewed).catch(() => ''), WAIT).toBe('renewed')
   install(makePair('foreign', 90, 'c'))
-  await expect.poll(() => unusableCredentials()[0]?.message, WAIT).toContain('its common name (CN) is not b')
+  await expect.poll(() => unusableCredentials().at(-1)?.message, WAIT).toContain('its common name (CN) is not b')
   expect(await servedAt(b.address.port, renewed)).toBe('renewed')
 })

@@ -44,8 +44,7 @@ export async function followCredentials<Texts extends Pair>(
   const first = await read()
   let current = first
   const listeners = new Set<LatestQueue<Texts>>()
-  const take = async (): Promise<void> => {
-    const next = await read()
+  const take = (next: Texts): void => {
     createSecureContext(next)
     const certificate = new X509Certificate(next.cert)
     if (Date.parse(certificate.validFrom) > Date.now()) throw usageError(`it is not valid before ${certificate.validFrom}`)
@@ -63,7 +62,10 @@ export async function followCredentials<Texts extends Pair>(
       const stamp = await stampOf(paths)
       if (stamp === undefined || stamp === usedStamp) continue
       try {
-        await take()
+        const next = await read()
+        // The files are read one by one, so a change meanwhile can give a set that was never on the disk.
+        if (stamp !== (await stampOf(paths))) continue
+        take(next)
         usedStamp = stamp
         unusable.delete(listeners)
       } catch (error) {

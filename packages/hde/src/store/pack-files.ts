@@ -135,8 +135,9 @@ export class PackFiles implements ChunkStorage<PackPlace> {
   }
 
   async read(chunks: readonly HeldChunk<PackPlace>[]): Promise<readonly (Uint8Array | undefined)[]> {
-    const read: (Uint8Array | undefined)[] = []
-    for (const together of groupAdjacent(chunks)) {
+    const read = new Map<HeldChunk<PackPlace>, Uint8Array | undefined>()
+    // All empty pages of a memory are one chunk, and the other pages lie in several packs. In the given order each would cost a read.
+    for (const together of groupAdjacent([...new Set(chunks)].sort(byPlace))) {
       const pack = together[0]?.place.pack
       const bytes = await this.#readTogether(together)
       let at = 0
@@ -145,11 +146,11 @@ export class PackFiles implements ChunkStorage<PackPlace> {
         const isRight = found !== undefined && Buffer.from(this.#digestOf(found)).toString('latin1') === chunk.key
         // The chunk may have moved to another pack before the file was opened.
         const again = isRight || chunk.place.pack === pack ? [] : await this.read([chunk])
-        read.push(isRight ? found : again[0])
+        read.set(chunk, isRight ? found : again[0])
         at += chunk.lengthBytes
       }
     }
-    return read
+    return chunks.map((chunk) => read.get(chunk))
   }
 
   async reclaim(chunks: readonly HeldChunk<PackPlace>[], object?: Digest): Promise<void> {
@@ -286,6 +287,10 @@ export class PackFiles implements ChunkStorage<PackPlace> {
     if (dataBytes + tableBytes + tailLength !== fileBytes) return undefined
     return { table, pack: { path, fileBytes, live: new Set() } }
   }
+}
+
+function byPlace({ place: one }: HeldChunk<PackPlace>, { place: other }: HeldChunk<PackPlace>): number {
+  return one.pack === other.pack ? one.offset - other.offset : one.pack.path < other.pack.path ? -1 : 1
 }
 
 /** Groups chunks that are next to each other in one pack, so that one read gets them all. */

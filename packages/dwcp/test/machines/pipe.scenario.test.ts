@@ -5,8 +5,9 @@ import { connect } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { Deferred, messageOf } from '@dwcp/base'
+import * as hde from '@dwcp/hde'
 import { IS_WHOLE } from '@dwcp/sim'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, test, vi } from 'vitest'
 import { connectClient, kv, loadWorkload } from '../../src/index.ts'
 import { hasPipes, openLaneProxy } from '../lane-proxy.ts'
 import { fastPair } from '../there-and-back.ts'
@@ -62,6 +63,19 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     await expect.poll(() => existsSync(`/proc/${first}/fd/3`)).toBe(false)
     await a.node.operations.call('delete-disks', { workload: 'vm', on: a.node.id })
     expect((await moveChecked(b, a)).encoding.pages.unchanged).toBe(0)
+  })
+
+  test('arrives through the session if its target takes too long to read a baseline', async () => {
+    const { createCodec } = hde
+    const read = new Deferred<undefined>()
+    const takeBaseline = vi.fn(() => read.promise)
+    const baselines = () => [`xxh3-128:${'0'.repeat(32)}` as const]
+    using _codec = vi.spyOn(hde, 'createCodec').mockImplementation((options) => ({ ...createCodec(options), baselines, takeBaseline }))
+    const [a, b] = await running('plaintext')
+    const report = await moveChecked(a, b).finally(() => read.resolve(undefined))
+    expect(takeBaseline).toHaveBeenCalledOnce()
+    expect(report.lanes).toBeUndefined()
+    await b.expectRunning()
   })
 
   test('begins its export while the target starts, and runs on if that refuses after all', async () => {

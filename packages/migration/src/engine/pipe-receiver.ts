@@ -1,4 +1,4 @@
-import { onAbort } from '@dwcp/base'
+import { onAbort, unlessAborted } from '@dwcp/base'
 import {
   type BaselineImage,
   DwcpError,
@@ -56,7 +56,8 @@ export class PipeReceiver implements Disposable {
     if (sink === undefined) throw new DwcpError('ERR_MIGRATION_PIPE', `region ${region} cannot be written through a pipe here`)
     // After an abort this may have been disposed of, and nobody would close a baseline.
     signal.throwIfAborted()
-    const baseline = usesBaseline ? await (this.#baseline ??= this.#takeBaseline(manifest)) : undefined
+    // A stored baseline may take so long to read that the source begins again, and that attempt waits for the end of this one.
+    const baseline = usesBaseline ? await unlessAborted(signal, (this.#baseline ??= this.#takeBaseline(manifest))) : undefined
     signal.throwIfAborted()
     const pipe = (this.#pipe ??= openPipe(this.#lanes))
     using _abort = onAbort(signal, () => pipe[Symbol.dispose]())

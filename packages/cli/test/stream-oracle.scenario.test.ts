@@ -164,8 +164,10 @@ test.each([false, true])(
 
     async function disturb(step: string): Promise<void> {
       if (step === 'move') {
+        // A node that has just started refuses to move what it is still loading.
+        await expect.poll(async () => (await nodes[owner]?.dwcp('ps'))?.stdout, WAIT).not.toContain('recovering')
         const moved = await nodes[owner]?.dwcp('migrate', 'jobs', '--to', addresses[1 - owner] ?? '', '--downtime', '10s')
-        expect(moved).toMatchObject({ status: 0 })
+        expect(moved, moved?.stderr).toMatchObject({ status: 0 })
         owner = 1 - owner
       } else {
         await nodes[owner]?.stop('SIGKILL')

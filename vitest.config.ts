@@ -4,7 +4,9 @@ import { SLOW_SCENARIOS } from './scripts/slow-scenarios.ts'
 import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 
 /** Tests that measure times or rates of the machine: they run one at a time, when all others are done. */
-const ALONE = '**/*.alone.test.ts'
+const ALONE = ['**/*.alone.test.ts']
+// In its long form this oracle runs 18 nodes against deadlines, and then keeps all cores busy for ten minutes.
+if (process.env['DWCP_WHOLE'] === '1') ALONE.push('packages/cli/test/gray/gray-oracle.scenario.test.ts')
 
 /** Tests that start many processes or virtual machines. They have a command of their own, `test:scenarios`. */
 const SCENARIOS = '**/*.scenario.test.ts'
@@ -45,7 +47,7 @@ export default defineConfig({
           ...shared,
           name: 'packages',
           include: ['packages/*/{src,test,training}/**/*.test.ts', 'benchmarks/{corpora,wanlab,harness,suites}/**/*.test.ts'],
-          exclude: [...configDefaults.exclude, ALONE, SCENARIOS],
+          exclude: [...configDefaults.exclude, ...ALONE, SCENARIOS],
         },
       },
       {
@@ -54,7 +56,7 @@ export default defineConfig({
           ...shared,
           name: 'scenarios',
           include: [`{packages/*/test,benchmarks/suites,scripts}/${SCENARIOS}`],
-          exclude: [...configDefaults.exclude, ...LEFT_OUT],
+          exclude: [...configDefaults.exclude, ...ALONE, ...LEFT_OUT],
         },
       },
       { test: { ...scripts, name: 'repository', include: ['scripts/*.test.ts'], exclude: [...MANUAL, ...GATES, SCENARIOS] } },
@@ -62,7 +64,7 @@ export default defineConfig({
       { test: { ...scripts, name: 'gates', include: GATES } },
       { test: { name: 'deploy', include: DEPLOY, testTimeout: 600_000, hookTimeout: 600_000 } },
       // They come after all others, which have the default order 0.
-      { ssr, test: { ...shared, name: 'alone', include: [ALONE], fileParallelism: false, sequence: { groupOrder: 1 } } },
+      { ssr, test: { ...shared, name: 'alone', include: ALONE, fileParallelism: false, sequence: { groupOrder: 1 } } },
     ],
     sequence: { sequencer: SlowestFirst },
     // Many tests wait for timers and processes: one more than there are cores keeps those busy.

@@ -68,7 +68,7 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
   test('arrives through the session if its target takes too long to read a baseline', async () => {
     const { createCodec } = hde
     const read = new Deferred<undefined>()
-    const takeBaseline = vi.fn(() => read.promise)
+    const takeBaseline = vi.fn<() => Promise<undefined>>(() => read.promise)
     const baselines = () => [`xxh3-128:${'0'.repeat(32)}` as const]
     using _codec = vi.spyOn(hde, 'createCodec').mockImplementation((options) => ({ ...createCodec(options), baselines, takeBaseline }))
     const [a, b] = await running('plaintext')

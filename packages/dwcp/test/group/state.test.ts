@@ -5,11 +5,12 @@ import { join } from 'node:path'
 import { type Group, joinGroup, type Kv, openKv, openWal } from '@dwcp/acp'
 import { createTransport } from '@dwcp/amst'
 import { reservePort } from '@dwcp/sim'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { openRelay, type Relay } from './relay.ts'
 
 const STORE_MIB = Number(process.env['DWCP_STORE_MIB'] ?? 64)
 const VALUE_BYTES = 2 ** 18
+const STEP_BYTES = (STORE_MIB * 2 ** 20) / 16
 
 test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are cut, without beginning again`, {
   timeout: 600_000,
@@ -17,17 +18,16 @@ test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are
   const directory = await mkdtemp(join(tmpdir(), 'dwcp-state-'))
   onTestFinished(() => rm(directory, { recursive: true }))
   const ports: Record<string, number> = { a: await reservePort(), b: await reservePort() }
-  let cuts = 0
   const relays: Record<string, Relay> = {}
-  // The bytes of both relays count together, since either member may reconnect after a cut.
-  const passedBytes = (): number => Object.values(relays).reduce((sum, relay) => sum + relay.passedBytes, 0)
-  const cutAtQuarters = (): void => {
-    if (cuts === 3 || passedBytes() < ((cuts + 1) * STORE_MIB * 2 ** 20) / 4) return
-    cuts += 1
-    for (const relay of Object.values(relays)) relay.cut()
+  /** How much of the snapshot was left at each attempt. */
+  const lengths: number[] = []
+  // The cuts follow what the member has taken. What has passed the relays is ahead of that by an amount that depends on the host's load.
+  const cutAfterSteps = (takenBytes: number): void => {
+    // A session can outlive a cut, so the cuts go on until the attempt has ended.
+    if (lengths.length < 4 && takenBytes >= STEP_BYTES) for (const relay of Object.values(relays)) relay.cut()
   }
   for (const [id, port] of Object.entries(ports)) {
-    const relay = await openRelay(port, cutAtQuarters)
+    const relay = await openRelay(port, () => undefined)
     onTestFinished(() => relay[Symbol.asyncDispose]())
     relays[id] = relay
   }
@@ -38,6 +38,17 @@ test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are
       domainOf: () => 'trusted',
       listen: { host: '127.0.0.1', port: ports[id] ?? 0 },
       directory: { lookup: (node) => [{ host: '127.0.0.1', port: relays[node]?.port ?? 0 }], async *changes() {} },
+    })
+    const send = transport.sendObject.bind(transport)
+    vi.spyOn(transport, 'sendObject').mockImplementation((to, channel, object, options) => {
+      lengths.push(Object(object).lengthBytes)
+      return send(to, channel, object, {
+        ...options,
+        onProgress(progress) {
+          options?.onProgress?.(progress)
+          cutAfterSteps(progress.ackedBytes)
+        },
+      })
     })
     const storage = await openWal(join(directory, id))
     const group = await joinGroup({ members: id === 'a' ? ['a'] : [], transport, storage, snapshotEntries: STORE_MIB })
@@ -59,7 +70,6 @@ test(`a store of ${STORE_MIB} MiB gets to a new member over connections that are
     const entry = await other.kv.get(`${at}`, { stale: true })
     expect(Buffer.from(entry?.value ?? []).equals(value)).toBe(true)
   }
-  expect(cuts).toBe(3)
-  // A cut costs what was on its way. To begin again at each would make it 1.75.
-  expect(passedBytes()).toBeLessThan(1.5 * STORE_MIB * 2 ** 20)
+  expect(lengths).toHaveLength(4)
+  for (const at of [1, 2, 3]) expect(Number(lengths[at - 1]) - Number(lengths[at])).toBeGreaterThan(0.99 * STEP_BYTES)
 })

@@ -1,8 +1,10 @@
 // A QEMU has one NBD server. The driver's listens in the machine's directory, and any other is its user's.
+import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf, SerialQueue } from '@dwcp/base'
 import * as v from 'valibot'
 import type { QemuProcess } from './qemu-process.js'
+import { NbdClient } from './stream/nbd-client.js'
 
 export const DISK_SOCKET = 'disks.sock'
 
@@ -40,6 +42,19 @@ export async function exportDisk(
     while ((await qmp.query(Exports, 'query-block-exports')).some((one) => one.id === id)) await sleep(1)
   }
   return { [Symbol.asyncDispose]: () => turns.run(remove) }
+}
+
+/**
+ * Connects to an export. If a handshake ends while a command such as `transaction` waits for the guest's writes, QEMU 10.0 spins, and its
+ * guest stands still, for as long as that connection is open. So no command runs meanwhile.
+ */
+export function openExport(qemu: QemuProcess, id: string, signal: AbortSignal, context?: string): Promise<NbdClient> {
+  return qemu.qmp.whileIdle(signal, async () => NbdClient.open(await qemu.connect(DISK_SOCKET, signal), id, context))
+}
+
+/** As {@link openExport}, with a connection for each thread of a pipe. */
+export function openExportForPipe(qemu: QemuProcess, id: string, signal: AbortSignal, threads: number): Promise<readonly Socket[]> {
+  return qemu.qmp.whileIdle(signal, () => NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, signal), id, threads))
 }
 
 /** Stops the NBD server if an arrival or an earlier process has left it. */

@@ -21,6 +21,10 @@ export class Qmp {
   readonly #asked = new Map<string, Deferred<v.InferOutput<typeof Message>>>()
   /** QEMU may still answer a command of this node's former process, so each connection has its own ids. */
   readonly #prefix = crypto.randomUUID().slice(0, 4)
+  /** Each sends a command that waits for the end of all {@link Qmp.whileIdle}. */
+  readonly #held: (() => void)[] = []
+  #holds = 0
+  #lastAnswer: Promise<unknown> | undefined
   #commands = 0
 
   /** @param describeEnd - Makes the error of commands that QEMU can no longer answer. */
@@ -44,10 +48,26 @@ export class Qmp {
     const id = `${this.#prefix}${this.#commands++}`
     const answer = new Deferred<v.InferOutput<typeof Message>>()
     this.#asked.set(id, answer)
-    this.#socket.write(JSON.stringify({ execute, arguments: values, id }))
+    const send = (): void => {
+      this.#lastAnswer = answer.promise
+      this.#socket.write(JSON.stringify({ execute, arguments: values, id }))
+    }
+    if (this.#holds > 0) this.#held.push(send)
+    else send()
     const { error, return: result } = await answer.promise
     if (error) throw machineError('ERR_MACHINE_QEMU', `QEMU refuses ${execute}: ${error.desc}`)
     return result
+  }
+
+  /** Runs `work` when all commands so far are answered, and sends no further one until it has ended. */
+  async whileIdle<Result>(signal: AbortSignal, work: () => Promise<Result>): Promise<Result> {
+    this.#holds++
+    try {
+      await unlessAborted(signal, Promise.resolve(this.#lastAnswer))
+      return await work()
+    } finally {
+      if (--this.#holds === 0) for (const send of this.#held.splice(0)) send()
+    }
   }
 
   async query<Schema extends v.GenericSchema>(schema: Schema, execute: string, values?: object): Promise<v.InferOutput<Schema>> {

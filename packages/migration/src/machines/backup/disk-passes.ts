@@ -4,9 +4,8 @@ import type { MachineDefinition } from '../definition.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
-import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { NbdClient } from '../stream/nbd-client.js'
 import type { ArchiveWriting, Batch } from './archive-format.js'
 import { DEPTH, readPieces } from './disk-pieces.js'
 import { PassSpool } from './pass-spool.js'
@@ -89,10 +88,10 @@ async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions,
       ...(bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [PASS] }),
     })
     const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
-    using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), id, context)
+    using client = await openExport(qemu, id, signal, context)
     // A signal of their own keeps the listeners of many sockets off the caller's.
     using piping = new LinkedAbort(signal)
-    const sockets = threads > 0 ? await NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, piping.signal), id, threads) : undefined
+    const sockets = threads > 0 ? await openExportForPipe(qemu, id, piping.signal, threads) : undefined
     using _sockets = disposable(() => {
       for (const socket of sockets ?? []) socket.destroy()
     })

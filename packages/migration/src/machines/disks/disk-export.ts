@@ -3,9 +3,9 @@ import type { Digest, PagePipe } from '@dwcp/interface'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { pipeAll } from '../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../definition.js'
-import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { type DiskRange, diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { type DiskRange, diskRefusal, type NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
 import { addBitmap, BITMAP, type DiskStatus, readDisks } from './disk-bitmaps.js'
 
@@ -75,15 +75,14 @@ export class DiskExport {
   }
 
   async *#read(region: number, { node, sizeBytes }: DiskStatus, selection: Selection): AsyncGenerator<PagesChunk, void, undefined> {
-    const connect = (): Promise<Socket> => this.#qemu.connect(DISK_SOCKET, this.#signal)
-    using client = await NbdClient.open(await connect(), node, selection.context)
+    using client = await openExport(this.#qemu, node, this.#signal, selection.context)
     const pipe = this.#pipe
     let sockets: readonly Socket[] | undefined
     try {
       for await (const pages of selectPages(client, sizeBytes, selection, pipe ? PIPED_PAGES : CHUNK_BYTES / PAGE_BYTES)) {
         if (pipe === undefined) yield await this.#readChunk(client, region, pages)
         else {
-          sockets ??= await NbdClient.openForPipe(connect, node, pipe.threads)
+          sockets ??= await openExportForPipe(this.#qemu, node, this.#signal, pipe.threads)
           yield* pipeAll(pipe, region, nbdSource(sockets, diskRefusal), pages)
         }
       }

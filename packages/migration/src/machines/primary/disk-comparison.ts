@@ -6,9 +6,9 @@ import type { MachineDefinition } from '../definition.js'
 import { tapNode } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
-import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import { exportDisk, openExport } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
-import { NbdClient } from '../stream/nbd-client.js'
+import type { NbdClient } from '../stream/nbd-client.js'
 import type { DiskWrite } from './changes.js'
 import {
   CHUNK_BYTES,
@@ -161,7 +161,7 @@ export class DiskComparison {
       if (this.#isOver(pass)) break
       const id = `${EXPORT_PREFIX}${randomUUID()}`
       await using _export = await exportDisk(qemu, { id, node: diskNode(disk) })
-      using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, pass.signal), id)
+      using client = await openExport(qemu, id, pass.signal)
       for (let fromBytes = 0; fromBytes < size && !this.#isOver(pass); fromBytes += WINDOW_BYTES) {
         const window = { disk, offsetBytes: fromBytes, lengthBytes: Math.min(WINDOW_BYTES, size - fromBytes) }
         const answers = await this.#readAll(pass, client, { ...window, step: 'chunks' })

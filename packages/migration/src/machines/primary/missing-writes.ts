@@ -7,9 +7,9 @@ import { nbdSource } from '@dwcp/native-rdma/pipe'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
 import { type DiskStatus, granularityFor } from '../disks/disk-bitmaps.js'
-import { DISK_SOCKET, exportDisk } from '../own-server.js'
+import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { type DiskRange, diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { type DiskRange, diskRefusal } from '../stream/nbd-client.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
 import { BLOCK_BYTES, type BlockHashes, HASH_BYTES, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
@@ -63,8 +63,8 @@ async function* written({ qemu, signal, since }: MissingParts, disk: number, { n
   })
   try {
     await using _export = await exportDisk(qemu, { id: name, node, bitmaps: [name] })
-    using client = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), name, `qemu:dirty-bitmap:${name}`)
-    using allocation = await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), name)
+    using client = await openExport(qemu, name, signal, `qemu:dirty-bitmap:${name}`)
+    using allocation = await openExport(qemu, name, signal)
     let known = { endBytes: 0, isZeroed: false }
     for await (const range of rangesOf(client, { isChosen: (flags) => (flags & 1) !== 0, stepBytes: PAGE_BYTES }, 0, sizeBytes)) {
       const { lengthBytes, offsetBytes } = range
@@ -89,15 +89,14 @@ async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingPar
   const name = `${CATCH_UP_PREFIX}${randomUUID()}`
   const hash = await loadHash()
   await using _export = await exportDisk(qemu, { id: name, node })
-  const connect = (): Promise<Socket> => qemu.connect(DISK_SOCKET, signal)
-  using client = await NbdClient.open(await connect(), name)
+  using client = await openExport(qemu, name, signal)
   const sockets: Socket[] = []
   using _sockets = disposable(() => {
     for (const socket of sockets) socket.destroy()
   })
   const gathered: number[] = []
   const piped = async (pipe: PeerPipe): Promise<PipedRead> => {
-    if (sockets.length === 0) sockets.push(...(await NbdClient.openForPipe(connect, name, pipe.threads)))
+    if (sockets.length === 0) sockets.push(...(await openExportForPipe(qemu, name, signal, pipe.threads)))
     return { pipe, disk, source: nbdSource(sockets, diskRefusal), pages: Uint32Array.from(gathered.splice(0)) }
   }
   for (let fromBytes = 0; fromBytes < sizeBytes; ) {

@@ -17,6 +17,9 @@ interface Host {
 /** Further variables of a host's process, and further options of its node. */
 type SetUp = (name: HostName) => { readonly env?: NodeJS.ProcessEnv; readonly options?: object }
 
+/** Undefined for a client. */
+type CallerOf = (socket: Socket) => HostName | undefined
+
 interface Link {
   readonly to: HostName
   readonly inner: Socket
@@ -91,13 +94,15 @@ export class ThreeHosts implements AsyncDisposable {
   /** Cuts one host off from the others, or none. */
   cut(name: HostName | undefined): void {
     this.#cutOff = name
-    for (const [socket, { to }] of this.#links) if (this.#isCut(socket, to)) socket.destroy()
+    const callerOf = this.#callers()
+    for (const [socket, { to }] of this.#links) if (this.#isCut(socket, to, callerOf)) socket.destroy()
   }
 
   /** Holds back the bytes that go in some directions between hosts, or in none. The connections stay open. */
   hold(isHeld: ((from: HostName, to: HostName) => boolean) | undefined): void {
     this.#isHeld = isHeld
-    for (const [outer, link] of this.#links) this.#join(outer, link)
+    const callerOf = this.#callers()
+    for (const [outer, link] of this.#links) this.#join(outer, link, callerOf)
   }
 
   /** How many bytes wait in the relays. */
@@ -115,25 +120,27 @@ export class ThreeHosts implements AsyncDisposable {
     return this.#hosts.get(name) as Host
   }
 
-  #isCut(socket: Socket, to: HostName): boolean {
-    return this.#cutOff !== undefined && (this.#cutOff === to || this.#callerOf(socket) === this.#cutOff)
+  #isCut(socket: Socket, to: HostName, callerOf: CallerOf): boolean {
+    return this.#cutOff !== undefined && (this.#cutOff === to || callerOf(socket) === this.#cutOff)
   }
 
-  /** The kernel says which process has dialled. It is undefined for a client. */
-  #callerOf({ remotePort = 0, localPort = 0 }: Socket): HostName | undefined {
+  /** The kernel says which process has dialled. It is asked once for all links, since no relay of this process forwards meanwhile. */
+  #callers(): CallerOf {
     const hex = (port: number): string => port.toString(16).toUpperCase().padStart(4, '0')
-    const row = readFileSync('/proc/net/tcp', 'utf8')
-      .split('\n')
-      .find((line) => line.includes(`:${hex(remotePort)} 0100007F:${hex(localPort)} `))
-    const socket = `socket:[${row?.trim().split(/\s+/)[9]}]`
-    return HOSTS.find((host) => {
+    const filesOf = (host: HostName): (string | undefined)[] => {
       const descriptors = `/proc/${this.#host(host).child?.pid}/fd`
-      return (attempt(() => readdirSync(descriptors)) ?? []).some((name) => attempt(() => readlinkSync(join(descriptors, name))) === socket)
-    })
+      return (attempt(() => readdirSync(descriptors)) ?? []).map((name) => attempt(() => readlinkSync(join(descriptors, name))))
+    }
+    let seen: { rows: string[]; files: (string | undefined)[][] } | undefined
+    return ({ remotePort = 0, localPort = 0 }) => {
+      seen ??= { rows: readFileSync('/proc/net/tcp', 'utf8').split('\n'), files: HOSTS.map(filesOf) }
+      const row = seen.rows.find((line) => line.includes(`:${hex(remotePort)} 0100007F:${hex(localPort)} `))
+      return HOSTS[seen.files.findIndex((files) => files.includes(`socket:[${row?.trim().split(/\s+/)[9]}]`))]
+    }
   }
 
-  #join(outer: Socket, { inner, to }: Link): void {
-    const from = this.#isHeld && this.#callerOf(outer)
+  #join(outer: Socket, { inner, to }: Link, callerOf: CallerOf): void {
+    const from = this.#isHeld && callerOf(outer)
     outer.unpipe(inner)
     inner.unpipe(outer)
     if (!(from && this.#isHeld?.(from, to))) outer.pipe(inner)
@@ -142,7 +149,8 @@ export class ThreeHosts implements AsyncDisposable {
 
   #forward(outer: Socket, to: HostName): void {
     const { port } = this.#host(to)
-    if (port === undefined || this.#isCut(outer, to)) return void outer.destroy()
+    const callerOf = this.#callers()
+    if (port === undefined || this.#isCut(outer, to, callerOf)) return void outer.destroy()
     const inner = connect({ port, host: '127.0.0.1', noDelay: true })
     this.#links.set(outer, { to, inner })
     const end = (): void => {
@@ -150,7 +158,7 @@ export class ThreeHosts implements AsyncDisposable {
       for (const socket of [outer, inner]) socket.destroy()
     }
     for (const socket of [outer, inner]) socket.on('error', end).on('close', end)
-    this.#join(outer, { to, inner })
+    this.#join(outer, { to, inner }, callerOf)
   }
 }
 

@@ -165,6 +165,8 @@ export interface PrimaryReplica {
   removeDisk(name: string): void
   /** Writes this node's copy anew from the workload's memory. @returns false if the memory does not have all of it */
   rewrite?(): Promise<boolean>
+  /** Resolves when the process that runs the workload has answered, and so not while it hangs. A replica is dropped only after that. */
+  probe?(): Promise<void>
   /** Holds all answers back, or lets them go out again. */
   holdAnswers(isHeld: boolean): void
   /** Nothing that the workload says goes out before this call. The node makes it when it has required the keepers of the epoch. */

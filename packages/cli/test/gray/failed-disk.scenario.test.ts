@@ -1,7 +1,10 @@
+import { setTimeout as delay } from 'node:timers/promises'
+import { SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { FleetView } from '../../src/control/fleet-view.ts'
 import { HOSTS, type HostName } from '../machines/three-hosts.ts'
 import { GrayCluster } from './gray-cluster.ts'
+import { goThrough } from './gray-faults.ts'
 import { buildGrayTools, canRunGrayLab } from './gray-tools.ts'
 
 const LATER = { timeout: 60_000, interval: 200 }
@@ -37,3 +40,22 @@ test.skipIf(!canRunGrayLab)(
     expect(await alone()).toMatchObject({ status: 'running', node: bad, epoch })
   },
 )
+
+test.skipIf(!canRunGrayLab).concurrent.for([
+  ['machine', 'freeze'],
+  ['machine', 'syncs-hang'],
+  ['program', 'syncs-hang'],
+] as const)('a %s fails over after %s, although its replica was silent for a moment', { timeout: 300_000 }, async ([kind, fault]) => {
+  await using tools = await buildGrayTools()
+  await using cluster = new GrayCluster(tools, kind, 1)
+  await cluster.open()
+  const [owner] = cluster.hostsIn('owner')
+  const [replica] = cluster.hostsIn('keeper')
+  const silence = async () => {
+    cluster.nodes.hold((from, to) => from === replica && to === owner)
+    await delay(1800)
+    cluster.nodes.hold(undefined)
+  }
+  await Promise.all([goThrough(cluster, fault, 'owner', new SeededRandom(1)), silence()])
+  expect(cluster.hostsIn('owner')).toEqual([replica])
+})

@@ -43,6 +43,7 @@ export interface DurableParts {
   readonly table: WorkloadTable
   readonly room: Room
   readonly rules: Rulebook
+  readonly probeDisks: () => Promise<unknown>
   /** The other members that may keep a copy of a workload, best first. */
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   readonly peers: {

@@ -8,7 +8,7 @@ import { isOldCopy } from './workload-marks.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, peers, room, rules, transport, usesPipe }: DurableParts,
+  { candidates, clock, logger, onChange, peers, probeDisks, room, rules, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
@@ -34,6 +34,7 @@ export function keeperOptions(
     },
     replicasOf: (workload) => loaded.replicasOf(workload),
     hasFailedDisk: (node) => peers.hasFailedDisk(node),
+    probeDisks,
     isStuck: (workload) => loaded.get(workload)?.isStuck === true,
     isMisplaced(workload, node) {
       const wanted = rules.declaredOf(workload)?.nodeLabels ?? {}

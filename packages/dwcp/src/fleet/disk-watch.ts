@@ -60,6 +60,11 @@ export class DiskWatch implements Disposable {
     }
   }
 
+  /** Resolves when a sync on each disk has ended, also if it has failed. */
+  async syncNow(): Promise<void> {
+    await Promise.allSettled(this.#probes.map((probe) => probe.syncNow()))
+  }
+
   statuses(): readonly DiskStatus[] {
     return this.#probes.map((probe) => probe.status)
   }
@@ -81,6 +86,7 @@ class DiskProbe implements Disposable {
   readonly #watch: HangWatch
   #file: FileHandle | undefined
   #running: Promise<void> = Promise.resolve()
+  #extraSync: Promise<void> | undefined
   /** When the last probe has succeeded. */
   #doneMs = Number.NEGATIVE_INFINITY
   /** When the sync began that is still open. */
@@ -118,6 +124,12 @@ class DiskProbe implements Disposable {
     if (this.fault === 'failed') return `${disk} ${why}, and has completed no sync for ${HANG_MS / 1000} s: repair it, or replace the host`
     if (this.fault === 'full') return `${disk} is full: make room`
     return this.#slowSyncs >= SLOW.syncs ? `${disk} is slow: each sync takes ${SLOW.ms} ms or more` : undefined
+  }
+
+  /** Callers share a sync, since each one that hangs takes a thread of libuv's pool. */
+  async syncNow(): Promise<void> {
+    this.#extraSync ??= this.#file && syncByte(this.#file).finally(() => (this.#extraSync = undefined))
+    await this.#extraSync
   }
 
   [Symbol.dispose](): void {
@@ -165,8 +177,7 @@ class DiskProbe implements Disposable {
     let second: Promise<void> | undefined
     const timer = setInterval(() => void (second ??= this.#syncInThread(file).finally(() => (second = undefined))), OVERDUE_MS).unref()
     try {
-      await file.write(BYTE, 0, 1, 0)
-      await file.datasync()
+      await syncByte(file)
     } finally {
       clearInterval(timer)
       // The file must stay open as long as the thread uses its number.
@@ -182,4 +193,9 @@ class DiskProbe implements Disposable {
       () => undefined,
     )
   }
+}
+
+async function syncByte(file: FileHandle): Promise<void> {
+  await file.write(BYTE, 0, 1, 0)
+  await file.datasync()
 }

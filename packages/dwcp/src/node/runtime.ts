@@ -129,6 +129,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       verifyBytesPerSecond: options.verifyBytesPerSecond,
       group,
       groupNames: options.group,
+      probeDisks: () => context.diskWatch.syncNow(),
       transport,
       usesPipe,
       kinds,

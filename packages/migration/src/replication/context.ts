@@ -36,6 +36,8 @@ export interface KeepersOptions {
   readonly hasFailedDisk?: (node: NodeId) => boolean
   /** Whether a workload of this node cannot go on here, so that a keeper should take over. @defaultValue none is stuck */
   readonly isStuck?: (workload: WorkloadId) => boolean
+  /** Resolves when a sync on each disk of this node has ended, and so not while one hangs. @defaultValue none hangs */
+  readonly probeDisks?: () => Promise<unknown>
   /** Whether the group is so large that replicas for which no answer waits are replaced later, and a few at a time. @defaultValue it is not */
   readonly pacesHealing?: () => boolean
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */

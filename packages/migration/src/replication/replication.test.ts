@@ -9,6 +9,7 @@ import { Replication } from './replication.js'
 /** The node "a", whose workloads have their replicas on "b". The next candidates are "c" and "d". */
 async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
   const world = { isAsleep, unsafeBytes: 0, nowMs: 0, hasGroup: true, copying: Promise.resolve() }
+  const probes = { disk: Promise.resolve(), process: Promise.resolve() }
   const silent = new Set<string>()
   const asked = new Set<string>()
   const proposals: string[] = []
@@ -33,6 +34,7 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     logger: silentLogger,
     healing: new Set(),
     candidates: () => ['c', 'd'],
+    probeDisks: () => probes.disk,
     pacesHealing: () => isLarge,
     onChange() {},
   }
@@ -40,6 +42,7 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     settings: { replicas: 1, takeOverMs: 3000, whenFewer: 'go on' },
     durableStats: () => ({ state: 'running', ...world }),
     addDisk: () => world.copying,
+    probe: () => probes.process,
     requireDisk() {},
     removeDisk() {},
   }
@@ -54,7 +57,7 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     }
   }
   await pass(500)
-  return { world, silent, asked, proposals, pass, keepers: () => all.map(({ status }) => status.keepers.join('')) }
+  return { world, probes, silent, asked, proposals, pass, keepers: () => all.map(({ status }) => status.keepers.join('')) }
 }
 
 test.each([{ isLarge: false }, { isAsleep: false }])('with %o a silent replica is replaced after a second', async (options) => {
@@ -76,6 +79,18 @@ test('the silent replica of a sleeper is reported as soon, and stays if it answe
   silent.add('b')
   await pass(9250)
   expect(keepers()).toEqual(['ac'])
+})
+
+test.each(['disk', 'process'] as const)('an owner whose %s hangs drops no replica until it answers', async (part) => {
+  const { pass, probes, proposals, silent } = await owner({ isAsleep: false })
+  const answer = new Deferred()
+  probes[part] = answer.promise
+  silent.add('b')
+  await pass(9000)
+  expect(proposals).toEqual([])
+  answer.resolve()
+  await pass(HEARTBEAT_MS)
+  expect(proposals).toEqual(['a', 'ac'])
 })
 
 test('the grace period ends when the workload wakes', async () => {

@@ -271,7 +271,9 @@ export class Replication {
         'a node is named to the group as a keeper only when answers wait for it',
       )
       for (const node of chosen) this.#listed.add(node)
-      await ownership.keep(this.#grant, [owner, ...chosen])
+      // A hang is known only after some seconds. An owner that dropped its replicas meanwhile could make no new ones, and none could take over.
+      if (chosen.length < this.#confirmed.length) await Promise.all([this.#options.probeDisks?.(), this.#workload.probe?.()])
+      if (!this.#isClosed) await ownership.keep(this.#grant, [owner, ...chosen])
     } catch (error) {
       this.#proposal = 'failed'
       if (!this.#isClosed) logger.warn({ workload, error }, 'the group has not confirmed the replicas of the workload; trying again')

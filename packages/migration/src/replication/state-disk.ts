@@ -33,7 +33,7 @@ export interface Copies {
 
 /** As much of a durable workload as its keepers use. */
 export interface ReplicatedWorkload
-  extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'removeDisk' | 'requireDisk' | 'settings'> {
+  extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'probe' | 'removeDisk' | 'requireDisk' | 'settings'> {
   durableStats(): Pick<ReplicaStats, 'isAsleep' | 'isStoppedForMove' | 'state' | 'unsafeBytes'>
   addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
 }

@@ -150,6 +150,11 @@ export class ReplicatedDisks implements PrimaryReplica {
     return { life: '', index: this.#gate.isOpen ? Math.min(this.#storedIndex, ...kept) : -1 }
   }
 
+  /** Whether a keeper lacks so much that the guest's writes wait for it, or are about to. */
+  get isThrottling(): boolean {
+    return this.#unsyncedBytes() > WINDOW_BYTES / 2
+  }
+
   durableStats(): ReplicaStats {
     return { state: 'running', unsafeBytes: this.#unsyncedBytes(), isStoppedForMove: this.#isHandingOver && this.#parts.isMoving() }
   }
@@ -187,7 +192,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     // The keeper still gets the writes up to the end of the tap, which are the last ones if the guest has ended.
     const tapEnd = onAbort(tap.signal, () => {
       lastIndex = this.#index
-      const runsOn = this.#unlessEnding().then(() => (hasMissedWrites = true))
+      const runsOn = this.probe().then(() => (hasMissedWrites = true))
       void Promise.all([this.#flush([feed]), runsOn]).then(() => ending.abort(tap.signal.reason))
     })
     onAbort(ending.signal, () => {
@@ -195,7 +200,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       ending[Symbol.dispose]()
       this.#feeds.delete(name)
       this.#gate.synced(name, -1)
-      void this.#unlessEnding().then(() => onError?.(ending.signal.reason))
+      void this.probe().then(() => onError?.(ending.signal.reason))
     })
     try {
       await tap.ready
@@ -223,7 +228,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       this.#gate.checkCaughtUp(name)
     } catch (error) {
       ending.abort(error)
-      await this.#unlessEnding()
+      await this.probe()
       throw error
     }
   }
@@ -278,7 +283,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /** A keeper whose link fails is dropped. So the end of the machine must be known first, or it would cost the copies that boot it again. */
-  async #unlessEnding(): Promise<void> {
+  async probe(): Promise<void> {
     const isAlive = await this.#parts.qemu.qmp.status().then(
       () => !this.#isShut,
       () => false,
@@ -400,7 +405,7 @@ export class ReplicatedDisks implements PrimaryReplica {
     // A move builds on the bitmaps that there were when it began.
     if (this.#parts.isMoving()) return
     this.#isHandingOver = false
-    if (ticks % MARK_TICKS !== 0 || !this.#gate.isOpen || this.#unsyncedBytes() > WINDOW_BYTES / 2) return
+    if (ticks % MARK_TICKS !== 0 || !this.#gate.isOpen || this.isThrottling) return
     this.#storeProgress()
     if (!this.#hasWritten) return
     // Best effort: an older mark only makes a keeper fetch more.

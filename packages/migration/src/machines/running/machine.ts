@@ -125,7 +125,7 @@ export class Machine implements HostedWorkload {
       id,
       isMoving: () => isMoving() || this.#backups.isHolding,
       // A command may wait for the guest's writes, and those for the keepers.
-      isHeldUp: () => this.#exports.isHeld || (this.replica?.durableStats().unsafeBytes ?? 0) > 0,
+      isHeldUp: () => this.#exports.isHeld || this.replica?.isThrottling === true,
     })
     const serial = new SerialConsole(qemu, files.directory, definition)
     this.#condition = condition

@@ -1,4 +1,7 @@
-import { describe, expect, test } from 'vitest'
+import { setTimeout as delay } from 'node:timers/promises'
+import { DwcpError } from '@dwcp/interface'
+import { describe, expect, test, vi } from 'vitest'
+import { DurableWorkloads } from '../../src/durable/durable-workloads.ts'
 import { type DwcpNode, formatAddress } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { openStage } from '../client/stage.ts'
@@ -162,6 +165,22 @@ test('an object that the upgrade from a shared heap has not reached has the same
   expect([await exportOf(node, 'things', 'full'), await exportOf(node, 'things', 'full')]).toEqual([outdated, outdated])
   await thing(node, 'full').touch()
   expect(await exportOf(node, 'things', 'full')).toEqual([{ name: 'full', fields: FILLED }])
+}, 120_000)
+
+test('it asks again if the owner gives a checkpoint up halfway, as for a move', async () => {
+  const a = await runThings(shared)
+  const b = await openStage().node('b', { peers: { a: formatAddress(a.address) } })
+  await expect.poll(() => b.fleet.workloads().length, { timeout: 60_000 }).toBe(1)
+  async function* givenUp(bytes: AsyncIterable<Uint8Array>) {
+    yield* bytes
+    await delay(500)
+    throw new DwcpError('ERR_WORKLOAD_MOVED', 'it has moved')
+  }
+  using copy = vi.spyOn(DurableWorkloads.prototype, 'copy')
+  copy.mockImplementationOnce(function (this: DurableWorkloads, id, sink, signal) {
+    return this.copy(id, (bytes) => sink(givenUp(bytes)), signal)
+  })
+  expect(await exportOf(b, 'things')).toEqual(await exportOf(a, 'things'))
 }, 120_000)
 
 test('it says why it cannot export a workload, and bounds how many exports run', async () => {

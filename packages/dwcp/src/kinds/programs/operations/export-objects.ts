@@ -1,5 +1,5 @@
 import { codeOf, disposable, LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
-import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { LoadedObjects } from '@dwcp/migration/durable'
 import { RETRY_MS } from '../../../limits.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
@@ -71,7 +71,8 @@ async function loadSettled(
       return objects
     } catch (error) {
       await objects?.[Symbol.asyncDispose]()
-      const code = codeOf(error) ?? ''
+      // An owner that gives up in the middle of the checkpoint cancels its stream, with its own code as the reason.
+      const code = String(isDwcpError(error, 'ERR_AMST_CANCELLED') ? error.details['peerCode'] : codeOf(error))
       const isPassing = PASSING.includes(code) || (isKnown && code === 'ERR_CORE_UNKNOWN_WORKLOAD')
       if (!isPassing || context.clock.monotonicMs() > untilMs) throw error
     }

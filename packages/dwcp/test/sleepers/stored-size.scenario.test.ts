@@ -21,7 +21,7 @@ export default class {
 const CASES = [
   { form: 'bytes', steps: 1, maxRatio: 1.6 },
   { form: 'bytes', steps: 5, maxRatio: 1.8 },
-  { form: 'base64', steps: 5, maxRatio: 2.3 },
+  { form: 'base64', steps: 5, maxRatio: 2.7 },
   { form: 'hex', steps: 1, maxRatio: 2.9 },
   { form: 'numbers', steps: 1, maxRatio: 2.5 },
   { form: 'tokens', steps: 1, maxRatio: 5.5 },

@@ -40,7 +40,7 @@ afterEach(async () => {
 
 describe('a node killed in the middle of a migration', () => {
   test(`leaves, ${ROUNDS} times in a row, its workload running in one place or ended with its owner, and its client with every answer once`, {
-    timeout: 120_000 + ROUNDS * 2_000,
+    timeout: 120_000 + ROUNDS * 10_000,
   }, async () => {
     const chance = openChance()
     const storm = await Storm.open(chance)

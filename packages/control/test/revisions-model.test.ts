@@ -115,7 +115,7 @@ class Cluster {
       for (const action of made.actions) this.#carryOut(action)
       const states = [...new Set(Array.from(made.workloads.values(), ({ state }) => state))]
       const isQuiet = made.actions.length === 0 && [...workloads.values()].every(({ report }) => report?.condition === 'running')
-      const isOver = [...made.workloads.values()].every(({ state, why }) => /running|halted/.test(state) && !why.includes('still to go'))
+      const isOver = [...made.workloads.values()].every(({ state, why }) => /running|halted/.test(state) && !why.includes('still to roll'))
       if (isQuiet && isOver) return { states, seen: [...seen] }
     }
     return expect.unreachable('the spec does not settle')
@@ -207,6 +207,8 @@ function run(seed: number, shape: object): void {
     if (dice < 0.2 && !('count' in shape)) {
       trace.push('hand-over')
       here.cluster.handOver(there.cluster)
+      // What it runs may have been applied again while it was away, and counts from then.
+      runs = here.model.revisions.find(({ version }) => textOf(version) === textOf(runs.version)) ?? runs
       ;[here, there] = [there, here]
       const [own] = here.model.revisions
       const isKept = here.model.revisions.slice(0, 10).some(({ version }) => textOf(version) === textOf(runs.version))

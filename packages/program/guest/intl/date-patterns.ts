@@ -34,7 +34,7 @@ declare const DATES: {
 const table = DATES
 const DATE_FIELDS = ['weekday', 'era', 'year', 'month', 'day', 'dateStyle']
 const TIME_FIELDS = ['hour', 'minute', 'second', 'fractionalSecondDigits', 'timeZoneName', 'timeStyle', 'hour12', 'hourCycle']
-const VALUES = /^(numeric|2-digit|narrow|short|medium|long|full|h12|h23|true|false|3|shortOffset)$/
+const VALUES = /^(numeric|2-digit|narrow|short|medium|long|full|h12|h23|true|false|3|shortOffset|longOffset)$/
 
 export const PATTERN_OPTIONS: string[] = [...DATE_FIELDS, ...TIME_FIELDS]
 /** Whether `format` keeps the narrow space that `formatToParts` has before AM and PM. */
@@ -79,7 +79,6 @@ function completed(given: Options, defaults: Defaults): Options {
   }
   if (hasAny(options, 'hour12')) Object.assign(options, { hour12: Boolean(options['hour12']), hourCycle: undefined })
   if (!hasAny(options, 'hour', 'timeStyle')) Object.assign(options, { hour12: undefined, hourCycle: undefined })
-  if (options['timeZoneName'] === 'longOffset') options['timeZoneName'] = 'shortOffset'
   return options
 }
 
@@ -93,7 +92,7 @@ function keyOf(options: Options, names: readonly string[]): string {
     if (options[name] === undefined) return ''
     const value = toText(options[name])
     if (!VALUES.test(value)) throw refusal(`use the option ${name}: ${value}`)
-    return `${name[0]}${name.at(-1)}${value.slice(0, 2)}${value === 'shortOffset' ? 'O' : ''}`
+    return `${name[0]}${name.at(-1)}${value.slice(0, 2)}${value.endsWith('Offset') ? 'O' : ''}`
   })
   return pieces.join('')
 }

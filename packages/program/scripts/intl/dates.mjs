@@ -23,7 +23,7 @@ const TIMES = [
     minute: DIGITS,
     second: DIGITS,
     fractionalSecondDigits: [undefined, 3],
-    timeZoneName: [undefined, 'short', 'long', 'shortOffset'],
+    timeZoneName: [undefined, 'short', 'long', 'shortOffset', 'longOffset'],
   })
     .filter(({ hour, minute, second }) => (hour || minute || second) && (minute || !hour || !second))
     .filter(({ hour, second, fractionalSecondDigits, timeZoneName }) => (second || !fractionalSecondDigits) && (hour || !timeZoneName)),
@@ -95,7 +95,7 @@ function localeData(locale) {
 function keyOf(options) {
   return Object.entries(options)
     .flatMap(([name, value]) =>
-      value === undefined ? [] : [name[0] + name.at(-1) + String(value).slice(0, 2) + (value === 'shortOffset' ? 'O' : '')],
+      value === undefined ? [] : [name[0] + name.at(-1) + String(value).slice(0, 2) + (String(value).endsWith('Offset') ? 'O' : '')],
     )
     .join('')
 }

@@ -113,7 +113,8 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   await eventually(() => expect(keepers('x')).toEqual([other, 'a']))
 
   await a.cloud[Symbol.asyncDispose]()
-  await control.delete('a-first')
+  // While a is still full, the machine of x may be drained in favour of the empty one.
+  await control.delete('a-first', { wait: true })
   await control.apply([{ ...POOL, idle: '0s' }])
   a.cloud = startCloud(node, control, { clock, renting })
   // The last machine has the only other copy of x, so it stays until x needs none.

@@ -57,7 +57,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A virtual machine of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
     { what: 'The same machine moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: 'A machine that holds 1.5 GiB moves over loopback', ...MACHINE_FILES, metric: 'time' },
+    { what: '1.5 GiB move over loopback, with no guest system and shared memory off', ...MACHINE_FILES, metric: 'time' },
   ],
   migration: [
     { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
@@ -362,11 +362,11 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }
 
-/** These contenders are no competitors: they are variants of DWCP, or bounds that no program can reach. */
-const NO_PEER = /^(v1|v3)\b|^no placement/
+/** These contenders are no competitors: variants of DWCP, bounds that no program can reach, or a copy slower than our whole move. */
+const NO_PEER = /^(v1|v3|stop-and-copy)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
 const BASELINE =
-  /^(stop-and-copy|plain socket copy|tcp|node:http|node:http proxy|a call to each cart|without background checks|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+  /^(plain socket copy|tcp|node:http|node:http proxy|a call to each cart|without background checks|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {

@@ -1,15 +1,17 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdir, rename, rm } from 'node:fs/promises'
+import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
+import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { durableSettings } from '../../replication/settings.js'
 import { type MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { nextGeneration, writeLineage } from '../disks/lineage.js'
 import { asFlat } from '../durable-definition.js'
 import { machineError } from '../errors.js'
@@ -60,11 +62,15 @@ export async function restoreMachine(
   // A trial needs no definition that suits this host.
   const definition = options.isTrial ? undefined : await definitionFor(archive.head, site)
   const partOf = ({ name }: ArchivedDisk): string => join(files.directory, `${name}.part`)
+  using room = new DiskRoom(id, files.directory)
   try {
     await files.create()
     // What a crash leaves must not boot.
     await files.writeMark({ disks: 'copy', isArriving: true })
     for (const path of files.presentDisks()) await rm(path)
+    // The length of a stream is not known, so that reserves as it goes.
+    if (whole.filePath !== undefined)
+      await room.reserve(archive.head.files.reduce((rest, { sizeBytes }) => rest - sizeBytes, (await stat(whole.filePath)).size))
     for (const disk of archive.head.disks) {
       // A trial reads back only what it writes. A base may build on a file at a path that only its own host has.
       const base =
@@ -77,11 +83,11 @@ export async function restoreMachine(
         : []
       await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, partOf(disk), `${disk.sizeBytes}`])
     }
-    let head = await writeDisks(archive, partOf, options)
+    let head = await writeDisks(archive, partOf, room, options)
     for (const read of changes) {
       await using later = await ArchiveReader.open(read)
       if (later.head.since === undefined || later.head.since !== archive.head.state) throw mismatch()
-      head = await writeDisks(later, partOf, options)
+      head = await writeDisks(later, partOf, room, options)
     }
     for (const disk of head.disks) await rename(partOf(disk), join(files.directory, disk.name))
     if (definition !== undefined)
@@ -142,6 +148,7 @@ async function baseFor({ base, name }: ArchivedDisk, files: MachineFiles, defini
 async function writeDisks(
   archive: ArchiveReader,
   pathOf: (disk: ArchivedDisk) => string,
+  room: DiskRoom,
   options: ArchiveRestoreOptions,
 ): Promise<ArchiveHead> {
   const { isTrial, signal } = options
@@ -149,12 +156,15 @@ async function writeDisks(
   const found = Buffer.allocUnsafeSlow(PIECE_BYTES)
   const zeros = Buffer.alloc(PIECE_BYTES)
   const isPiped = !isTrial && hasFileHashes()
-  const writePiped = (disk: number, pieces: PipedPieces): Promise<void> =>
-    copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
+  const writePiped = async (disk: number, pieces: PipedPieces): Promise<void> => {
+    await room.take(pieces.pages.length * PAGE_BYTES)
+    await copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
+  }
   try {
     for (const disk of archive.head.disks)
       images.push(await serveImage(pathOf(disk), 'write', { threads: isPiped ? ARCHIVE_THREADS : 0, signal }))
     for await (const { disk, piece } of archive.diskPieces(isPiped ? writePiped : undefined)) {
+      await room.take(piece.bytes?.length ?? 0)
       await images[disk]?.client.write([piece])
       if (!isTrial) continue
       await images[disk]?.client.read([piece], found)

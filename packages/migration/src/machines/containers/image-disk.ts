@@ -1,7 +1,8 @@
 // Writes the first content of the disk of an image's machine. The layers are only verified and copied: the guest unpacks them.
 import { type FileHandle, open } from 'node:fs/promises'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import { readFileLimited, writeAll } from '@dwcp/base'
+import { DiskRoom } from '../disks/disk-room.js'
 import { machineError, sizeText } from '../errors.js'
 import { prepareBoot, withInit } from './boot-loader.js'
 import { decompressed } from './compression.js'
@@ -31,7 +32,7 @@ export async function writeImageDisk(path: string, { image, kernel, settings, si
   const read = (name: string): Promise<Buffer> => readFileLimited(join(kernel, name), KERNEL_FILE)
   const boot = prepareBoot(await read('vmlinuz'), withInit(await read('initrd'), INIT), COMMAND_LINE)
   await using file = await open(path, 'w', 0o600)
-  const disk = new DiskWriter(file, SETTINGS_END, sizeBytes)
+  using disk = new DiskWriter(path, file, SETTINGS_END, sizeBytes)
   const [payloadOffset] = await disk.append([boot.payload])
   const tools = await disk.append([await read('tools.tar')])
   const all = { ...settings, tools, ...(await appendLayers(disk, image)) }
@@ -41,7 +42,8 @@ export async function writeImageDisk(path: string, { image, kernel, settings, si
 /** Writes only the layers to a raw disk, from `startBytes` on. @throws as {@link writeImageDisk} */
 export async function writeLayers(path: string, image: Image, startBytes: number, sizeBytes: number): Promise<WrittenLayers> {
   await using file = await open(path, 'w', 0o600)
-  return await appendLayers(new DiskWriter(file, startBytes, sizeBytes), image)
+  using disk = new DiskWriter(path, file, startBytes, sizeBytes)
+  return await appendLayers(disk, image)
 }
 
 async function appendLayers(disk: DiskWriter, image: Image): Promise<WrittenLayers> {
@@ -55,15 +57,17 @@ async function appendLayers(disk: DiskWriter, image: Image): Promise<WrittenLaye
   return { layers: layers.filter(([, length]) => length > 0), packed: [packedOffset, disk.end - packedOffset] }
 }
 
-class DiskWriter {
+class DiskWriter implements Disposable {
   end: number
   readonly #file: FileHandle
   readonly #sizeBytes: number
+  readonly #room: DiskRoom
 
-  constructor(file: FileHandle, startBytes: number, sizeBytes: number) {
+  constructor(path: string, file: FileHandle, startBytes: number, sizeBytes: number) {
     this.end = startBytes
     this.#file = file
     this.#sizeBytes = sizeBytes
+    this.#room = new DiskRoom('the layers of the image', dirname(path))
   }
 
   async append(pieces: AsyncIterable<Uint8Array> | Iterable<Uint8Array>): Promise<Extent> {
@@ -74,11 +78,16 @@ class DiskWriter {
         const message = `a disk of ${sizeText(this.#sizeBytes)} is too small for the image: it needs twice the size of the unpacked layers, and 100 MiB`
         throw machineError('ERR_MACHINE_NO_ROOM', message)
       }
+      await this.#room.take(piece.length)
       await writeAll(this.#file, piece, this.end)
       this.end += piece.length
     }
     const length = this.end - start
     this.end = Math.ceil(this.end / STEP_BYTES) * STEP_BYTES
     return [start, length]
+  }
+
+  [Symbol.dispose](): void {
+    this.#room[Symbol.dispose]()
   }
 }

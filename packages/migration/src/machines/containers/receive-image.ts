@@ -2,6 +2,7 @@ import { mkdir, open } from 'node:fs/promises'
 import { join } from 'node:path'
 import { writeAll } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
+import { DiskRoom } from '../disks/disk-room.js'
 import { sizeText } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import { badImage, filesOfTar } from './archive.js'
@@ -17,6 +18,8 @@ export const scratchOf = ({ directory }: MachineFiles): string => `${directory}.
 export async function receiveImage(archive: WorkloadImage, folder: string): Promise<Image> {
   const tooLarge = (): Error => badImage(`it is larger than the limit of ${sizeText(MAX_IMAGE_BYTES)}`)
   if (archive.lengthBytes > MAX_IMAGE_BYTES) throw tooLarge()
+  using room = new DiskRoom('the image', folder)
+  await room.reserve(archive.lengthBytes)
   await mkdir(folder, { recursive: true, mode: 0o700 })
   const path = join(folder, 'image.tar')
   await using file = await open(path, 'w')
@@ -24,6 +27,7 @@ export async function receiveImage(archive: WorkloadImage, folder: string): Prom
   for await (const piece of decompressed(archive, 'its file')) {
     lengthBytes += piece.length
     if (lengthBytes > MAX_IMAGE_BYTES) throw tooLarge()
+    await room.take(piece.length)
     await writeAll(file, piece)
   }
   return await readImage(await filesOfTar(path))

@@ -4,6 +4,7 @@ import { open } from 'node:fs/promises'
 import { join } from 'node:path'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import { parsePort } from '../network/addresses.js'
@@ -112,10 +113,12 @@ export async function installVersion(
   const next = (from: ImageSettings): ImageSettings => askFor(from, { ...prepared, ...own }, good, health)
   // This refuses a version without a command before the way back is given up.
   writesOf(next(settings))
+  const [startBytes, lengthBytes] = prepared.packed
+  using room = new DiskRoom('the layers of the image', files.directory)
+  await room.reserve(lengthBytes)
   if (state !== 'failed')
     await changeSettings(files, qemu, (now) => (state === 'passed' ? { ...now, former: undefined } : askFor(now, good)))
   const disk = { files, qemu, index: prepared.root }
-  const [startBytes, lengthBytes] = prepared.packed
   const endBytes = startBytes + lengthBytes
   await zeroDisk(disk, startBytes, prepared.sizeBytes, signal)
   await using file = await open(prepared.path)

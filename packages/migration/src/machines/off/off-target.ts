@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { type FileHandle, mkdir, open, rename, rm, stat, statfs, writeFile } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
 import {
@@ -19,9 +19,10 @@ import { fileRefusal } from '../../engine/pages/file-refusal.js'
 import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
 import type { MachineDefinition } from '../definition.js'
 import { requireSameBases } from '../disks/disk-images.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { type Lineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
-import { differs, machineError } from '../errors.js'
+import { differs } from '../errors.js'
 import { consoleReceiver } from '../guest/console-transfer.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -54,6 +55,7 @@ export class OffTarget implements HostingTarget {
   readonly #formerRun: string | undefined
   readonly #files: MachineFiles
   readonly #staging: string
+  readonly #room: DiskRoom
   readonly #parts: Part[] = []
   #definition: MachineDefinition | undefined
   #claim: Disposable | undefined
@@ -70,6 +72,7 @@ export class OffTarget implements HostingTarget {
     this.#formerRun = formerRun
     this.#files = site.filesOf(lineage.id)
     this.#staging = `${this.#files.directory}.arriving`
+    this.#room = new DiskRoom(lineage.id, this.#staging)
   }
 
   async prepare(manifest: WorkloadManifest): Promise<void> {
@@ -111,6 +114,7 @@ export class OffTarget implements HostingTarget {
 
   async discard(): Promise<void> {
     using claim = this.#claim
+    using _room = this.#room
     this.#claim = undefined
     if (claim === undefined) return
     await this.#importing
@@ -140,9 +144,10 @@ export class OffTarget implements HostingTarget {
     if (carried.has(VARIABLES) !== names.includes(VARIABLES))
       throw differs(definition.file, 'the variables of UEFI are', has(carried.has(VARIABLES)), has(names.includes(VARIABLES)))
     if (!names.every((name) => carried.has(name))) throw invalid('its files are not those of the definition')
-    await this.#requireRoom(Number(requires['room whole']))
     this.#definition = definition
     await rm(this.#staging, { recursive: true, force: true })
+    const advice = this.#files.hasDisks ? 'Its old copy there is kept until it has arrived, unless you delete that first' : undefined
+    await this.#room.reserve(Number(requires['room whole']), advice)
     await mkdir(this.#staging, { mode: 0o700 })
     let firstPage = 0
     for (const [name, lengthBytes] of listed.output) {
@@ -221,15 +226,6 @@ export class OffTarget implements HostingTarget {
 
   #isOwn(path: string): boolean {
     return dirname(path) === this.#files.directory
-  }
-
-  async #requireRoom(neededBytes: number): Promise<void> {
-    const { bavail, bsize } = await statfs(this.#site.directory)
-    if (neededBytes <= bavail * bsize) return
-    const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
-    const advice = this.#files.hasDisks ? '. Its old copy there is kept until it has arrived, unless you delete that first' : ''
-    const message = `its disks need ${mib(neededBytes)}, and ${mib(bavail * bsize)} are free in ${this.#site.directory}${advice}`
-    throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${this.#lineage.id}: ${message}`)
   }
 }
 

@@ -1,9 +1,11 @@
 // What a start does beside the usual if its machine is durable, or was so.
 
+import { stat } from 'node:fs/promises'
 import type { WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import { requireSameBases } from '../disks/disk-images.js'
+import { requireSameBases, roomForCopyOf } from '../disks/disk-images.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { readDrives } from '../disks/open-drives.js'
 import { asDurable, hasBase, notDurable } from '../durable-definition.js'
 import { runTool } from '../host.js'
@@ -28,6 +30,8 @@ export async function prepareDurability(files: MachineFiles, definition: Machine
   for (const path of files.disksOf(definition).filter((each) => files.presentDisks().includes(each))) {
     if (!(await hasBase(path))) continue
     await requireSameBases(files, (await files.readRecord()).definition)
+    using room = new DiskRoom(`the base of ${path}, which a durable machine holds itself`, files.directory)
+    await room.reserve((await roomForCopyOf({ filename: path, format: 'qcow2' })) - (await stat(path)).blocks * 512)
     await runTool('qemu-img', ['rebase', '-q', '-f', 'qcow2', '-b', '', path])
   }
 }

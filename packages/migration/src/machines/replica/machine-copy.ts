@@ -1,5 +1,5 @@
 import { existsSync } from 'node:fs'
-import { readdir, rename, rm, rmdir, stat, statfs } from 'node:fs/promises'
+import { readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf, messageOf, SerialQueue, syncDirectory } from '@dwcp/base'
 import type { LogRecord } from '@dwcp/interface'
@@ -11,6 +11,7 @@ import { Count } from '../../engine/parser.js'
 import { protocolError } from '../../replication/messages.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import { createDisks, growDisks } from '../disks/disk-images.js'
+import { DiskRoom } from '../disks/disk-room.js'
 import { arrivingLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { hasBase } from '../durable-definition.js'
@@ -50,6 +51,7 @@ export class MachineCopy implements StateDisk {
   /** The directory beside it, to which another owner writes. */
   readonly #aside: MachineFiles
   readonly #journal: string
+  readonly #room: DiskRoom
   readonly #turns = new SerialQueue()
   #open: OpenCopy | undefined
   /** The number of the last batch since a catch-up. Undefined while another catch-up is needed. */
@@ -67,6 +69,7 @@ export class MachineCopy implements StateDisk {
     this.#own = site.filesOf(id)
     this.#aside = new MachineFiles(`${this.#own.directory}.kept`)
     this.#journal = join(this.#aside.directory, 'kept.journal')
+    this.#room = new DiskRoom(`a copy of ${id}`, this.#aside.directory, this.#own.directory)
     this.check = new KeptCheck({
       files: () => this.#files(),
       open: () => this.#open,
@@ -141,6 +144,7 @@ export class MachineCopy implements StateDisk {
   }
 
   async checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void> {
+    using _room = this.#room
     let copy: OpenCopy | undefined
     const step = (work: (open: OpenCopy) => Promise<void>): Promise<void> =>
       this.#inTurn(async () => {
@@ -156,7 +160,7 @@ export class MachineCopy implements StateDisk {
       }
       await step(async (open) => {
         // Once it is committed, the copy cannot boot until all of it fits into the disks.
-        if (open.record.position !== undefined) await this.#requireRoom(0)
+        if (open.record.position !== undefined) await this.#reserveRoom(0)
         await open.commit()
         this.record = open.record
         this.#sequence = 0
@@ -206,6 +210,7 @@ export class MachineCopy implements StateDisk {
 
   retire(isOwner: boolean): Promise<void> {
     return this.#inTurn(async () => {
+      using _room = this.#room
       const hasRunHere = (await readCopyRecord(this.#own)) !== undefined
       if (hasRunHere) {
         if (!isOwner && (await this.#own.readMark()) === undefined) await this.#own.markAsCopy(undefined)
@@ -254,7 +259,7 @@ export class MachineCopy implements StateDisk {
       this.#damage = undefined
     }
     this.#ownerBytes = fileBytes
-    await this.#requireRoom(JOURNAL_BYTES)
+    await this.#reserveRoom(JOURNAL_BYTES)
     await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
     // The journal is about the disks as they are now.
     let record = (await readCopyRecord(aside))?.position && (await this.#settled())?.record
@@ -314,15 +319,9 @@ export class MachineCopy implements StateDisk {
   }
 
   /** A copy that filled the disk would stop this node's part in the group. @throws `ERR_MACHINE_NO_ROOM` */
-  async #requireRoom(spareBytes: number): Promise<void> {
-    const { directory } = this.#site
-    const { bavail, bsize } = await statfs(directory)
+  async #reserveRoom(spareBytes: number): Promise<void> {
     const [aside, own] = await Promise.all([roomOf(this.#aside), roomOf(this.#own)])
-    const neededBytes = Math.max(0, this.#ownerBytes - Math.max(aside, own)) + spareBytes
-    if (neededBytes <= bavail * bsize) return
-    const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
-    const message = `it needs ${mib(neededBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`
-    throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for a copy of ${this.#id}: ${message}`)
+    await this.#room.reserve(Math.max(0, this.#ownerBytes - Math.max(aside, own)) + spareBytes)
   }
 
   /** The copy with an empty journal. Undefined if it is damaged. @throws `ERR_MACHINE_NO_ROOM`, since a full disk damages nothing */
@@ -333,7 +332,7 @@ export class MachineCopy implements StateDisk {
       return copy
     } catch (error) {
       await this.#closeAfter(error)
-      await this.#requireRoom(JOURNAL_BYTES)
+      await this.#reserveRoom(JOURNAL_BYTES)
       return undefined
     }
   }

@@ -1,4 +1,3 @@
-import { statfs } from 'node:fs/promises'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf } from '@dwcp/base'
 import {
@@ -18,6 +17,7 @@ import type { MachineDefinition } from '../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
 import { createDisks } from '../disks/disk-images.js'
 import { DiskImport } from '../disks/disk-import.js'
+import { DiskRoom, mib } from '../disks/disk-room.js'
 import { arrivingLineage, type Lineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { describeMedia, readDrives } from '../disks/open-drives.js'
@@ -57,6 +57,7 @@ export class MachineTarget implements HostingTarget {
   readonly #site: MachineSite
   readonly #connections = new AbortController()
   #claim: Disposable | undefined
+  #room: DiskRoom | undefined
   /** Set once the directory holds nothing but a copy. */
   #files: MachineFiles | undefined
   #qemu: QemuProcess | undefined
@@ -144,6 +145,7 @@ export class MachineTarget implements HostingTarget {
       await this.#importing?.catch(() => undefined)
       await files?.abandonArrival(this.former)
     } finally {
+      this.#room?.[Symbol.dispose]()
       this.#claim?.[Symbol.dispose]()
     }
   }
@@ -169,7 +171,9 @@ export class MachineTarget implements HostingTarget {
     const copy = await inspectOldCopy(files, id, run)
     const former = copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
     const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
-    await requireRoom(this.#site.directory, definition, Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
+    this.#room = new DiskRoom(id, files.directory)
+    await this.#room.reserve(Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
+    await requireMemory(definition)
     const record = { id, run, definition }
     const lineage = arrivingLineage(manifest)
     // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
@@ -323,14 +327,11 @@ function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownM
   return memory
 }
 
-async function requireRoom(directory: string, definition: MachineDefinition, diskBytes: number): Promise<void> {
+async function requireMemory(definition: MachineDefinition): Promise<void> {
   const { memory, name } = definition
-  const { bavail, bsize } = await statfs(directory)
-  const mib = (bytes: number): string => `${Math.ceil(bytes / 2 ** 20).toLocaleString('en')} MiB`
-  const refuse = (message: string): Error => machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${name}: ${message}`)
-  if (diskBytes > bavail * bsize) throw refuse(`its disks need ${mib(diskBytes)} more, and ${mib(bavail * bsize)} are free in ${directory}`)
   const freeBytes = freeMemoryBytes() + (await hugePageBytesFor(definition))
-  if (memory > freeBytes) throw refuse(`it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`)
+  const message = `there is no room for ${name}: it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`
+  if (memory > freeBytes) throw machineError('ERR_MACHINE_NO_ROOM', message)
 }
 
 function invalid(reason: string): DwcpError {

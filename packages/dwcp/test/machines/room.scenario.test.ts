@@ -1,0 +1,67 @@
+import { execFileSync } from 'node:child_process'
+import { randomBytes } from 'node:crypto'
+import { createReadStream, createWriteStream } from 'node:fs'
+import { readdir, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { pipeline } from 'node:stream/promises'
+import { Deferred } from '@dwcp/base'
+import { createQemuDriver } from '@dwcp/migration/qemu'
+import { expect, onTestFinished, test } from 'vitest'
+import { start, stop, twoSites } from './off-sites.ts'
+import { host, type Site } from './tiny-machines.ts'
+
+const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
+const RESERVED = /there is no room for .*of which 2\d MiB are reserved for other disks/
+
+/** @returns false if this process may not mount */
+function limitRoom({ directory }: Site, mib: number): boolean {
+  try {
+    execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'tmpfs', dirname(directory)], { stdio: 'pipe' })
+  } catch {
+    return false
+  }
+  onTestFinished(() => void execFileSync('umount', ['-l', dirname(directory)]))
+  return true
+}
+
+test.for(['off', 'running'])('a machine that arrives %s keeps its room from all other writers', PATIENT, async (how, { skip }) => {
+  const [a, b] = await twoSites({ definition: { disks: [{ size: '1GiB', from: 'image.raw' }] } })
+  if (!limitRoom(b, 36)) skip('this process may not mount')
+  const image = randomBytes(20 << 20)
+  for (const { definitions } of [a, b]) await writeFile(join(definitions, 'image.raw'), image)
+  await a.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'other' })
+  await a.node.fleet.end('other')
+  await start(a)
+  if (how === 'off') await stop(a)
+  const { signal } = new AbortController()
+  const [source, target] = [a, b].map(({ definitions, directory }) => createQemuDriver({ definitions, directory: dirname(directory) }))
+  const filePath = join(a.definitions, 'archive')
+  await source?.archives?.take('other', (bytes) => pipeline(bytes, createWriteStream(filePath)), { signal })
+  const restore = (isFile: boolean) => {
+    const bytes = { [Symbol.asyncIterator]: () => createReadStream(filePath)[Symbol.asyncIterator](), ...(isFile && { filePath }) }
+    return target?.archives?.restore('restored', [bytes], { replaces: [], signal })
+  }
+
+  const prepared = new Deferred()
+  const goOn = new Deferred()
+  b.hooks.wrap = (first) => ({
+    async prepare(...values) {
+      b.hooks.wrap = () => ({})
+      await first.prepare(...values)
+      prepared.resolve()
+      await goOn.promise
+    },
+  })
+  const moved = a.node.migrate('vm', 'b', { exceedDowntime: true })
+  await prepared.promise
+  await expect(a.node.migrate('other', 'b')).rejects.toThrow(RESERVED)
+  await expect(b.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'clone' })).rejects.toThrow(RESERVED)
+  for (const isFile of [true, false]) await expect(restore(isFile)).rejects.toThrow(RESERVED)
+  goOn.resolve()
+  await moved
+  expect(await readdir(dirname(b.directory))).toHaveLength(1)
+
+  await stop(b)
+  await b.node.operations.call('delete-disks', { workload: 'vm' })
+  await restore(false)
+})

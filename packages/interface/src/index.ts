@@ -136,11 +136,13 @@ export type { UpgradeReport, UpgradeWork } from './upgrade-report.js'
 export type {
   ExportControl,
   ExportSteering,
+  ExportTarget,
   HostedEnd,
   HostedWorkload,
   LentMemory,
   PageCopy,
   Region,
+  ReusedBytes,
   StateChunk,
   Workload,
   WorkloadDriver,

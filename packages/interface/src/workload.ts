@@ -2,7 +2,7 @@ import type { ArchiveOptions, ArchiveSink } from './archives.js'
 import type { PrimaryReplica, StoppedBy } from './durability.js'
 import type { DwcpError } from './errors.js'
 import type { GuestPorts } from './guest-network.js'
-import type { Digest } from './identity.js'
+import type { Digest, NodeId } from './identity.js'
 import type { ImageStatus } from './image-status.js'
 import type { Grant, WorkloadId } from './ownership.js'
 import type { LeftMemory, PagePipe, PageSink } from './page-pipe.js'
@@ -40,6 +40,20 @@ export interface ExportSteering {
   readonly throttleRatio: number
 }
 
+/** The node to which an export goes. */
+export interface ExportTarget {
+  readonly node: NodeId
+  /** The rate at which its link is expected to carry encoded state. Undefined if that has not been measured. */
+  readonly bytesPerSecond: number | undefined
+  /** Resolves with the next of the target's `replies`. Wait for each call before the next. */
+  reply(): Promise<Uint8Array>
+}
+
+/** The bytes of a machine that its target had already, by where it has found them. They were not sent. */
+export type ReusedBytes = Readonly<
+  Record<'disksFromReplica' | 'disksFromOldCopy' | 'disksFromImage' | 'memoryFromDisks' | 'memoryFromBaseline', number>
+>
+
 /** How the engine controls an export that is in progress. */
 export interface ExportControl {
   /** The engine replaces this value while the export runs. The driver reads the latest one. */
@@ -63,6 +77,8 @@ export interface ExportControl {
   readonly prefetchAs?: Digest
   /** The `extensions` of the target. One of an earlier version has none. @defaultValue none */
   readonly extensions?: readonly string[]
+  /** Present if the target has `replies`. */
+  readonly target?: ExportTarget
 }
 
 /** A memory that native jobs of all threads of this process can access: `LentMemory` of `@dwcp/native-rdma/memory`. */
@@ -112,6 +128,8 @@ export interface Workload {
   readonly timing?: WorkloadTiming
   /** During an export, an estimate of the state that has yet to be sent. */
   readonly pendingBytes?: number | undefined
+  /** What the last export has left out. This is read when that has ended. */
+  readonly reusedBytes?: ReusedBytes | undefined
   /** How long the export has kept it from running, as the driver has measured it. This is read when `stopped` has been yielded. */
   readonly standstill?:
     | {
@@ -155,6 +173,11 @@ export type StateChunk =
       readonly copy?: PageCopy
       /** Set if the pages were written to the target's memory already, or a pipe has carried them: the XXH3-128 hash of each, 16 bytes. */
       readonly placed?: Uint8Array
+      /**
+       * Keeps the pages out of the codec's image, which bounds its memory. No baseline is then made of the transfer. Set it only if the
+       * export has a `target`, since earlier versions cannot decode it.
+       */
+      readonly isPassing?: boolean
     }
   | { readonly kind: 'opaque'; readonly bytes: Uint8Array }
   | { readonly kind: 'round'; readonly remainingBytes: number; readonly dirtyBytesPerSecond: number }
@@ -191,6 +214,8 @@ export interface WorkloadTarget {
   ): Promise<PageSink | undefined>
   /** Up to 8 words of up to 16 small letters for what it takes beyond the version of its format. The export of a migration learns them. */
   readonly extensions?: readonly string[]
+  /** What it tells the export during `import` or `store`, in pieces of up to 1 MiB. It must end when those do. */
+  readonly replies?: AsyncIterable<Uint8Array> | undefined
   /** Whether `import` is done with the bytes of pages when it asks for the next chunk. They may then stay in their frame. */
   readonly borrowsPages?: boolean
   /** Resolves when what has arrived so far is in place. The source of a workload with `timing` waits for this after each round. */

@@ -1,4 +1,5 @@
 export { holdThreads } from './pipe/hold-threads.js'
+export { namingSource, openPlacedPages, type PlacedPages } from './pipe/named-pages.js'
 export {
   type FileExtent,
   type FilePart,

@@ -44,7 +44,13 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
     get former() {
       return target.former
     },
-    ...withoutUndefined({ borrowsPages: target.borrowsPages, extensions: target.extensions }),
+    get extensions() {
+      return target.extensions ?? []
+    },
+    get replies() {
+      return target.replies
+    },
+    ...withoutUndefined({ borrowsPages: target.borrowsPages }),
     async prepare(manifest) {
       try {
         requireSource()

@@ -52,6 +52,8 @@ export class StateDecoder implements PageDecoder {
   #image: PageImage | undefined
   #pagesDecoder: PagesDecoder | undefined
   #sequence = 0
+  /** Whether pages have come past the image, which is then no baseline. */
+  #hasGaps = false
 
   constructor(parts: DecoderParts) {
     this.#parts = parts
@@ -96,7 +98,7 @@ export class StateDecoder implements PageDecoder {
     this.#image = undefined
     this.#pagesDecoder?.close()
     this.#pagesDecoder = undefined
-    if (keepAs !== undefined) this.#parts.keep(keepAs, image, whole)
+    if (keepAs !== undefined && !this.#hasGaps) this.#parts.keep(keepAs, image, whole)
     else image?.close()
   }
 
@@ -106,6 +108,8 @@ export class StateDecoder implements PageDecoder {
         await this.#start(frame, kernels)
         return []
       case FRAME_KINDS.pages:
+      case FRAME_KINDS.passingPages:
+        this.#hasGaps ||= frame.kind === FRAME_KINDS.passingPages
         return this.#pagesDecoder === undefined ? [] : [{ kind: 'pages', ...(await this.#pagesDecoder.decode(frame, memoryOf)) }]
       case FRAME_KINDS.opaque: {
         const bytes = await this.#opaque.add(frame, kernels)

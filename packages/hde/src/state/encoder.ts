@@ -59,6 +59,8 @@ export class StateEncoder implements PageEncoder {
   /** The buffers that hold one frame and nothing else. */
   readonly #ownBuffers = new WeakSet<ArrayBufferLike>()
   #sequence = 0
+  /** Whether pages have gone past the image, which is then no baseline. */
+  #hasGaps = false
 
   constructor(parts: EncoderParts) {
     this.#parts = parts
@@ -113,7 +115,7 @@ export class StateEncoder implements PageEncoder {
     this.#image = undefined
     for (const encoder of this.#pagesEncoders.values()) encoder.close()
     this.#pagesEncoders.clear()
-    if (keepAs !== undefined) this.#parts.keep(keepAs, image, whole)
+    if (keepAs !== undefined && !this.#hasGaps) this.#parts.keep(keepAs, image, whole)
     else image?.close()
   }
 
@@ -143,7 +145,10 @@ export class StateEncoder implements PageEncoder {
   async #pages(kernels: Kernels, chunk: Extract<StateChunk, { kind: 'pages' }>): Promise<readonly Uint8Array[]> {
     const { layout, costChoice } = this.#parts
     const pageBytes = layout[chunk.region]?.pageBytes ?? 1
-    const image = layout[chunk.region]?.image === false ? undefined : this.#image
+    const usable = layout[chunk.region]?.image === false ? undefined : this.#image
+    const isPassing = chunk.isPassing === true && usable !== undefined
+    const image = isPassing ? undefined : usable
+    this.#hasGaps ||= isPassing
     const profile = (): Profile => withImage(this.#parts.profile(), image !== undefined)
     const hasBaseline = this.#baseline !== undefined || this.#siblings.length > 0
     const encoder =
@@ -154,7 +159,7 @@ export class StateEncoder implements PageEncoder {
     const frames: Uint8Array[] = []
     for (let first = 0; first < chunk.pages.length; ) {
       const pages = chunk.pages.subarray(first)
-      const list = { region: chunk.region, pageBytes, pages, bytes: chunk.bytes.subarray(first * pageBytes) }
+      const list = { region: chunk.region, pageBytes, pages, bytes: chunk.bytes.subarray(first * pageBytes), isPassing }
       const { frame, count } = await encoder.encode(list, this.#sequence++)
       frames.push(frame)
       // The loop ends because each frame takes at least one page.

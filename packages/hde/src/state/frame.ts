@@ -8,7 +8,7 @@ import { readerOf } from '../reader-of.js'
 const FRAME_VERSION = 1
 export const HASH_BYTES = 16
 
-export const FRAME_KINDS = { start: 1, pages: 2, opaque: 3, round: 4, stopped: 5, final: 6 } as const
+export const FRAME_KINDS = { start: 1, pages: 2, opaque: 3, round: 4, stopped: 5, final: 6, passingPages: 7 } as const
 
 /** The shortest frame: version, kind, a sequence number of one byte, and the check. */
 const FRAME_BYTES_MIN = 3 + HASH_BYTES

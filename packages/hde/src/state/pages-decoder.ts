@@ -3,7 +3,7 @@ import type { PageImage, PageReader } from '@dwcp/native-rdma/codec'
 import { corrupt, unlessCorrupt } from '../errors.js'
 import type { Kernels } from '../kernels.js'
 import { CODECS, checkMethod, NOTHING, PAGE_DELTA } from '../packing.js'
-import type { OpenFrame } from './frame.js'
+import { FRAME_KINDS, type OpenFrame } from './frame.js'
 import type { LaidOutRegion, MemoryOf } from './layout.js'
 import { OUTCOMES, type PagesHead, readPagesHead } from './pages-frame.js'
 
@@ -40,7 +40,7 @@ export class PagesDecoder {
     const read = readPagesHead(reader, this.#layout, this.#bounds)
     const head = frame.head(reader.offset)
     const { region, pages } = read
-    const imageReader = this.#layout[region]?.image === false ? undefined : this.#imageReader
+    const imageReader = this.#layout[region]?.image === false || frame.kind === FRAME_KINDS.passingPages ? undefined : this.#imageReader
     checkUse(read, imageReader !== undefined)
     const pageBytes = this.#layout[region]?.pageBytes ?? 0
     if (destination === 'frame' && !imageReader && read.method === CODECS.raw && !read.outcomes.includes(OUTCOMES.zero)) {

@@ -20,6 +20,8 @@ export interface PageList {
   readonly pages: Uint32Array
   /** The content of the pages, one after the other. */
   readonly bytes: Uint8Array
+  /** Whether the other side must keep the pages out of its image, as this one does. */
+  readonly isPassing?: boolean
 }
 
 export interface PagesEncoderParts {
@@ -77,7 +79,7 @@ export class PagesEncoder {
   async #pack(
     profile: Profile,
     batch: ChangedPages['batch'],
-    { region, pageBytes }: Pick<PageList, 'region' | 'pageBytes'>,
+    { isPassing, region, pageBytes }: Omit<PageList, 'bytes' | 'pages'>,
     pages: Uint32Array,
     taken: Omit<TakenPages, 'taken'> & { readonly sharedMs: number },
     sequence: number,
@@ -87,13 +89,14 @@ export class PagesEncoder {
     const hasDeltas = outcomes.includes(OUTCOMES.delta)
     const hasImage = hasDeltas || taken.sources > 0
     const hasFormer = hasDeltas || (taken.sources > 0 && this.#parts.hasBaseline)
+    const kind = isPassing ? FRAME_KINDS.passingPages : FRAME_KINDS.pages
     const headOf = (method: number): PagesHead => ({ region, pages, outcomes, references, method, sources: NO_PAGES })
     // The final head may differ from this one, and still fits: `pack` leaves more room for sources, and a head for raw pages is no longer.
-    const spareBytes = (method: number): number => headBytes(headOf(method), sequence).length + HASH_BYTES
+    const spareBytes = (method: number): number => headBytes(headOf(method), kind, sequence).length + HASH_BYTES
     const packed = await this.#choice.pack(profile, { batch, pageBytes, count: changed, hasImage, hasFormer, sharedMs }, spareBytes)
     const { method, sources, bytes, payloadOffset, payloadBytes } = packed
     const final = method === PAGE_DELTA ? { ...headOf(method), sources } : withoutDeltas(headOf(method))
-    const written = headBytes(final, sequence)
+    const written = headBytes(final, kind, sequence)
     counters.outcomes(final.outcomes)
     counters.payload(changed === 0 ? CODECS.raw : method, payloadBytes)
     const frame = bytes.subarray(payloadOffset - written.length, payloadOffset + payloadBytes + HASH_BYTES)
@@ -107,8 +110,8 @@ function withoutDeltas(head: PagesHead): PagesHead {
   return { ...head, outcomes: head.outcomes.map((outcome) => (outcome === OUTCOMES.delta ? OUTCOMES.full : outcome)) }
 }
 
-function headBytes(head: PagesHead, sequence: number): Uint8Array {
-  const writer = beginFrame(FRAME_KINDS.pages, sequence)
+function headBytes(head: PagesHead, kind: number, sequence: number): Uint8Array {
+  const writer = beginFrame(kind, sequence)
   writePagesHead(writer, head)
   return writer.finish()
 }

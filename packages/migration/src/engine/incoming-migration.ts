@@ -19,6 +19,7 @@ import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
 import { decodePipeRun, PIPE_EXTENSION } from './pages/pipe-frame.js'
 import { readFrames } from './pages/state-framing.js'
 import type { PipeReceiver } from './pipe-receiver.js'
+import { REPLY_EXTENSION, sendReplies } from './replies.js'
 
 /** A workload that has begun to run on this node. */
 export interface IncomingWorkload {
@@ -95,6 +96,9 @@ export class IncomingMigration {
     if (this.#receiving) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `the state of migration ${this.migration} was sent twice`)
     this.#receiving = true
     const decoder = this.#context.codec.decoder({ workload: this.workload, regions: this.#manifest.regions })
+    // The source gives up by itself if a reply does not reach it.
+    const replying = { onReply: () => this.heard(), signal: this.#abort.signal }
+    sendReplies(this.#context, { from: this.from, migration: this.migration, target: this.#target }, replying).catch(() => undefined)
     try {
       const expected: Digest[] = []
       const found = await this.#target.import(this.#chunks(frames, decoder, expected))
@@ -259,10 +263,10 @@ export class IncomingMigration {
 /** The states of a workload that this node has already. Sources that do not know the entry for a former state ignore it. */
 export function heldBy(
   { codec }: MigrationContext,
-  { manifest, pipe, target }: Omit<IncomingParts, 'from' | 'migration'>,
+  { manifest, pipe, target }: Pick<IncomingParts, 'manifest' | 'pipe'> & { readonly target: WorkloadTarget | undefined },
 ): readonly string[] {
-  const { extensions = [], former } = target
-  return statesHeld(codec.baselines(manifest.workload), former, pipe && target.sink ? [...extensions, PIPE_EXTENSION] : extensions)
+  const own = [...(pipe && target?.sink ? [PIPE_EXTENSION] : []), ...(target?.replies ? [REPLY_EXTENSION] : [])]
+  return statesHeld(codec.baselines(manifest.workload), target?.former, [...(target?.extensions ?? []), ...own])
 }
 
 function reasonOf(error: unknown): string {

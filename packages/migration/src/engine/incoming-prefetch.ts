@@ -1,8 +1,8 @@
 import { Deferred, untilAborted } from '@dwcp/base'
 import { type Decoder, type Digest, DwcpError, type NodeId, type StateChunk, type WorkloadTarget } from '@dwcp/interface'
-import type { IncomingParts } from './incoming-migration.js'
+import { heldBy, type IncomingParts } from './incoming-migration.js'
 import type { MigrationContext } from './migration-context.js'
-import { statesHeld } from './migration-messages.js'
+import { sendReplies } from './replies.js'
 
 interface PrefetchParts extends Omit<IncomingParts, 'pipe' | 'target'> {
   readonly name: Digest
@@ -37,7 +37,7 @@ export class IncomingPrefetch {
   }
 
   get baselines(): readonly string[] {
-    return statesHeld(this.#context.codec.baselines(this.#parts.manifest.workload), this.#parts.target?.former)
+    return heldBy(this.#context, this.#parts)
   }
 
   heard(): void {
@@ -51,6 +51,8 @@ export class IncomingPrefetch {
     this.#isReceiving = true
     this.heard()
     const decoder = this.#context.codec.decoder({ workload: manifest.workload, regions: manifest.regions })
+    // The source gives up by itself if a reply does not reach it.
+    sendReplies(this.#context, this.#parts, { onReply: () => undefined, signal: this.#abort.signal }).catch(() => undefined)
     try {
       const chunks = this.#chunks(frames, decoder)
       if (target?.store) await target.store(chunks, name)

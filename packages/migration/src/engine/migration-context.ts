@@ -2,6 +2,7 @@ import { sleep } from '@dwcp/base'
 import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
 import { isDwcpError } from '@dwcp/interface'
 import type { LeftBaselines } from './left-baselines.js'
+import type { AwaitedReplies } from './replies.js'
 import type { RequestClient } from './request-client.js'
 
 /** The channel of the state streams; questions go over `migration`. */
@@ -31,6 +32,7 @@ export interface MigrationContext {
   /** The node from which each workload has come through a pipe. */
   readonly pipedFrom: WeakMap<object, NodeId>
   readonly leftBaselines: LeftBaselines
+  readonly replies: AwaitedReplies
   readonly requestClient: RequestClient
   readonly clock: Clock
   readonly logger: Logger

@@ -1,4 +1,4 @@
-import type { Digest, EncoderStats, NodeId, WorkloadId } from '@dwcp/interface'
+import type { Digest, EncoderStats, NodeId, ReusedBytes, WorkloadId } from '@dwcp/interface'
 
 /** Options of one migration: its downtime, when to give up, how to follow and how to cancel it. */
 export interface MigrateOptions {
@@ -71,6 +71,8 @@ export interface MigrationReport {
   readonly budgetMs: number
   /** How its pages were encoded, and by which codecs. */
   readonly encoding: EncoderStats
+  /** What the target of a machine had already. `rawBytes` does not count it. */
+  readonly reusedBytes?: ReusedBytes
   /** How many connections of their own carried the pages, each with a native thread. Absent if they went through the session. */
   readonly lanes?: number
 }

@@ -27,6 +27,7 @@ import type { MigrateOptions, MigrationPhase, MigrationReport, PrefetchOptions, 
 import { TurnsByTarget } from './migration-turns.js'
 import { OutgoingMigration } from './outgoing-migration.js'
 import { sendPrefetch } from './outgoing-prefetch.js'
+import { AwaitedReplies, REPLY_CHANNEL } from './replies.js'
 import { closedError, createRequestClient } from './request-client.js'
 import { askWhereabouts } from './workload-location.js'
 
@@ -147,6 +148,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     advisor,
     linkNamed,
     leftBaselines: new LeftBaselines({ closing: closing.signal, codec, logger }),
+    replies: new AwaitedReplies(),
     usesPipe: options.usesPipe ?? (() => false),
     pipedFrom: new WeakMap(),
     requestClient,
@@ -165,6 +167,9 @@ export function createMigrator(options: MigratorOptions): Migrator {
     openStateStream(object, context.limits.maxFrameBytes, (migration) => incoming.find(from.nodeId, migration)),
   )
 
+  const replyReceiver = transport.receiveObject(REPLY_CHANNEL, (from, object) =>
+    context.replies.receive(from.nodeId, object, limits.maxFrameBytes),
+  )
   const report = (workload: WorkloadId, phase: MigrationPhase | undefined): void => {
     try {
       options.onPhase?.(workload, phase)
@@ -184,8 +189,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     closing.abort(reason)
     await Promise.allSettled([incoming.close(reason), ...[...outgoing.values(), ...prefetches.values()].map(({ settled }) => settled)])
     await context.leftBaselines.close()
-    receiver[Symbol.dispose]()
-    requestClient[Symbol.dispose]()
+    for (const part of [receiver, replyReceiver, requestClient]) part[Symbol.dispose]()
   }
   const close = (): Promise<void> => {
     closed ??= closeAll()

@@ -92,6 +92,7 @@ export class OutgoingMigration {
       rounds: state.rounds,
       budgetMs: this.#downtimeMs,
       encoding: state.encoding,
+      ...(state.reusedBytes && { reusedBytes: state.reusedBytes }),
       ...(pipe && { lanes: pipe.lanes }),
     }
   }
@@ -197,6 +198,8 @@ export class OutgoingMigration {
     using ending = new LinkedAbort(signal, abort.signal)
     using link = new TargetLink(this.#context, this.to, this.#parts.turns, downtimeMs)
     const prepared = unlessAborted(ending.signal, target.prepared)
+    using replying = new LinkedAbort(ending.signal)
+    using _replied = disposable(() => replying.abort())
     const sender = new StateSender({
       prepared,
       context: this.#context,
@@ -211,6 +214,7 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
+      target: this.#context.replies.targetFor(this.#context, { ...target, to: this.to, workload }, replying.signal),
       sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })

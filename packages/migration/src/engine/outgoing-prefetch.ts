@@ -1,5 +1,5 @@
 import { createHash, randomUUID } from 'node:crypto'
-import { sleep, withoutUndefined } from '@dwcp/base'
+import { disposable, sleep, withoutUndefined } from '@dwcp/base'
 import { type Digest, DwcpError, type NodeId, type StateChunk, type Workload } from '@dwcp/interface'
 import { type MigrationContext, STATE_CHANNEL } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
@@ -25,7 +25,7 @@ export async function sendPrefetch(
   // The pages are read at different times and are no state of the workload, so the prefetch itself names them.
   const name: Digest = `sha-256:${createHash('sha256').update(migration).digest('hex')}`
   const question = { question: 'prefetch', migration, name, manifest }
-  const { baselines, knownState } = await prepareTarget(context, to, { workload, question, signal }).catch((error: unknown) => {
+  const { baselines, extensions, knownState } = await prepareTarget(context, to, { workload, question, signal }).catch((error: unknown) => {
     if (!isRefusal(error, 'ERR_MIGRATION_PROTOCOL')) throw error
     throw new DwcpError('ERR_MIGRATION_REFUSED', `${to} has a version without prefetching: upgrade that node first`, { cause: error })
   })
@@ -34,6 +34,8 @@ export async function sendPrefetch(
   const sent = { rawBytes: 0, wireBytes: 0, ackedBytes: 0 }
   const steering = { bytesPerSecond: Number.POSITIVE_INFINITY, downtimeMs: Number.POSITIVE_INFINITY, throttleRatio: 0 }
   const failing = new AbortController()
+  using _over = disposable(() => failing.abort())
+  const target = context.replies.targetFor(context, { to, migration, workload, extensions }, failing.signal)
   const control = { steering, stop: new AbortController().signal, signal: failing.signal, prefetchAs: name }
   async function* encode(chunk: StateChunk): AsyncGenerator<Uint8Array> {
     for (const frame of await encoder.encode(chunk)) {
@@ -54,7 +56,7 @@ export async function sendPrefetch(
   async function* frames(): AsyncGenerator<Uint8Array, void, undefined> {
     const header = streamHeader(migration)
     yield* [frameHeader(header), header]
-    for await (const chunk of workload.export({ ...control, ...withoutUndefined({ since: knownState }) })) {
+    for await (const chunk of workload.export({ ...control, ...withoutUndefined({ since: knownState, target }), extensions })) {
       if (chunk.kind === 'round') break
       yield* encode(chunk)
     }

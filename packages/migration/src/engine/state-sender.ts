@@ -5,6 +5,7 @@ import {
   type Encoder,
   type EncoderStats,
   type ExportSteering,
+  type ExportTarget,
   type ObjectProgress,
   type StateChunk,
   type Workload,
@@ -28,6 +29,7 @@ export interface SentState {
   readonly rounds: readonly MigrationRound[]
   readonly rawBytes: number
   readonly encoding: EncoderStats
+  readonly reusedBytes: MigrationReport['reusedBytes']
 }
 
 export interface StateSenderOptions {
@@ -40,10 +42,11 @@ export interface StateSenderOptions {
   readonly notify: (phase: MigrationPhase) => void
   readonly signal: AbortSignal
   readonly migration: string
-  /** `since`, `mayReturn` and `extensions` have the meaning that they have in `ExportControl`. */
+  /** `since`, `mayReturn`, `extensions` and `target` have the meaning that they have in `ExportControl`. */
   readonly since?: Digest | undefined
   readonly mayReturn: boolean
   readonly extensions?: readonly string[]
+  readonly target?: ExportTarget | undefined
   /** Waits until the target has so many frames in place. A workload has this if it is durable, has a `timing` or uses a pipe. */
   readonly sync?: ((frames: number) => Promise<void>) | undefined
   readonly isDurable?: boolean
@@ -160,7 +163,7 @@ export class StateSender {
       stop: this.#stop.signal,
       signal: this.#parts.signal,
       mayReturn,
-      ...withoutUndefined({ since, extensions: this.#parts.extensions, pipe }),
+      ...withoutUndefined({ since, extensions: this.#parts.extensions, target: this.#parts.target, pipe }),
     }
     let stoppedMs = 0
     let standstill: Workload['standstill']
@@ -186,6 +189,7 @@ export class StateSender {
           rounds,
           rawBytes: this.#rawBytes,
           encoding: this.#encoding,
+          reusedBytes: workload.reusedBytes,
         }
       }
     }

@@ -31,7 +31,7 @@ namespace dwcp {
 namespace {
 
 // src/addon/addon.ts refuses an addon that was built for another signature of these functions.
-constexpr uint32_t kBindingVersion = 22;
+constexpr uint32_t kBindingVersion = 23;
 
 // Opens the library if that hasn't happened yet, and returns { usable, reason }.
 Napi::Value Capability(Napi::Env env, const std::string& name) {

@@ -14,6 +14,7 @@ using HeldPipe = std::shared_ptr<Pipe>;
 using HeldSource = std::shared_ptr<PageSource>;
 using HeldSink = std::shared_ptr<PageSink>;
 using HeldReader = std::shared_ptr<QemuReader>;
+using HeldPlaced = std::shared_ptr<PlacedPages>;
 using HeldImage = std::shared_ptr<PageImage>;
 using HeldHash = std::shared_ptr<FileHash>;
 using PageNumbers = std::vector<uint32_t>;
@@ -113,11 +114,12 @@ void ExportRuns(Exports& exports) {
   exports.Call("pipeReceive", [](Napi::Env env, const HeldPipe& pipe, HeldSink* sink, bool uses_baseline, const HeldImage& image) {
     return StartRun(env, pipe, [=, sink = std::move(*sink)] { return pipe->Receive(*sink, uses_baseline, image.get()); });
   });
-  exports.Call("pipeCopy", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, Napi::Value given, size_t threads, int duration_ms) {
+  exports.Call("pipeCopy", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, Napi::Value given, size_t threads, int duration_ms,
+                              bool gives_way) {
     HeldSink sink = given.IsExternal() ? std::move(*From<HeldSink*>(given)) : nullptr;
     return StartRun(env, pipe, [=, source = std::move(*source), sink = std::move(sink)] {
       // The further threads inherit this.
-      GiveWay();
+      if (gives_way) GiveWay();
       return pipe->Copy(*source, sink.get(), threads, duration_ms);
     });
   });
@@ -156,10 +158,40 @@ void ExportStoredFiles(Exports& exports) {
   });
 }
 
+PageHash KeyOf(Bytes key) {
+  PageHash copy;
+  std::copy_n(key.data, copy.size(), copy.begin());
+  return copy;
+}
+
+// Moves the pages that the target lacks to the front of `bytes`. The outcome has their numbers.
+Outcome KeepLacking(Target bytes, HeldPlaced placed, PageNumbers numbers) {
+  Batch batch = {0, nullptr, std::move(numbers), {}, {}, {}};
+  for (size_t index = 0; index < batch.size(); ++index) batch.contents.push_back(&bytes[index * kPipePageBytes]);
+  placed->Drop(batch, 0);
+  for (size_t index = 0; index < batch.size(); ++index) std::memmove(&bytes[index * kPipePageBytes], batch.contents[index], kPipePageBytes);
+  return Joined({BytesOf(batch.numbers)});
+}
+
+void ExportNamedPages(Exports& exports) {
+  exports.Call("namingSource", [](Napi::Env env, int fd, PageNumbers pages, std::vector<double> offsets, Bytes key) {
+    return HoldEnd(env, NamingSource(fd, pages, offsets, KeyOf(key)));
+  });
+  exports.Call("placedCreate", [](Napi::Env env, uint64_t end_page, Bytes key) {
+    return Hold(env, new HeldPlaced(new PlacedPages(end_page, KeyOf(key))));
+  });
+  exports.Call("placedAdd", [](const HeldPlaced& placed, std::span<uint32_t> pages, Bytes names, size_t origin) {
+    placed->Add(pages, names, origin);
+  });
+  exports.Call("placedCounts", [](Napi::Env env, const HeldPlaced& placed) { return ArrayOf<Napi::Uint32Array>(env, placed->counts()); });
+  exports.Call("placedClose", [](HeldPlaced* placed) { placed->reset(); });
+  exports.Job("placedKeepLacking", KeepLacking);
+}
+
 // No run may use the reader while these are called.
 void ExportQemuReader(Exports& exports) {
-  exports.Call("qemuReaderCreate", [](Napi::Env env, uint32_t section_id, Bytes names, std::span<uint32_t> pages) {
-    return Hold(env, new HeldReader(new QemuReader(LayoutOf(section_id, names, pages))));
+  exports.Call("qemuReaderCreate", [](Napi::Env env, uint32_t section_id, Bytes names, std::span<uint32_t> pages, const HeldPlaced& placed) {
+    return Hold(env, new HeldReader(new QemuReader(LayoutOf(section_id, names, pages), placed)));
   });
   exports.Call("qemuReaderEnter", [](const HeldReader& reader, Bytes bytes, bool is_last) { reader->Enter(bytes, is_last); });
   exports.Call("qemuReaderLeave", [](Napi::Env env, const HeldReader& reader) {
@@ -173,7 +205,7 @@ void ExportQemuReader(Exports& exports) {
 }  // namespace
 
 void ExportPipe(Exports& exports) {
-  for (const auto part : {ExportRuns, ExportEnds, ExportStoredFiles, ExportQemuReader}) part(exports);
+  for (const auto part : {ExportRuns, ExportEnds, ExportStoredFiles, ExportNamedPages, ExportQemuReader}) part(exports);
 }
 
 }  // namespace dwcp

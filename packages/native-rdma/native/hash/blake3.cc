@@ -326,6 +326,19 @@ void Blake3State::Digest(uint8_t* digest) const {
   std::memcpy(digest, right, kBlake3Bytes);
 }
 
+void Blake3Pages(const uint8_t* const* pages, size_t count, uint8_t* digests) {
+  constexpr size_t kLeaves = 4;
+  std::vector<uint8_t> chains(count * kLeaves * kBlake3Bytes);
+  std::vector<uint8_t> halves(chains.size() / 2);
+  Queue leaves(Chosen(), true);
+  for (size_t page = 0; page < count; ++page) AddLeaves(leaves, {pages[page], kLeaves * kLeafBytes}, 0, &chains[page * kLeaves * kBlake3Bytes]);
+  leaves.Flush();
+  Queue parents(Chosen(), false);
+  for (size_t half = 0; half < 2 * count; ++half) parents.Add(&chains[half * kBlockBytes], 0, &halves[half * kBlake3Bytes]);
+  parents.Flush();
+  for (size_t page = 0; page < count; ++page) Parent(&halves[page * kBlockBytes], true, digests + page * kBlake3Bytes);
+}
+
 void Blake3Each(const uint8_t* bytes, const uint32_t* lengths, size_t count, uint8_t* digests) {
   uint8_t chains[2 * kMostLeaves * kBlake3Bytes];
   for (size_t first = 0; first < count;) {

@@ -12,6 +12,9 @@ void Blake3(Bytes bytes, uint8_t* digest);
 // Hashes each of some pieces that follow one another. For short pieces this is faster than hashing them one by one.
 void Blake3Each(const uint8_t* bytes, const uint32_t* lengths, size_t count, uint8_t* digests);
 
+// Hashes each of some pages of 4 KiB, which may lie anywhere.
+void Blake3Pages(const uint8_t* const* pages, size_t count, uint8_t* digests);
+
 // Computes BLAKE3 of bytes that arrive in parts. This is plain data, so that it can live in memory of the caller, and must be all zeros at
 // the beginning.
 struct Blake3State {

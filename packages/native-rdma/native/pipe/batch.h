@@ -29,6 +29,8 @@ struct Batch {
   std::vector<PageHash> hashes;
   // At a sender, the hashes of these pages in the receiver's baseline. It is empty if none is used.
   std::vector<PageHash> known;
+  // How many pages its run has taken before it.
+  size_t place = 0;
 
   size_t size() const { return numbers.size(); }
   const uint8_t* ContentOf(size_t index) const { return contents[index] != nullptr ? contents[index] : kZeroPage; }
@@ -39,6 +41,9 @@ struct Batch {
     return end;
   }
 };
+
+// Sets the hashes of a batch, and turns the contents that are all zeros into null.
+void HashBatch(Batch& batch);
 
 // When a run takes no further batch from its source.
 struct RunEnd {
@@ -60,6 +65,8 @@ class PageSource {
   virtual Outcome Claim(Batch& batch, const RunEnd& end) = 0;
   // Gives a claimed batch its contents, which nobody else changes. All threads may call this at once.
   virtual Outcome Fill(Batch& batch, const Bell& stop) = 0;
+  // Follows Fill.
+  virtual void Hash(Batch& batch) { HashBatch(batch); }
 };
 
 // Gets verified pages.

@@ -89,7 +89,4 @@ class Lane {
   std::vector<uint8_t> checked_;
 };
 
-// Sets the hashes of a batch, and turns the contents that are all zeros into null.
-void HashBatch(Batch& batch);
-
 }  // namespace dwcp

@@ -32,7 +32,7 @@ class Run {
   // Takes the next batch from the source, and gives it its contents and hashes. `sequence` becomes its number.
   // The batch also takes the hashes of its pages out of `known`, which may be null.
   Outcome Take(PageSource& source, const RunEnd& end, KnownPages* known, Batch& batch, uint32_t& sequence, Tally& tally) {
-    size_t place;
+    size_t& place = batch.place;
     {
       const std::lock_guard claiming(claiming_);
       place = numbers_.size();
@@ -52,7 +52,7 @@ class Run {
     }
     if (Outcome filled = source.Fill(batch, stop_); filled.failed()) return filled;
     tally.Spent(kEndNs);
-    HashBatch(batch);
+    source.Hash(batch);
     const std::lock_guard lock(mutex_);
     hashes_.resize(std::max(hashes_.size(), place + batch.size()));
     std::ranges::copy(batch.hashes, hashes_.begin() + place);

@@ -167,7 +167,7 @@ class IntoQemu final : public PageSink {
 
 }  // namespace
 
-QemuReader::QemuReader(RamLayout layout) : layout_(std::move(layout)) {
+QemuReader::QemuReader(RamLayout layout, std::shared_ptr<PlacedPages> placed) : layout_(std::move(layout)), placed_(std::move(placed)) {
   for (const RamBlock& block : layout_.blocks) has_content_.resize(std::max<uint64_t>(has_content_.size(), block.first_page + block.pages));
 }
 
@@ -206,7 +206,12 @@ Outcome QemuReader::Read(Connection& qemu, Batch& batch, const RunEnd& end) {
       return read;
     }
     filled += count;
+    const size_t first = batch.size();
     if (Outcome parsed = Parse(at, filled, batch); parsed.failed()) return parsed;
+    const bool is_full = batch.size() == kBatchPages;
+    if (placed_ != nullptr) placed_->Drop(batch, first);
+    // What a full batch has left unparsed must not wait for further bytes.
+    if (is_full || has_left()) continue;
     if (count == 0 && !qemu.Await(POLLIN, batch.size() > 0 ? kGatherMs : end.LeftMs(), end.stop, end.interrupt)) break;
   }
   unread_.insert(unread_.begin(), at, static_cast<const uint8_t*>(filled));
@@ -248,7 +253,7 @@ Outcome QemuReader::ParseRecord(const uint8_t*& at, const uint8_t* end, Batch& b
   if (block_ == nullptr || address / kPipePageBytes >= block_->pages) return Unknown("a page outside of its blocks");
   if (!is_full && at[content_at] != 0) return Unknown("a page that is filled with another byte than zero");
   const uint64_t page = block_->first_page + address / kPipePageBytes;
-  if (is_full || has_content_[page]) {
+  if (is_full || has_content_[page] || (placed_ != nullptr && placed_->Has(page))) {
     batch.numbers.push_back(static_cast<uint32_t>(page));
     batch.contents.push_back(is_full ? at + content_at : nullptr);
     has_content_[page] = is_full;

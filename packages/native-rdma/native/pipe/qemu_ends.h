@@ -2,7 +2,7 @@
 
 #include <optional>
 
-#include "batch.h"
+#include "named_pages.h"
 
 // The ends of a pipe at QEMU's migration stream, which docs/wire/machines.md describes. They know only its sections of memory.
 namespace dwcp {
@@ -23,7 +23,8 @@ struct RamLayout {
 // Where the reading of a stream stands between two runs.
 class QemuReader {
  public:
-  explicit QemuReader(RamLayout layout);
+  // The pages that `placed` has are left out. It may be null.
+  explicit QemuReader(RamLayout layout, std::shared_ptr<PlacedPages> placed = nullptr);
 
   // Takes over behind the header of a section. `bytes` is what has been read beyond it.
   void Enter(Bytes bytes, bool is_last_section);
@@ -46,6 +47,7 @@ class QemuReader {
   void ParseFooter(const uint8_t*& at, const uint8_t* end);
 
   const RamLayout layout_;
+  const std::shared_ptr<PlacedPages> placed_;
   std::vector<bool> has_content_;
   std::vector<uint8_t> unread_;
   const RamBlock* block_ = nullptr;

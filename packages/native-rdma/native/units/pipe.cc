@@ -2,6 +2,7 @@
 #include "../pipe/connection.cc"
 #include "../pipe/lane.cc"
 #include "../pipe/memory_ends.cc"
+#include "../pipe/named_pages.cc"
 #include "../pipe/nbd_ends.cc"
 #include "../pipe/pipe.cc"
 #include "../pipe/qemu_ends.cc"

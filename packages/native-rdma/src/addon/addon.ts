@@ -250,7 +250,7 @@ interface FabricAddon {
 }
 
 /** The version in native/binding/addon.cc. An addon with another value was built from other sources. */
-const BINDING_VERSION = 22
+const BINDING_VERSION = 23
 const PACKAGE_NAME = '@dwcp/native-rdma'
 
 type Loaded = { readonly addon: Addon } | { readonly problem: string }

@@ -2,6 +2,7 @@ import type { NativeHandle } from './native-handle.js'
 
 type Pipe = NativeHandle<'pipe'>
 type Reader = NativeHandle<'qemu reader'>
+type Placed = NativeHandle<'placed pages'>
 type Image = NativeHandle<'image'>
 /** A run takes its ends out of their handles, so each handle serves one run. */
 export type SourceHandle = NativeHandle<'source'>
@@ -18,7 +19,14 @@ export interface PipeAddon {
   pipeClose(pipe: Pipe): void
   pipeSend(pipe: Pipe, source: SourceHandle, knownEndPage: number, durationMs: number): Promise<Uint8Array>
   pipeReceive(pipe: Pipe, sink: SinkHandle, usesBaseline: boolean, image: Image | undefined): Promise<Uint8Array>
-  pipeCopy(pipe: Pipe, source: SourceHandle, sink: SinkHandle | undefined, threads: number, durationMs: number): Promise<Uint8Array>
+  pipeCopy(
+    pipe: Pipe,
+    source: SourceHandle,
+    sink: SinkHandle | undefined,
+    threads: number,
+    durationMs: number,
+    givesWay: boolean,
+  ): Promise<Uint8Array>
   memorySource(lent: number, pages: Uint32Array): SourceHandle
   memorySink(lent: number, endPage: number): SinkHandle
   processSource(pid: number, address: number, pages: Uint32Array): SourceHandle
@@ -56,7 +64,14 @@ export interface PipeAddon {
     pid: number,
     address: number,
   ): SinkHandle
-  qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array): Reader
+  namingSource(descriptor: number, pages: Uint32Array, offsets: Float64Array, key: Uint8Array): SourceHandle
+  placedCreate(endPage: number, key: Uint8Array): Placed
+  placedAdd(placed: Placed, pages: Uint32Array, names: Uint8Array, origin: number): void
+  placedCounts(placed: Placed): Uint32Array
+  /** Nothing may use the handle afterwards. */
+  placedClose(placed: Placed): void
+  placedKeepLacking(bytes: Uint8Array, placed: Placed, pages: Uint32Array): Promise<Uint8Array>
+  qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array, placed: Placed | undefined): Reader
   qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void
   qemuReaderLeave(reader: Reader): Uint8Array | undefined
   qemuReaderPages(reader: Reader): Uint32Array

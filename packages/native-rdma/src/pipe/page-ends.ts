@@ -20,9 +20,12 @@ export class NativeSource implements PageSource {
   /** Makes the native end for one run. */
   readonly open: (addon: Addon, pages: Uint32Array) => SourceHandle
   readonly refusal: Refusal
+  /** Is told of the pages of each run of a copy. */
+  readonly onRead: ((pages: Uint32Array) => void) | undefined
 
-  constructor(open: NativeSource['open'], refusal: Refusal = plainError) {
+  constructor(open: NativeSource['open'], refusal: Refusal = plainError, onRead?: NativeSource['onRead']) {
     this.open = open
+    this.onRead = onRead
     this.refusal = refusal
   }
 }

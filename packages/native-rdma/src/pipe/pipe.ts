@@ -44,6 +44,8 @@ export interface CopyOptions {
   readonly pages: Uint32Array
   /** @defaultValue one for each core, and at most 8 */
   readonly threads?: number
+  /** Whether somebody waits for the copy, so that its threads do not give way to others. @defaultValue false */
+  readonly isUrgent?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -87,7 +89,7 @@ export function openPipe({ each, isLocal }: Lanes): Pipe {
 }
 
 /**
- * Copies pages on this host, through the same stages as a pipe, and yields after each run. Its threads give way to others.
+ * Copies pages on this host, through the same stages as a pipe, and yields after each run.
  *
  * @param sink - Without one, the pages are only read and hashed.
  * @throws `ERR_NATIVE_UNAVAILABLE`, the errors of the source and the sink, or `signal.reason`.
@@ -96,13 +98,13 @@ export function openPipe({ each, isLocal }: Lanes): Pipe {
 export async function* copyRuns(
   source: PageSource,
   sink: PageSink | undefined,
-  { pages, signal, threads = Math.min(availableParallelism(), DEFAULT_THREADS) }: CopyOptions,
+  { isUrgent = false, pages, signal, threads = Math.min(availableParallelism(), DEFAULT_THREADS) }: CopyOptions,
 ): AsyncGenerator<RunResult, void, undefined> {
   checkInteger('threads', threads, 1, MAX_THREADS)
   using pipe = new NativePipe()
   using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
   for (let left = firstRunOf(pages, pages?.length); left.length > 0; ) {
-    const result = await pipe.copy(source, sink, left, threads).finally(() => signal?.throwIfAborted())
+    const result = await pipe.copy(source, sink, { pages: left, threads, isUrgent }).finally(() => signal?.throwIfAborted())
     left = left.subarray(result.pages.length)
     yield result
   }
@@ -139,13 +141,18 @@ class NativePipe implements Pipe {
     return result
   }
 
-  async copy(source: PageSource, sink: PageSink | undefined, pages: Uint32Array, threads: number): Promise<RunResult> {
+  async copy(
+    source: PageSource,
+    sink: PageSink | undefined,
+    { isUrgent, pages, threads }: Required<Omit<CopyOptions, 'signal'>>,
+  ): Promise<RunResult> {
     const from = ownSource(source)
     const to = sink && ownSink(sink)
     const addon = this.#addon
     const start = (held: NativeHandle<'pipe'>): Promise<Uint8Array> =>
-      addon.pipeCopy(held, from.open(addon, firstRunOf(pages)), to?.open(addon), threads, RUN_MS)
+      addon.pipeCopy(held, from.open(addon, firstRunOf(pages)), to?.open(addon), threads, RUN_MS, !isUrgent)
     const result = await this.#run(to === undefined || to.refusal === plainError ? from.refusal : to.refusal, start)
+    from.onRead?.(result.pages)
     to?.onWritten?.(result.pages)
     return result
   }

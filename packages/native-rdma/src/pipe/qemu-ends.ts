@@ -2,6 +2,7 @@ import type { Socket } from 'node:net'
 import { checkBytes } from '@dwcp/base'
 import type { PageSink, PageSource } from '@dwcp/interface'
 import { checkInteger } from '../addon/check-arguments.js'
+import { handleOf, type PlacedPages } from './named-pages.js'
 import { connected, NativeSink, NativeSource, type Refusal } from './page-ends.js'
 import { requirePipes } from './pipe.js'
 
@@ -40,12 +41,13 @@ const MAX_PAGES = 2 ** 32 - 1
  * @param socket - It must be paused from `enter` until `leave` has given the stream back. It needs the option `onread`, because
  * Node reads ahead from other sockets even while they are paused.
  * @param refusal - Gets the description of what the stream has and this version does not know.
+ * @param placed - The pages that it has are left out.
  * @throws `ERR_NATIVE_UNAVAILABLE`
  * @public
  */
-export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal): QemuSource {
+export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal, placed?: PlacedPages): QemuSource {
   const addon = requirePipes()
-  const reader = addon.qemuReaderCreate(...argumentsOf(layout))
+  const reader = addon.qemuReaderCreate(...argumentsOf(layout), placed && handleOf(placed))
   return Object.assign(new NativeSource(() => addon.qemuSource(connected(socket), reader), refusal), {
     enter(bytes: Uint8Array, isLastSection: boolean): void {
       checkBytes('bytes', bytes)

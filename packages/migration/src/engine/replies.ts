@@ -1,0 +1,88 @@
+// What the driver on a target tells the export on the source, in an object of its own: docs/wire/migration.md.
+import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
+import { DwcpError, type ExportTarget, type IncomingObject, type NodeId, type Workload, type WorkloadTarget } from '@dwcp/interface'
+import type { MigrationContext } from './migration-context.js'
+import { streamHeader } from './migration-messages.js'
+import { frameHeader, readFrames } from './pages/state-framing.js'
+
+export const REPLY_CHANNEL = 'migration/replies'
+/** The extension by which a target says that it can reply. */
+export const REPLY_EXTENSION = 'replies'
+const MAX_HEADER_BYTES = 256
+
+/** Sends the replies of a target until they end. Most migrations have none, and then nothing is sent. */
+export async function sendReplies(
+  { transport }: MigrationContext,
+  { from, migration, target }: { readonly from: NodeId; readonly migration: string; readonly target: WorkloadTarget | undefined },
+  { onReply, signal }: { readonly onReply: () => void; readonly signal: AbortSignal },
+): Promise<void> {
+  if (target?.replies === undefined) return
+  const replies = untilAborted(target.replies, signal)[Symbol.asyncIterator]()
+  const first = await replies.next()
+  async function* frames(): AsyncGenerator<Uint8Array> {
+    const header = streamHeader(migration)
+    yield* [frameHeader(header), header]
+    for (let next = first; !next.done; next = await replies.next()) {
+      onReply()
+      yield Buffer.concat([frameHeader(next.value), next.value])
+    }
+  }
+  if (!first.done) await transport.sendObject(from, REPLY_CHANNEL, { stream: frames() }, { class: 'migration', signal })
+}
+
+/** The replies for which the exports of this node wait. */
+export class AwaitedReplies {
+  readonly #queues = new Map<string, AsyncQueue<Uint8Array>>()
+
+  /** Describes a target to an export, until `signal` aborts. */
+  targetFor(
+    { advisor, clock, limits }: MigrationContext,
+    asked: { readonly to: NodeId; readonly migration: string; readonly workload: Workload; readonly extensions: readonly string[] },
+    signal: AbortSignal,
+  ): ExportTarget | undefined {
+    const { extensions, migration, to, workload } = asked
+    if (!extensions.includes(REPLY_EXTENSION)) return undefined
+    const key = JSON.stringify([to, migration])
+    const queue = new AsyncQueue<Uint8Array>({ max: limits.queueBytes, sizeOf: (reply) => reply.length })
+    const replies = queue[Symbol.asyncIterator]()
+    const limitMs = limits.stallTimeoutMs * (workload.timing?.patience ?? 1)
+    const stalled = (): DwcpError =>
+      new DwcpError('ERR_MIGRATION_STALLED', `${to} has not said for ${limitMs} ms what it has of ${workload.id}`, { retryable: true })
+    this.#queues.set(key, queue)
+    onAbort(signal, () => {
+      this.#queues.delete(key)
+      queue.fail(signal.reason)
+    })
+    return {
+      node: to,
+      get bytesPerSecond() {
+        const forecast = advisor?.forecast(to, { horizonMs: 1_000, class: 'migration' })
+        return forecast?.source === 'prior' ? undefined : forecast?.shareBytesPerSecond.p50
+      },
+      async reply() {
+        using late = new LinkedAbort().abortAfter(clock, limitMs, stalled)
+        using _failing = onAbort(late.signal, () => queue.fail(late.signal.reason))
+        const next = await replies.next()
+        if (next.done) throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${to} has ended its replies early`)
+        return next.value
+      },
+    }
+  }
+
+  async receive(from: NodeId, { stream }: IncomingObject, maxFrameBytes: number): Promise<void> {
+    const frames = readFrames(stream, maxFrameBytes, MAX_HEADER_BYTES)
+    const header = await frames.next()
+    const queue = header.done ? undefined : this.#queues.get(JSON.stringify([from, new TextDecoder().decode(header.value)]))
+    if (queue === undefined) throw new DwcpError('ERR_MIGRATION_CANCELLED', 'no migration waits for these replies')
+    try {
+      for await (const reply of frames) {
+        queue.push(reply)
+        await queue.waitForRoom()
+      }
+      queue.end()
+    } catch (error) {
+      queue.fail(error)
+      throw error
+    }
+  }
+}

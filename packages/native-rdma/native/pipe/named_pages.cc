@@ -1,0 +1,93 @@
+#include "named_pages.h"
+
+#include <unistd.h>
+
+#include <cstring>
+
+#include "../hash/blake3.h"
+
+namespace dwcp {
+namespace {
+
+// A name is too short to rule out a collision that was searched for. The key makes that search impossible.
+std::vector<PageHash> NamesOf(std::span<const uint8_t* const> contents, const PageHash& key) {
+  std::vector<uint8_t> digests(contents.size() * kBlake3Bytes);
+  Blake3Pages(contents.data(), contents.size(), digests.data());
+  std::vector<PageHash> names(contents.size());
+  uint8_t keyed[sizeof(key) + kBlake3Bytes];
+  uint8_t digest[kBlake3Bytes];
+  std::ranges::copy(key, keyed);
+  for (size_t index = 0; index < names.size(); ++index) {
+    std::copy_n(digests.data() + index * kBlake3Bytes, kBlake3Bytes, keyed + sizeof(key));
+    Blake3({keyed, sizeof(keyed)}, digest);
+    std::copy_n(digest, sizeof(PageHash), names[index].begin());
+  }
+  return names;
+}
+
+class FromOffsets final : public ListedSource {
+ public:
+  FromOffsets(int fd, std::vector<uint32_t> numbers, std::vector<double> offsets, PageHash key)
+      : ListedSource(std::move(numbers), kCachedPages), file_(fd), offsets_(std::move(offsets)), key_(key) {}
+
+  Outcome Fill(Batch& batch, const Bell&) override {
+    const double* const offsets = offsets_.data() + batch.place;
+    for (size_t first = 0, end; first < batch.size(); first = end) {
+      for (end = first + 1; end < batch.size() && offsets[end] == offsets[end - 1] + kPipePageBytes;) ++end;
+      uint8_t* const to = batch.buffer + first * kPipePageBytes;
+      const size_t length = (end - first) * kPipePageBytes;
+      const size_t count = std::max<ssize_t>(0, pread(file_.fd(), to, length, static_cast<off_t>(offsets[first])));
+      std::memset(to + count, 0, length - count);
+    }
+    return {};
+  }
+
+  void Hash(Batch& batch) override { batch.hashes = NamesOf(batch.contents, key_); }
+
+ private:
+  const Descriptor file_;
+  const std::vector<double> offsets_;
+  const PageHash key_;
+};
+
+}  // namespace
+
+std::unique_ptr<PageSource> NamingSource(int fd, std::vector<uint32_t> numbers, std::vector<double> offsets, PageHash key) {
+  return std::make_unique<FromOffsets>(fd, std::move(numbers), std::move(offsets), key);
+}
+
+void PlacedPages::Add(std::span<const uint32_t> numbers, Bytes names, size_t origin) {
+  for (size_t index = 0; index < numbers.size(); ++index) {
+    if (numbers[index] >= states_.size()) continue;
+    std::copy_n(names.data + index * sizeof(PageHash), sizeof(PageHash), names_[numbers[index]].begin());
+    states_[numbers[index]] = {true, false, static_cast<uint8_t>(origin)};
+  }
+}
+
+void PlacedPages::Drop(Batch& batch, size_t first) {
+  std::vector<bool> is_named;
+  std::vector<const uint8_t*> contents;
+  for (size_t index = first; index < batch.size(); ++index) {
+    is_named.push_back(Has(batch.numbers[index]));
+    if (is_named.back()) contents.push_back(batch.ContentOf(index));
+  }
+  const std::vector<PageHash> names = NamesOf(contents, key_);
+  size_t kept = first;
+  for (size_t index = first, named = 0; index < batch.size(); ++index) {
+    const uint32_t number = batch.numbers[index];
+    if (is_named[index - first]) {
+      State& state = states_[number];
+      // A batch may have a page twice.
+      state.is_placed = names[named++] == names_[number] && state.is_placed;
+      if (state.is_placed && !state.is_counted) ++counts_[state.origin];
+      state.is_counted = true;
+      if (state.is_placed) continue;
+    }
+    batch.numbers[kept] = number;
+    batch.contents[kept++] = batch.contents[index];
+  }
+  batch.numbers.resize(kept);
+  batch.contents.resize(kept);
+}
+
+}  // namespace dwcp

@@ -6,6 +6,7 @@ import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DriveRole, MachineDefinition } from './definition.js'
+import { hasAdditions, saveDisk } from './disks/saved-disks.js'
 import { durableStampOf, type FileStamp } from './file-content.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
@@ -38,6 +39,8 @@ export interface DiskMark {
   readonly isArriving?: boolean | undefined
   /** Set while restored disks, which are whole, are moved into the directory. */
   readonly isRestored?: boolean | undefined
+  /** Set if the files have travelled byte for byte, so that their snapshots and bitmaps are on another node too. */
+  readonly isCarried?: boolean | undefined
 }
 
 /** What a QEMU was started for. A later change of the definition's file does not apply to it. */
@@ -56,6 +59,7 @@ const Mark = v.object({
   stamps: v.optional(v.array(v.object({ written: v.string(), inode: v.string() }))),
   isArriving: v.optional(v.boolean()),
   isRestored: v.optional(v.boolean()),
+  isCarried: v.optional(v.boolean()),
 })
 const RecordSchema = v.object({
   version: v.literal(1),
@@ -124,7 +128,7 @@ export class MachineFiles {
       definition ? Promise.resolve(this.disksOf(definition)) : this.definedDisks(),
       readdir(this.directory),
     ])
-    for (const path of disks) await rm(path, { force: true })
+    for (const path of disks) await this.removeDisk(path)
     // The record and the mark go last, since disks without them count as a machine's own.
     if (disks.length > 0) await syncDirectory(this.directory)
     const others = names.filter((name) => OWN_FILES.some((own) => own.test(name)))
@@ -133,6 +137,17 @@ export class MachineFiles {
     await rmdir(this.directory).catch((error: unknown) => {
       if (codeOf(error) !== 'ENOTEMPTY') throw error
     })
+  }
+
+  /** Deletes a disk, or saves it elsewhere if it {@link isIrreplaceable}. */
+  async removeDisk(path: string): Promise<void> {
+    await ((await this.isIrreplaceable(path)) ? saveDisk(path, (await this.readRecord()).id) : rm(path, { force: true }))
+  }
+
+  /** Whether a disk has snapshots or bitmaps that a durable machine may have gone on without. Any other machine is refused such a move. */
+  async isIrreplaceable(path: string): Promise<boolean> {
+    if (!(await hasAdditions(path)) || (await this.readMark())?.isCarried) return false
+    return (await this.readRecord().catch(() => undefined))?.definition.durable !== undefined
   }
 
   async readRecord(): Promise<MachineRecord> {
@@ -157,10 +172,10 @@ export class MachineFiles {
   }
 
   /** Marks the disks as a copy that holds `state`, with the stamps by which a later change is noticed. No QEMU may have them open. */
-  async markAsCopy(state: string | undefined): Promise<void> {
+  async markAsCopy(state: string | undefined, isCarried?: boolean): Promise<void> {
     const paths = await this.definedDisks()
     const stamps = paths.every((path) => existsSync(path)) ? await Promise.all(paths.map(durableStampOf)) : undefined
-    await this.writeMark({ disks: 'copy', state, stamps })
+    await this.writeMark({ disks: 'copy', state, stamps, isCarried })
   }
 
   /** Drops a machine that has not arrived. Disks that hold a known state stay, since the next arrival can build on them. */

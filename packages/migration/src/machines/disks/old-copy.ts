@@ -12,7 +12,7 @@ import type { DiskMark, MachineFiles } from '../machine-files.js'
 export interface OldCopy {
   /** The state that they hold, if all of them are there and none has been touched since they were marked. */
   readonly state: Digest | undefined
-  /** The room that their files take. */
+  /** The room that deleting them gives back. */
   readonly fileBytes: number
 }
 
@@ -46,7 +46,7 @@ export async function inspectOldCopy(files: MachineFiles, id: string, run: strin
       throw machineError('ERR_MACHINE_DISKS', `${id} would arrive over ${path}, which ${why}. ${advice}`)
     }
     isUntouched &&= isSame
-    fileBytes += (await stat(path)).blocks * 512
+    if (!(await files.isIrreplaceable(path))) fileBytes += (await stat(path)).blocks * 512
   }
   return { state: isUntouched && isDigest(mark.state) ? mark.state : undefined, fileBytes }
 }

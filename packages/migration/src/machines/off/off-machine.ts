@@ -150,7 +150,7 @@ export class OffMachine implements HostedWorkload {
   release(): Promise<void> {
     return this.#leave({ kind: 'moved' }, async () => {
       if (!this.#files.hasDisks) return this.#files.remove()
-      if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(undefined)
+      if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(undefined, true)
     })
   }
 

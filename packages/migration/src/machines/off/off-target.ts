@@ -214,14 +214,14 @@ export class OffTarget implements HostingTarget {
     const paths = this.#parts.map(({ path }) => path)
     const record = { id, run, definition: withDisksAmong(paths, files, definition) }
     // The mark comes first, since a record without one says that its disks were lost.
-    await files.writeMark({ disks: 'copy', isArriving: true })
+    await files.writeMark({ disks: 'copy', isArriving: true, isCarried: true })
     await files.writeRecord(record)
     await writeLineage(files, this.#lineage)
     for (const { path, staged } of this.#parts) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
     await requireSameBases(files, definition)
     new ConsoleHistory(files.directory).take(new ConsoleHistory(this.#staging).read(undefined, HISTORY_BYTES), true)
     await syncDirectory(files.directory)
-    await files.writeMark({ disks: 'arrived', run })
+    await files.writeMark({ disks: 'arrived', run, isCarried: true })
   }
 
   #isOwn(path: string): boolean {

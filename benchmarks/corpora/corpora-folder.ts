@@ -17,11 +17,11 @@ export async function isPresent(path: string): Promise<boolean> {
 }
 
 /**
- * Returns the path of a corpus file. If it is missing, `build` writes it under a temporary name first, so that no half-written file is
- * used.
+ * Returns the path of a corpus file or folder, whose name may be an absolute path. If it is missing, `build` writes it under a temporary
+ * name first, so that nothing half-written is used.
  */
 export async function corpusFile(name: string, build: (path: string) => Promise<void>): Promise<string> {
-  const path = join(CORPORA_FOLDER, name)
+  const path = resolve(CORPORA_FOLDER, name)
   if (await isPresent(path)) return path
   await mkdir(resolve(path, '..'), { recursive: true })
   const unfinished = `${path}.${process.pid}`
@@ -29,7 +29,7 @@ export async function corpusFile(name: string, build: (path: string) => Promise<
     await build(unfinished)
     await rename(unfinished, path)
   } finally {
-    await rm(unfinished, { force: true })
+    await rm(unfinished, { recursive: true, force: true })
   }
   return path
 }

@@ -62,6 +62,7 @@ pnpm bench report               writes the tables of README.md and docs/performa
 
   --short      small data, one run: must work and be correct; the times mean nothing and are not kept
   --case TEXT  only the case TEXT, or the cases whose name holds it; kept beside the other cases that were kept
+  --only TEXT  only the contender TEXT, or those whose name holds it; may be repeated; nothing is kept
   --resume     only the cases that are not kept yet from this commit and machine
   --runs N     instead of each case's own number; kept from 3 on
   --for TIME   how long the suite soak, or the rest of a large fleet, lasts, such as 90s, 30min or 12h
@@ -73,6 +74,7 @@ pnpm bench report               writes the tables of README.md and docs/performa
 const options = {
   short: { type: 'boolean', default: false },
   case: { type: 'string' },
+  only: { type: 'string', multiple: true },
   resume: { type: 'boolean', default: false },
   runs: { type: 'string' },
   for: { type: 'string' },
@@ -109,15 +111,16 @@ async function main(argv: readonly string[]): Promise<number> {
       name,
       ...(values.short ? ['--short'] : []),
       ...(values.case === undefined ? [] : [`--case ${quoted(values.case)}`]),
+      ...(values.only ?? []).map((text) => `--only ${quoted(text)}`),
       ...(values.resume ? ['--resume'] : []),
       ...(runs === undefined ? [] : [`--runs ${runs}`]),
       ...(values.for === undefined ? [] : [`--for ${quoted(values.for)}`]),
     ].join(' ')
     const chosen = { ...(runs === undefined ? {} : { runs }), ...(values.case === undefined ? {} : { caseName: values.case }) }
     const part = values.case !== undefined || values.resume
-    const keeps = !values.short && (runs ?? 3) >= 3
+    const keeps = !values.short && values.only === undefined && (runs ?? 3) >= 3
     const keep = keeps ? await keeping(name, part, values.resume) : {}
-    const result = await runSuite(suite, { short: values.short, command, durationMs, ...chosen, ...keep, onProgress })
+    const result = await runSuite(suite, { short: values.short, command, durationMs, only: values.only, ...chosen, ...keep, onProgress })
     if (values.case !== undefined && !values.resume && result.rows.length === 0)
       throw new RangeError(`--case ${values.case}: ${name} has no such case, or its data is absent`)
     results.push(result)

@@ -257,3 +257,15 @@ test('figures of another machine do not stay beside new ones', async () => {
   const fresh = await run(suiteOfCases(['a']))
   expect(mergeResults({ ...kept, machine: { ...kept.machine, cpu: 'another' } }, fresh)).toBe(fresh)
 })
+
+test('only the chosen contenders run: the one of that name, or else those whose names hold the text', async () => {
+  const ranWith = async (...only: string[]): Promise<string[]> => {
+    const order: string[] = []
+    const values = Object.fromEntries(['ours', 'ours, released', 'peer 1', 'peer 2'].map((name) => [name, [{ time: 1 }]]))
+    await runSuite(suiteOf([seconds], values, order), { short: true, command: '', only, onProgress: () => undefined })
+    return order
+  }
+  expect(await ranWith('ours')).toEqual(['ours', 'closed'])
+  expect(await ranWith('peer', 'released')).toEqual(['ours, released', 'peer 1', 'peer 2', 'closed'])
+  await expect(ranWith('nobody')).rejects.toThrow('no such contender; there are: ours; ours, released; peer 1; peer 2')
+})

@@ -40,6 +40,8 @@ export interface RunOptions {
   readonly command: string
   /** Runs only the case of this name. If there is none, runs the cases whose names contain this text. */
   readonly caseName?: string
+  /** Runs only the contenders that one of these texts chooses, as `caseName` chooses cases. */
+  readonly only?: readonly string[] | undefined
   /** Whether a case can be left out. */
   readonly skips?: (caseName: string) => boolean
   /** The commit from `sourceCommit`. */
@@ -71,8 +73,7 @@ export async function runSuite(suite: Suite, options: RunOptions): Promise<Suite
   }
   const machine = await describeMachine(suite.tools)
   const wanted = (await suite.cases(context)).filter(({ name }) => context.wanted(name))
-  const named = wanted.filter(({ name }) => name === options.caseName)
-  const chosen = named.length > 0 ? named : wanted
+  const chosen = chosenBy(options.caseName ?? '', wanted)
   refuseNamesWithin(chosen.map(({ name }) => name))
   const date = new Date().toISOString()
   let result: SuiteResult = {
@@ -103,6 +104,11 @@ export async function runSuite(suite: Suite, options: RunOptions): Promise<Suite
   return result
 }
 
+function chosenBy<Named extends { readonly name: string }>(text: string, all: readonly Named[]): readonly Named[] {
+  const named = all.filter(({ name }) => name === text)
+  return named.length > 0 ? named : all.filter(({ name }) => name.includes(text))
+}
+
 function beginCase({ command, commit }: RunOptions): () => CaseRun {
   const startMs = performance.now()
   const date = new Date().toISOString()
@@ -123,7 +129,11 @@ async function measureCase(
   options: RunOptions,
 ): Promise<{ readonly data: DataNote; readonly rows: readonly Row[] }> {
   await using open = await subject.open(context)
-  return { data: open.data, rows: rowsOf(suite, subject, await interleave(subject, open.contenders, options)) }
+  const { contenders } = open
+  const chosen = contenders.filter((one) => options.only?.some((text) => chosenBy(text, contenders).includes(one)) ?? true)
+  if (options.only !== undefined && chosen.length === 0)
+    throw new RangeError(`${subject.name} has no such contender; there are: ${contenders.map(({ name }) => name).join('; ')}`)
+  return { data: open.data, rows: rowsOf(suite, subject, await interleave(subject, chosen, options)) }
 }
 
 async function interleave(subject: Case, contenders: readonly Contender[], options: RunOptions): Promise<Measured[]> {

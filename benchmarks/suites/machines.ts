@@ -1,4 +1,5 @@
 import { buildGuest } from '@dwcp/cli/guest'
+import type { NodeOptions } from '@dwcp/core'
 import { CorpusAbsent } from '../corpora/corpora-folder.js'
 import { isInstalled } from '../harness/machine.js'
 import type { Case, Metric, Suite, SuiteContext } from '../harness/suite.js'
@@ -8,17 +9,23 @@ import { fullDiskCase, programFilesCase } from './machines/bare-cases.js'
 import { debianDisk, debianFiles } from './machines/debian-files.js'
 import { dwcpMover } from './machines/dwcp-mover.js'
 import { largeDiskCase } from './machines/large-disk-case.js'
+import { largeMemoryCase } from './machines/large-memory-case.js'
+import type { Mover } from './machines/mover.js'
 import { movesCase } from './machines/moves-case.js'
 import { STAGE_METRICS } from './machines/pipe-stages.js'
 import { QEMU } from './machines/plain-qemu.js'
 import { qemuMover } from './machines/qemu-mover.js'
 import { rewritingCase } from './machines/rewriting-case.js'
+import { fullerDiskCase, serverCase } from './machines/servers/server-cases.js'
+import { APPLICATION_HOST, DATABASE, debianObstacle, SMALL_SERVER } from './machines/servers/server-recipes.js'
 import { thinDiskCase } from './machines/thin-disk-case.js'
 
 const MIB = 2 ** 20
 const SLOW_LINK = { rttMs: 40, rateBitsPerSecond: 100e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
 const LAN = { rttMs: 0.5, rateBitsPerSecond: 1e9, queueMs: 5, lossRatio: 0 } as const satisfies WanSettings
 const SLOW = '100 Mbit/s and 40 ms'
+const FAST = '1 Gbit/s and 0.5 ms'
+const LINKS = { [SLOW]: SLOW_LINK, [FAST]: LAN } as const
 const TCP_ONLY = { carriers: [] } as const
 
 const metric = (name: string, unit: string): Metric => ({ name, unit, better: 'lower', exact: false })
@@ -37,6 +44,10 @@ const METRICS: readonly Metric[] = [
 /** A run of the large cases takes minutes, so there is only one unless `--runs` asks for more. */
 const once = (plan: Case): Case => ({ ...plan, runs: 1 })
 
+/** The short form has no nodes of the last release, whose build takes minutes. */
+const released = ({ short }: SuiteContext, options: Pick<NodeOptions, 'carriers'> = {}): readonly Mover[] =>
+  short ? [] : [dwcpMover('last release', { ...options, isReleased: true })]
+
 export const suite: Suite = {
   name: 'machines',
   purpose: "Emulated machines move between two nodes, plaintext unless a case says TLS, beside QEMU's own migration of the same machine.",
@@ -53,12 +64,18 @@ export const suite: Suite = {
       movers: [dwcpMover('default'), dwcpMover('TCP only', TCP_ONLY), qemuMover('plain TCP')],
     })
     const lan = movesCase({
-      name: '512 MiB there and back, 1 Gbit/s and 0.5 ms',
+      name: `512 MiB there and back, ${FAST}`,
       metrics: [...METRICS, ...STAGE_METRICS],
       machine: guest,
       link: LAN,
       comesBack: 'ours',
-      movers: [dwcpMover('dwcp'), qemuMover('plain TCP'), qemuMover('multifd with zstd, 2 channels'), qemuMover('multifd with zstd')],
+      movers: [
+        dwcpMover('dwcp'),
+        ...released(context),
+        qemuMover('plain TCP'),
+        qemuMover('multifd with zstd, 2 channels'),
+        qemuMover('multifd with zstd'),
+      ],
     })
     const rewriting = rewritingCase('a guest that outruns 1 Gbit/s', LAN, [
       dwcpMover('dwcp'),
@@ -67,7 +84,9 @@ export const suite: Suite = {
     ])
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
     return [
-      ...(hasLab ? [...(await slowCases(context, guest)), lan, rewriting] : []),
+      ...(hasLab
+        ? [...(await slowCases(context, guest)), lan, rewriting, ...(await serverCases(context)), ...largeMemoryCases(context)]
+        : []),
       loopback,
       ...(await programFilesCases(context)),
       fullDiskCase('disk with 4 GiB', (short ? 32 : 4096) * MIB, [dwcpMover('dwcp', TCP_ONLY), qemuMover('mirror')]),
@@ -102,6 +121,34 @@ async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: num
   return cases
 }
 
+async function serverCases(context: SuiteContext): Promise<readonly Case[]> {
+  const { short } = context
+  if (!short && !canGoOn(context, 'the Debian guests', await debianObstacle())) return []
+  const ours = dwcpMover('dwcp', TCP_ONLY)
+  const nodes = [ours, ...released(context, TCP_ONLY)]
+  const qemus = [
+    qemuMover('shared disk, multifd with zstd, 2 channels'),
+    ...(short ? [] : [qemuMover('shared disk, multifd with zstd, 4 channels')]),
+  ]
+  const first = short ? SMALL_SERVER : APPLICATION_HOST
+  const cases = (short ? [first] : [first, DATABASE]).flatMap((recipe) =>
+    Object.entries(short ? { [SLOW]: SLOW_LINK } : LINKS).flatMap(([over, link]) => [
+      serverCase(`${recipe.name} to its replica, ${over}`, { recipe, link, isDurable: true }, [...nodes, ...qemus]),
+      serverCase(`${recipe.name} to a host with its image, ${over}`, { recipe, link }, nodes),
+    ]),
+  )
+  const fuller = { recipe: first, link: SLOW_LINK, isDurable: true, extraBytes: (short ? 32 : 4096) * MIB }
+  return [...cases, fullerDiskCase(`4 GiB more on a replicated disk, ${SLOW}`, fuller, ours)]
+}
+
+function largeMemoryCases(context: SuiteContext): readonly Case[] {
+  const movers = [dwcpMover('dwcp', TCP_ONLY), ...released(context, TCP_ONLY)]
+  const usedBytes = (context.short ? 16 : 4096) * MIB
+  return Object.entries(LINKS).map(([over, link]) =>
+    once(largeMemoryCase(`4 GiB of memory there and back, ${over}`, { usedBytes, link }, movers)),
+  )
+}
+
 async function programFilesCases(context: SuiteContext): Promise<readonly Case[]> {
   const plain = '1.5 GiB by TCP over loopback'
   const secure = '1.5 GiB by TLS over loopback'
@@ -110,7 +157,7 @@ async function programFilesCases(context: SuiteContext): Promise<readonly Case[]
     const files = await debianFiles('programs', (context.short ? 16 : 1536) * MIB)
     const withTls = [qemuMover('TLS'), qemuMover('TLS, multifd, 2 channels'), qemuMover('TLS, multifd, 4 channels')]
     return [
-      programFilesCase(plain, files, [dwcpMover('dwcp', TCP_ONLY), qemuMover('plain TCP')]),
+      programFilesCase(plain, files, [dwcpMover('dwcp', TCP_ONLY), ...released(context, TCP_ONLY), qemuMover('plain TCP')]),
       programFilesCase(secure, files, [dwcpMover('dwcp', { ...TCP_ONLY, hasTls: true }), ...withTls]),
     ]
   } catch (error) {

@@ -59,7 +59,7 @@ export function fullDiskCase(name: string, bytes: number, movers: readonly Mover
     metrics: METRICS,
     warmups: 0,
     async open({ short }) {
-      const image = await corpusFile(`machines/random-${bytes}.qcow2`, (path) => writeRandomImage(path, bytes))
+      const image = await randomImage(bytes)
       const run = async (mover: Mover): Promise<Measurement> => {
         await using machine = await startBareMachine(mover, { memoryMiB: 32, disk: { image, bytes } })
         const measurement = await measureMove(machine, short)
@@ -109,6 +109,11 @@ async function measureMove(machine: BareMachine, short: boolean): Promise<Measur
     "processor time with the nodes' QEMUs": after.withQemusMs - before.withQemusMs,
     ...(await machine.stages?.('a', 'b')),
   }
+}
+
+/** Returns a qcow2 image that is full of random bytes. */
+export function randomImage(bytes: number): Promise<string> {
+  return corpusFile(`machines/random-${bytes}.qcow2`, (path) => writeRandomImage(path, bytes))
 }
 
 function writeRandomImage(path: string, bytes: number): Promise<void> {

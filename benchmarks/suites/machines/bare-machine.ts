@@ -1,14 +1,11 @@
-import { readdirSync, readlinkSync, realpathSync, rmSync } from 'node:fs'
-import { copyFile, mkdir, mkdtemp, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { copyFile, mkdir, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import type { GuestDefinition } from '@dwcp/cli/guest'
-import { inspectHost } from '@dwcp/core/machines'
-import { removeAtExit } from '../../harness/cleanup.js'
 import { runProgram } from '../../harness/program.js'
 import type { WanLab } from '../../wanlab/lab.js'
 import { bareFirmware } from './bare-firmware.js'
 import { GuestMemory } from './guest-memory.js'
+import { movableKiB, openMachineFolder } from './machine-folder.js'
 import type { MovableMachine, Mover, Stage } from './mover.js'
 import { disksIn } from './saved-machine.js'
 
@@ -25,13 +22,9 @@ export interface BareMachine extends MovableMachine {
   openMemory(): GuestMemory
 }
 
-/** Older versions lose changed pages under emulation if the size of the memory is a multiple of 256 KiB. */
-const FIRST_EXACT_QEMU = 9
-
 /** Lets the mover start the machine in a temporary folder, and resolves when its guest runs. */
 export async function startBareMachine(mover: Mover, { memoryMiB, disk, wan }: BareRecipe): Promise<BareMachine> {
-  const { version = '' } = await inspectHost()
-  const memoryKiB = memoryMiB * 1024 + (Number.parseInt(version, 10) < FIRST_EXACT_QEMU ? 8 : 0)
+  const memoryKiB = await movableKiB(memoryMiB)
   const diskBytes = disk === undefined ? [] : [disk.bytes]
   const definition: GuestDefinition = {
     memory: `${memoryKiB}KiB`,
@@ -39,14 +32,8 @@ export async function startBareMachine(mover: Mover, { memoryMiB, disk, wan }: B
     disks: diskBytes.map((bytes) => ({ size: `${bytes / 1024}KiB` })),
     args: ['-nodefaults', '-bios', 'rom'],
   }
-  const directory = realpathSync(await mkdtemp(join(tmpdir(), 'dwcp-bare-')))
-  const folder = join(directory, 'machines')
-  const removeNow = (): void => {
-    killQemusOf(folder)
-    rmSync(directory, { recursive: true, force: true, maxRetries: 3 })
-  }
-  const atExit = removeAtExit({ removeNow })
-  await mkdir(folder)
+  const temporary = await openMachineFolder()
+  const { directory, folder } = temporary
   await writeFile(join(folder, 'rom'), bareFirmware())
   await writeFile(join(folder, 'guest.json'), JSON.stringify(definition))
   const placeDisks: Stage['machine']['placeDisks'] = async (place) => {
@@ -71,19 +58,7 @@ export async function startBareMachine(mover: Mover, { memoryMiB, disk, wan }: B
     openMemory,
     async [Symbol.asyncDispose]() {
       await moving[Symbol.asyncDispose]()
-      removeNow()
-      atExit[Symbol.dispose]()
+      temporary[Symbol.dispose]()
     },
-  }
-}
-
-/** A node's QEMU outlives the node. Only the QEMUs of this machine have the folder of its definition as their working directory. */
-function killQemusOf(folder: string): void {
-  for (const pid of readdirSync('/proc').filter((name) => /^\d+$/.test(name))) {
-    try {
-      if (readlinkSync(`/proc/${pid}/cwd`) === folder) process.kill(Number(pid), 'SIGKILL')
-    } catch {
-      // The process has ended, or belongs to another user.
-    }
   }
 }

@@ -1,49 +1,67 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
-import type { MigrationReport, NodeOptions } from '@dwcp/core'
+import { pathToFileURL } from 'node:url'
+import type { CopiesReport, MigrationReport, NodeOptions } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { WanSide } from '../../wanlab/place.js'
+import { lastRelease } from '../fleet/builds.js'
 import { certificatesFor } from '../transport/certificates.js'
-import { aroundFor, hostOf, type Mover, type Stage } from './mover.js'
+import { aroundFor, hostOf, type MovableMachine, type Mover, type Stage } from './mover.js'
 import { stageFigures } from './pipe-stages.js'
 import { mainThreadMs, processMs, reapedChildrenMs } from './processor-time.js'
 import { disksIn } from './saved-machine.js'
 
 const NAME = 'guest'
+const MEMBERS = ['a', 'b', 'c'] as const
 
 const sum = (values: readonly number[]): number => values.reduce((all, one) => all + one, 0)
 
 interface DwcpMoverOptions extends Pick<NodeOptions, 'carriers' | 'flags'> {
   /** Whether the nodes use mutual TLS. @defaultValue false */
   readonly hasTls?: boolean
+  /** Whether the nodes are those of the last release, which makes this mover a peer. @defaultValue false */
+  readonly isReleased?: boolean
 }
 
-/** Two nodes with their default settings, each in a process of its own. */
-export function dwcpMover(name: string, { hasTls = false, ...options }: DwcpMoverOptions = {}): Mover {
+/**
+ * Two nodes with their default settings, each in a process of its own. For a durable machine, a third one on side b completes the group. It
+ * has no definitions, so the replica is always across the link.
+ */
+export function dwcpMover(name: string, { hasTls = false, isReleased = false, ...options }: DwcpMoverOptions = {}): Mover {
   return {
     name,
-    ours: true,
+    ours: !isReleased,
     async start(stage) {
-      const { lab, machine, dataDisk } = stage
+      const { lab, machine, dataDisk, isDurable } = stage
+      const build = isReleased ? { core: pathToFileURL(join(await lastRelease(), 'packages/dwcp/dist/index.js')).href } : {}
       const folderOn = (side: WanSide): string => machineDirectory(join(lab.directory, side, 'machines'), NAME)
-      const { folder } = await lab.define({ ...machine.guest, args: machine.loadArgs })
+      const { definition, folder } = await lab.define({ ...machine.guest, args: machine.loadArgs })
       await machine.placeDisks(folderOn('a'), dataDisk)
       const nodes = { a: startNodeProcess(stage, 'a'), b: startNodeProcess(stage, 'b') }
-      const certificates = hasTls ? await certificatesFor(['a', 'b']) : undefined
-      const open = (id: WanSide): Promise<string> => {
-        const place = { id, dataDirectory: join(lab.directory, id), machines: folder, listen: { host: hostOf(stage, id), port: 0 } }
+      const voter = isDurable ? startNodeProcess(stage, 'b') : undefined
+      const certificates = hasTls ? await certificatesFor(MEMBERS) : undefined
+      const open = (node: Peer, id: WanSide | 'c', seeds: readonly string[]): Promise<string> => {
+        const place = { id, dataDirectory: join(lab.directory, id), listen: { host: hostOf(stage, id === 'a' ? 'a' : 'b'), port: 0 } }
         const security = hasTls ? { tls: certificates?.get(id) } : { plaintext: 'trusted-network' }
-        return nodes[id].ask({ method: 'open', argument: { ...place, ...security, ...options } })
+        const roles = { ...(node !== voter && { machines: folder }), ...(isDurable && { group: { members: MEMBERS } }) }
+        return node.ask({ method: 'open', argument: { ...build, ...place, ...security, ...roles, join: seeds, ...options } })
       }
-      const addresses = { a: await open('a'), b: await open('b') }
-      await nodes.a.ask({ method: 'run', argument: NAME })
+      const a = await open(nodes.a, 'a', [])
+      // Only the nodes of one fleet pass a guest's frames on.
+      const seeds = definition.ports === undefined ? [] : [a]
+      const [b] = await Promise.all([open(nodes.b, 'b', seeds), voter && open(voter, 'c', seeds)])
+      const addresses = { a, b }
+      // The round trips of the switchover depend on where the leader is, so that is the same in each run.
+      if (voter) await Promise.all([nodes.a, nodes.b, voter].map((node) => node.ask({ method: 'letLead', argument: 'a' })))
+      await nodes.a.ask({ method: isDurable ? 'runDurable' : 'run', argument: NAME })
       await lab.define(machine.guest)
       const nodePids = [nodes.a.pid, nodes.b.pid]
       const qemuPidOn = (side: WanSide): number => Number(readFileSync(join(folderOn(side), 'pid'), 'utf8'))
       // A source's QEMU may outlive its move, so each one is counted until its node has reaped it.
       const qemuPids = [qemuPidOn('a')]
       return {
+        ...(isDurable && copiesOn(nodes)),
         nodePids,
         qemuPid: () => qemuPids.at(-1) ?? 0,
         async processorTime() {
@@ -63,9 +81,20 @@ export function dwcpMover(name: string, { hasTls = false, ...options }: DwcpMove
         },
         async [Symbol.asyncDispose]() {
           // The process ends instead of answering.
-          await Promise.allSettled(Object.values(nodes).map((node) => node.ask({ method: 'exit' })))
+          await Promise.allSettled([nodes.a, nodes.b, voter].flatMap((node) => node?.ask({ method: 'exit' }) ?? []))
         },
       }
+    },
+  }
+}
+
+function copiesOn(nodes: Readonly<Record<WanSide, Peer>>): Pick<MovableMachine, 'replicated' | 'verifyCopies'> {
+  return {
+    replicated: (owner) => nodes[owner].ask({ method: 'replicatedOn', argument: owner === 'a' ? 'b' : 'a' }),
+    async verifyCopies(owner) {
+      const report = await nodes[owner].ask<CopiesReport>({ method: 'verifyCopies', argument: NAME })
+      const current = report.copies.filter(({ role, state }) => ['owner', 'replica'].includes(role) && state === 'healthy')
+      if (current.length !== 2 || report.findings?.length !== 0) throw new Error(`the copies are not equal: ${JSON.stringify(report)}`)
     },
   }
 }

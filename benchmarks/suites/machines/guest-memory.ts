@@ -8,7 +8,7 @@ const RUNNING_TIMEOUT_MS = 10_000
 
 /**
  * The memory of a bare machine, read and written through `/proc/PID/mem` of its QEMU. That is quicker than the monitor, does not stop the
- * guest, and is the same for every mover. QEMU does not notice such writes, so they must come before the first move.
+ * guest, and is the same for every mover. QEMU does not notice such writes, so they must not come during a move.
  */
 export class GuestMemory implements Disposable {
   readonly #descriptor: number

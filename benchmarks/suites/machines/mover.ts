@@ -13,6 +13,8 @@ export interface Stage {
   readonly dataDisk?: string | undefined
   /** The emulated link between the two sides. Without it both use the loopback. */
   readonly wan?: WanLab | undefined
+  /** Whether nodes keep a replica of the machine on the other side. */
+  readonly isDurable?: boolean | undefined
 }
 
 /** The machine, running on side a. */
@@ -21,6 +23,10 @@ export interface MovableMachine extends AsyncDisposable {
   move(from: WanSide, to: WanSide): Promise<Measurement>
   /** The figures of `STAGE_METRICS` for the last move. QEMU alone has none. */
   stages?(from: WanSide, to: WanSide): Promise<Measurement>
+  /** Resolves when the machine on that side has a current replica on the other one. Only a durable machine has this. */
+  replicated?(owner: WanSide): Promise<void>
+  /** Has the nodes compare the disks of a durable machine with its replica. @throws an error unless they are equal. */
+  verifyCopies?(owner: WanSide): Promise<void>
   disksOn(side: WanSide): readonly string[]
   /** The processes of the nodes. QEMU alone has none. */
   readonly nodePids: readonly number[]

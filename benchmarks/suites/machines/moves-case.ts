@@ -2,7 +2,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import { type GuestClient, openGuestLab, startGuestClient } from '@dwcp/cli/guest'
 import { runProgram } from '../../harness/program.js'
 import type { Case, Measurement, Metric } from '../../harness/suite.js'
-import { openWanLab } from '../../wanlab/lab.js'
+import { openWanLab, type WanLab } from '../../wanlab/lab.js'
 import type { WanSide } from '../../wanlab/place.js'
 import type { WanSettings } from '../../wanlab/settings.js'
 import { peakMemoryBytes } from '../migration/peak-memory.js'
@@ -82,7 +82,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   const there = { ...(await move('first move', 'a', 'b', SETTLE_MS)), ...(await moving.stages?.('a', 'b')) }
   const back = plan.comesBack ? await move('way back', 'b', 'a', STAY_MS - SETTLE_MS) : {}
   // QEMU keeps nothing of a machine that has left, so its way back would be another first move.
-  const comparedMs = mover.ours ? back['way back: time'] : there['first move: time']
+  const comparedMs = moving.nodePids.length > 0 ? back['way back: time'] : there['first move: time']
   const measurement = {
     ...there,
     ...back,
@@ -108,11 +108,7 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
 }
 
 async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: () => Promise<Measurement>): Promise<Measurement> {
-  const linkBytes = async (): Promise<number> => {
-    const stats = await wan?.stats()
-    return stats === undefined ? 0 : stats.ab.inBytes + stats.ba.inBytes
-  }
-  const bytesBefore = await linkBytes()
+  const beforeMiB = await linkMiB(wan)
   await client.answers(1)
   client.takeLongestWaitMs()
   const beganMs = performance.now()
@@ -120,10 +116,16 @@ async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: (
   const time = performance.now() - beganMs
   await Promise.all([client.answers(1), delay(short ? SHORT_MS : SETTLE_MS)])
   const waitMs = client.takeLongestWaitMs()
-  return { ...own, ...(wan && { bytes: ((await linkBytes()) - bytesBefore) / MIB }), time, 'longest wait': waitMs }
+  return { ...own, ...(wan && { bytes: (await linkMiB(wan)) - beforeMiB }), time, 'longest wait': waitMs }
 }
 
-function backAgainstThere(moves: Measurement): Measurement {
+/** Returns all that has entered the link in both directions. */
+export async function linkMiB(wan: WanLab | undefined): Promise<number> {
+  const stats = await wan?.stats()
+  return stats === undefined ? 0 : (stats.ab.inBytes + stats.ba.inBytes) / MIB
+}
+
+export function backAgainstThere(moves: Measurement): Measurement {
   const ratioOf = (figure: string): number => (moves[`way back: ${figure}`] ?? Number.NaN) / (moves[`first move: ${figure}`] ?? Number.NaN)
   const figures = ['bytes', 'time'].filter((figure) => `way back: ${figure}` in moves)
   return Object.fromEntries(figures.map((figure) => [`way back, of the first move: ${figure}`, 100 * ratioOf(figure)]))

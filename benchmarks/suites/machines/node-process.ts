@@ -1,11 +1,13 @@
-import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
+import { setTimeout as delay } from 'node:timers/promises'
+import type * as Core from '@dwcp/core'
 import { answerParent } from '../../harness/process.js'
 
-let node: DwcpNode
+const POLL_MS = 10
+let node: Core.DwcpNode
 /** What the last pipe has logged when it was closed. */
 let pipe: object = {}
 const ignore = (): void => undefined
-const logger: NonNullable<NodeOptions['logger']> = {
+const logger: NonNullable<Core.NodeOptions['logger']> = {
   debug: (fields) => void ('stageMs' in fields && (pipe = fields)),
   info: ignore,
   warn: ignore,
@@ -13,11 +15,27 @@ const logger: NonNullable<NodeOptions['logger']> = {
 }
 
 answerParent({
-  async open(options: NodeOptions) {
+  /** `core` is the module of another build. */
+  async open({ core = '@dwcp/core', ...options }: Core.NodeOptions & { readonly core?: string }) {
+    const { startNode }: typeof Core = await import(core)
     node = await startNode({ ...options, logger })
     return `${node.address.host}:${node.address.port}`
   },
   run: async (machine: string) => void (await node.run({ machine }, { id: machine })),
+  runDurable: async (machine: string) => void (await node.run({ machine }, { id: machine, durable: true })),
+  async letLead(leader: string) {
+    while (node.group.status().leader !== leader) {
+      // The other member may not have caught up yet.
+      if (node.group.status().role === 'leader') await node.group.transferLeadership(leader).catch(ignore)
+      await delay(POLL_MS)
+    }
+  },
+  async replicatedOn(replica: string) {
+    const isCurrent = ({ durable }: ReturnType<typeof node.workloads>[number]): boolean =>
+      durable?.condition === 'running' && durable.keepers.includes(replica)
+    while (!node.workloads().some(isCurrent)) await delay(POLL_MS)
+  },
+  verifyCopies: (workload: string) => node.operations.call('copies.verify', { workload }),
   move: ({ workload, to }: { readonly workload: string; readonly to: string }) => node.migrate(workload, to),
   pipe: () => pipe,
   cpuUsage: () => process.cpuUsage(),

@@ -5,6 +5,12 @@ import type { GuestDefinition } from '@dwcp/cli/guest'
 
 export const QEMU = 'qemu-system-x86_64'
 
+/** The network card that a node gives a machine with `ports`. It is on the tap of `joinByVxlan`, without offloads. */
+export const PORTS_CARD: readonly string[] = [
+  ['-netdev', 'tap,id=net,ifname=tap0,script=no,downscript=no,vnet_hdr=off'],
+  ['-device', 'virtio-net-pci,netdev=net,mac=52:54:00:12:34:56,host_mtu=9000,guest_announce=off,romfile='],
+].flat()
+
 type Fields = Readonly<Record<string, unknown>>
 
 /** A QEMU that no node knows. It is controlled by QMP over its standard streams. */
@@ -20,6 +26,8 @@ export interface PlainQemuOptions {
   readonly folder: string
   /** The qcow2 file of each disk. The block nodes are named `disk0`, `disk1` and so on. */
   readonly disks: readonly string[]
+  /** Whether another QEMU hands these very files over. The host's page cache then stays, since dropping it would lengthen the pause. */
+  readonly sharesDisks?: boolean
   readonly args?: readonly string[]
   /** Wraps the command line to run it in the WAN lab. */
   readonly around?: (command: readonly string[]) => readonly string[]
@@ -27,10 +35,15 @@ export interface PlainQemuOptions {
 
 /** Starts the machine with the devices that a node would give it, so that both can load the same saved state. */
 export async function startPlainQemu(definition: GuestDefinition, options: PlainQemuOptions): Promise<PlainQemu> {
-  const { folder, disks, args = [], around = (command) => command } = options
+  const { folder, disks, args = [], sharesDisks = false, around = (command) => command } = options
   const drives = disks.flatMap((file, index) => [
     '-blockdev',
-    JSON.stringify({ driver: 'qcow2', 'node-name': `disk${index}`, discard: 'unmap', file: { driver: 'file', filename: file } }),
+    JSON.stringify({
+      driver: 'qcow2',
+      'node-name': `disk${index}`,
+      discard: 'unmap',
+      file: { driver: 'file', filename: file, 'drop-cache': !sharesDisks },
+    }),
     '-device',
     `virtio-blk-pci,drive=disk${index}`,
   ])

@@ -6,7 +6,7 @@ import { setTimeout as delay } from 'node:timers/promises'
 import type { WanSide } from '../../wanlab/place.js'
 import { certificatesFor } from '../transport/certificates.js'
 import { aroundFor, hostOf, type Mover } from './mover.js'
-import { migrationReaches, type PlainQemu, prepareMigration, startPlainQemu } from './plain-qemu.js'
+import { migrationReaches, type PlainQemu, PORTS_CARD, prepareMigration, startPlainQemu } from './plain-qemu.js'
 import { processMs } from './processor-time.js'
 import { createDisks, disksIn } from './saved-machine.js'
 
@@ -14,6 +14,8 @@ interface Variant {
   readonly capability?: string
   readonly parameters?: Readonly<Record<string, number | string>>
   readonly hasTls?: boolean
+  /** Whether both sides open the same files, as on shared storage, so that only the memory moves. */
+  readonly sharesDisks?: boolean
 }
 
 /**
@@ -24,6 +26,16 @@ const VARIANTS = {
   'plain TCP': {},
   'multifd with zstd, 2 channels': { capability: 'multifd', parameters: { 'multifd-channels': 2, 'multifd-compression': 'zstd' } },
   'multifd with zstd': { capability: 'multifd', parameters: { 'multifd-channels': 4, 'multifd-compression': 'zstd' } },
+  'shared disk, multifd with zstd, 2 channels': {
+    capability: 'multifd',
+    parameters: { 'multifd-channels': 2, 'multifd-compression': 'zstd' },
+    sharesDisks: true,
+  },
+  'shared disk, multifd with zstd, 4 channels': {
+    capability: 'multifd',
+    parameters: { 'multifd-channels': 4, 'multifd-compression': 'zstd' },
+    sharesDisks: true,
+  },
   mirror: {},
   'mirror, multifd with zstd': { capability: 'multifd', parameters: { 'multifd-channels': 4, 'multifd-compression': 'zstd' } },
   TLS: { hasTls: true },
@@ -45,14 +57,17 @@ const LOAD_POLL_MS = 20
  */
 export function qemuMover(how: keyof typeof VARIANTS): Mover {
   const variant: Variant = VARIANTS[how]
+  const { sharesDisks = false } = variant
   return {
     name: `QEMU, ${how}`,
     ours: false,
     async start(stage) {
       const { lab, machine, dataDisk } = stage
       const { folder, definition } = await lab.define(machine.guest)
+      const card = definition.ports === undefined ? [] : PORTS_CARD
+      const disksOn = (side: WanSide): readonly string[] => disksIn(join(lab.directory, sharesDisks ? 'a' : side), machine.diskBytes)
       const start = (side: WanSide, disks: readonly string[], args: readonly string[]): Promise<PlainQemu> =>
-        startPlainQemu(definition, { folder, disks, args, around: aroundFor(stage, side) })
+        startPlainQemu(definition, { folder, disks, sharesDisks, args: [...card, ...args], around: aroundFor(stage, side) })
       let source = await start('a', await machine.placeDisks(join(lab.directory, 'a'), dataDisk), machine.loadArgs)
       while ((await source.call('query-status'))['status'] === 'inmigrate') await delay(LOAD_POLL_MS)
       await source.call('cont')
@@ -66,12 +81,12 @@ export function qemuMover(how: keyof typeof VARIANTS): Mover {
           const ownMs = endedMs + processMs(source.pid)
           return { ownMs, withQemusMs: ownMs }
         },
-        disksOn: (side) => disksIn(join(lab.directory, side), machine.diskBytes),
+        disksOn,
         async move(_from, to) {
           const host = hostOf(stage, to)
-          const nodes = machine.diskBytes.map((_, index) => `disk${index}`)
+          const nodes = sharesDisks ? [] : machine.diskBytes.map((_, index) => `disk${index}`)
           const hasDisks = nodes.length > 0
-          const disks = await createDisks(join(lab.directory, to), machine.diskBytes)
+          const disks = sharesDisks ? disksOn(to) : await createDisks(join(lab.directory, to), machine.diskBytes)
           const target = await start(to, disks, ['-incoming', 'defer', ...(hasDisks ? ['-S'] : [])])
           const capabilities = [
             'return-path',

@@ -1,0 +1,142 @@
+import { copyFile, mkdir, writeFile } from 'node:fs/promises'
+import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
+import { runProgram } from '../../../harness/program.js'
+import type { Case, Measurement, Metric } from '../../../harness/suite.js'
+import { openWanLab, type WanLab } from '../../../wanlab/lab.js'
+import type { WanSettings } from '../../../wanlab/settings.js'
+import { joinByVxlan } from '../../ports/networks.js'
+import { LateWatch } from '../../wan/late.js'
+import { contendersOf, randomImage } from '../bare-cases.js'
+import { type MachineFolder, openMachineFolder } from '../machine-folder.js'
+import type { MovableMachine, Mover, Stage } from '../mover.js'
+import { linkMiB } from '../moves-case.js'
+import { disksIn } from '../saved-machine.js'
+import { type Client, READS_PER_SECOND, startClient, WRITES_PER_SECOND } from './client.js'
+import { GUEST_ADDRESS, type SavedServer, savedServer } from './saved-server.js'
+import type { ServerRecipe } from './server-recipes.js'
+
+export interface ServerPlan {
+  readonly recipe: ServerRecipe
+  readonly link: WanSettings
+  readonly isDurable?: boolean
+  /** How many random bytes the disk has behind the guest's file system. */
+  readonly extraBytes?: number
+}
+
+interface Run extends ServerPlan {
+  readonly server: SavedServer
+  readonly late: LateWatch
+  readonly short: boolean
+}
+
+const METRICS: readonly Metric[] = Object.entries({
+  bytes: 'MiB',
+  time: 'ms',
+  'time until all copies are current': 'ms',
+  'longest wait': 'ms',
+}).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
+/** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
+const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
+/** While a run is set up and checked, only the round trip time of the link applies. */
+const UNLIMITED = { rateBitsPerSecond: 0 } as const satisfies WanSettings
+
+/** Moves a server while its client works. Both nodes have the image as which its disk began. */
+export function serverCase(name: string, plan: ServerPlan, movers: readonly Mover[]): Case {
+  return caseOf(name, plan, movers, measureRun)
+}
+
+/** Compares the move of a server with the plan's `extraBytes` with the same move without them. */
+export function fullerDiskCase(name: string, plan: ServerPlan, mover: Mover): Case {
+  const movers = [mover, { ...mover, name: 'without them', ours: false }]
+  return caseOf(name, plan, movers, (one, run) => measureRun(one, one.ours ? run : { ...run, extraBytes: 0 }))
+}
+
+function caseOf(name: string, plan: ServerPlan, movers: readonly Mover[], measure: typeof measureRun): Case {
+  return {
+    name,
+    metrics: METRICS,
+    // Each run has new processes, so there is nothing to warm up.
+    warmups: 0,
+    async open(context) {
+      const { recipe, extraBytes = 0 } = plan
+      const run = { ...plan, server: await savedServer(recipe), late: new LateWatch(context), short: context.short }
+      const client = `a client reads ${READS_PER_SECOND} records each second, and writes ${WRITES_PER_SECOND}`
+      const kind = [recipe.description, client, ...(extraBytes > 0 ? ['its disk has further random bytes'] : [])].join('; ')
+      return {
+        data: { kind, bytes: recipe.memoryMiB * 2 ** 20 + extraBytes },
+        contenders: contendersOf(movers, (mover) => measure(mover, run)),
+        [Symbol.asyncDispose]: () => run.late[Symbol.asyncDispose](),
+      }
+    },
+  }
+}
+
+async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
+  const { extraBytes = 0, late, link, recipe, server, short } = run
+  const beganMs = performance.now()
+  await using wan = await openWanLab({ ...link, ...UNLIMITED })
+  await joinByVxlan(wan)
+  using temporary = await openMachineFolder()
+  await using moving = await mover.start(stageOf(run, temporary, wan))
+  await moving.replicated?.('a')
+  // The copies of the disk must not be written out during the move.
+  await runProgram('sync', ['--file-system', temporary.directory])
+  await wan.set(link)
+  // The client stays on side a, and reaches the guest through the ports of the node there, or through the bridges.
+  await using client = await startClient(wan, moving.nodePids.length > 0 ? '127.0.0.1' : GUEST_ADDRESS)
+  await client.connect(recipe.service, recipe.warmWrites)
+  await client.begin()
+  await delay(short ? WATCH_MS.short : WATCH_MS.before)
+  console.error(`  set up in ${((performance.now() - beganMs) / 1000).toFixed(0)} s`)
+  const measurement = await late.during(wan, () => measureMove(moving, client, wan, short))
+
+  await wan.set({ ...UNLIMITED, rttMs: 0 })
+  await client.finish(true)
+  const [fingerprint] = await Promise.all([client.shell(recipe.fingerprint), moving.verifyCopies?.('b')])
+  if (fingerprint !== server.fingerprint) throw new Error(`the guest has read ${fingerprint}, and not ${server.fingerprint}`)
+  if (extraBytes > 0) {
+    const random = `driver=qcow2,force-share=on,file.filename=${await randomImage(extraBytes)}`
+    await runProgram('qemu-img', ['compare', '-U', '--image-opts', random, extraPartOf(moving.disksOn('b')[0] ?? '', run)])
+  }
+  return measurement
+}
+
+async function measureMove(moving: MovableMachine, client: Client, wan: WanLab, short: boolean): Promise<Measurement> {
+  await client.takeLongestWaitMs()
+  const beforeMiB = await linkMiB(wan)
+  const beganMs = performance.now()
+  await moving.move('a', 'b')
+  const time = performance.now() - beganMs
+  const watched = delay(short ? WATCH_MS.short : WATCH_MS.after)
+  await moving.replicated?.('b')
+  const currentMs = performance.now() - beganMs
+  await watched
+  const bytes = (await linkMiB(wan)) - beforeMiB
+  return { bytes, time, 'time until all copies are current': currentMs, 'longest wait': await client.takeLongestWaitMs() }
+}
+
+function stageOf(run: Run, { directory, folder }: MachineFolder, wan: WanLab): Stage {
+  const { extraBytes = 0, isDurable, server } = run
+  const diskBytes = [server.diskBytes]
+  const define: Stage['lab']['define'] = async ({ args = [] } = {}) => {
+    const definition = { ...server.definition, args: [...server.definition.args, ...args] }
+    // The state was saved with QEMU's default processor.
+    await writeFile(join(folder, 'guest.json'), JSON.stringify({ ...definition, cpu: 'qemu64' }))
+    return { folder, definition }
+  }
+  const placeDisks: Stage['machine']['placeDisks'] = async (place) => {
+    const [disk = ''] = disksIn(place, diskBytes)
+    await mkdir(place, { recursive: true })
+    await copyFile(server.disk, disk)
+    if (extraBytes > 0)
+      await runProgram('qemu-img', ['convert', '-n', await randomImage(extraBytes), '--target-image-opts', extraPartOf(disk, run)])
+    return [disk]
+  }
+  return { lab: { directory, define }, machine: { guest: {}, loadArgs: server.loadArgs, diskBytes, placeDisks }, wan, isDurable }
+}
+
+/** Returns the options with which qemu-img opens only the extra bytes of a disk. */
+function extraPartOf(disk: string, { extraBytes, server }: Run): string {
+  return `driver=raw,offset=${server.image.diskBytes},size=${extraBytes},file.driver=qcow2,file.file.filename=${disk}`
+}

@@ -37,7 +37,7 @@ export function roundLines({ rounds }: Pick<MigrationReport, 'rounds'>): readonl
 export function migrationLines(
   report: Pick<
     MigrationReport,
-    'rawBytes' | 'wireBytes' | 'totalMs' | 'pausedMs' | 'pause' | 'throttled' | 'budgetMs' | 'encoding' | 'lanes'
+    'rawBytes' | 'wireBytes' | 'totalMs' | 'pausedMs' | 'pause' | 'throttled' | 'budgetMs' | 'encoding' | 'lanes' | 'reusedBytes'
   >,
 ): readonly string[] {
   const { rawBytes, wireBytes, totalMs, pausedMs, pause, budgetMs, encoding, lanes } = report
@@ -47,10 +47,26 @@ export function migrationLines(
   return [
     `${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire${ratio}`,
     `${formatDuration(totalMs)} in all: ${rate(rawBytes)} of state, ${rate(wireBytes)} on the wire${way}`,
+    ...reusedLines(report),
     packedLine(encoding),
     `paused for ${formatDuration(pausedMs)} of a budget of ${formatDuration(budgetMs)}: last round ${formatDuration(pause.lastRoundMs)}, hand-over ${formatDuration(pause.transferMs)}, start ${formatDuration(pause.startMs)}`,
     ...throttleLines(report),
   ]
+}
+
+/** What the target of a machine had already, and where. There is no line if that was nothing. */
+export function reusedLines({ reusedBytes: reused }: Pick<MigrationReport, 'reusedBytes'>): readonly string[] {
+  if (reused === undefined) return []
+  const parts = (
+    [
+      [reused.disksFromReplica, 'of the disks in its replica'],
+      [reused.disksFromOldCopy, 'of the disks in an old copy'],
+      [reused.disksFromImage, 'of the disks in their image'],
+      [reused.memoryFromDisks, 'of the memory on the disks'],
+      [reused.memoryFromBaseline, 'of the memory in a baseline'],
+    ] as const
+  ).flatMap(([bytes, where]) => (bytes > 0 ? [`${formatBytes(bytes)} ${where}`] : []))
+  return parts.length === 0 ? [] : [`the target already had ${parts.join(', ')}`]
 }
 
 /** What a machine stood still for before its pause. There is no line if it was not throttled. */

@@ -78,6 +78,8 @@ export interface HostingDriver extends WorkloadDriver {
    * it still owns, which also cancels what is left of a migration. It calls `release` on those that have moved, and `close` on the others.
    */
   recover?(): Promise<readonly HostedWorkload[]>
+  /** Deletes what it keeps of these workloads for their way back. The node calls it when they have ended, or their disks are deleted. */
+  forgetBaselines?(workloads: readonly WorkloadId[]): Promise<void>
 }
 
 /** How the workloads of a driver are durable. */

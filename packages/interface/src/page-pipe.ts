@@ -48,6 +48,8 @@ export interface LeftMemory extends AsyncDisposable {
   readonly source: PageSource
   /** The pages that may have content, ascending. */
   readonly pages: Uint32Array
+  /** Present if its driver keeps the baseline, in the place of the codec. It is called once the workload runs on its target. */
+  keep?(signal: AbortSignal): Promise<void>
 }
 
 /** An image of a memory that a codec keeps: a `PageImage` of `@dwcp/native-rdma/codec`. */

@@ -143,8 +143,8 @@ export interface Workload {
   /** Whether an export would send its pages through `ExportControl.pipe`. This is asked after `describe`. */
   canPipe?(): Promise<boolean>
   /**
-   * Returns the memory for a baseline, since a pipe makes none on the way. This is asked when an export through a pipe has ended, and the
-   * memory is read while and after the workload is released.
+   * Returns the memory for a baseline, since a pipe makes none on the way. This is asked when an export with a `pipe` or a `target` has
+   * ended, and the memory is read while and after the workload is released.
    */
   readMemory?(): Promise<LeftMemory | undefined>
   /**

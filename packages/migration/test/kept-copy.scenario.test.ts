@@ -1,4 +1,5 @@
 // The disks of a real QEMU and a keeper's copy of them, without nodes between the two. A crash is a copy of the keeper's files.
+
 import { execFile, execFileSync } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
@@ -16,6 +17,7 @@ import { inspectHost } from '../src/machines/host.ts'
 import { MachineFiles } from '../src/machines/machine-files.ts'
 import { MachineSite } from '../src/machines/machine-site.ts'
 import { readCopyRecord } from '../src/machines/primary/copy-record.ts'
+import type { BlocksQuestion } from '../src/machines/primary/disk-blocks.js'
 import type { ReplicatedDisks } from '../src/machines/primary/replicated-disks.ts'
 import { Qmp } from '../src/machines/qmp.ts'
 import { MachineCopy } from '../src/machines/replica/machine-copy.ts'
@@ -44,8 +46,7 @@ async function openOwner(keys: object = {}) {
   const qmp = new Qmp(socket, () => new Error('QEMU has ended'))
   await qmp.call('qmp_capabilities')
   await replica.begin(1, (name, question) => {
-    const { disk, fromBytes } = question as { disk: number; fromBytes: number }
-    return (copies.get(name) as MachineCopy).hashes(disk, fromBytes)
+    return (copies.get(name) as MachineCopy).hashes(question as BlocksQuestion)
   })
   replica.open()
   const filesOf = (name: string) => new MachineSite(root, join(root, name)).filesOf('vm')

@@ -1,17 +1,17 @@
 import { join } from 'node:path'
 import { Owned, withoutUndefined } from '@dwcp/base'
 import { type BaselineStore, createCodec, DEFAULT_BASELINE_BYTES, openDiskStore, type PageCodec } from '@dwcp/hde'
-import {
-  type Clock,
-  type HostedWorkload,
-  type LinkId,
-  type Logger,
-  type NodeId,
-  type OwnershipLedger,
-  type Principal,
-  type StateCodec,
-  type Workload,
-  type WorkloadId,
+import type {
+  Clock,
+  HostedWorkload,
+  LinkId,
+  Logger,
+  NodeId,
+  OwnershipLedger,
+  Principal,
+  StateCodec,
+  Workload,
+  WorkloadId,
 } from '@dwcp/interface'
 import {
   type Arrival,
@@ -120,7 +120,11 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     kind: (workload) => room.needsOf(workload).kind,
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })
-  const { codec, usesPipe } = await openCodec(context)
+  const { codec, rateOf, usesPipe } = await openCodec(context)
+  const baselines: Runtime['codec'] = {
+    forget: async (workloads) =>
+      void (await Promise.all([codec.forget(workloads), ...kinds.drivers.map((each) => each.forgetBaselines?.(workloads))])),
+  }
   const durable = own(
     new LazyDurable({
       ...common,
@@ -142,7 +146,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   own(context.warnings.add(() => durable.current?.checks.problems() ?? []))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
-  own(deleteEndedBaselines(codec, () => ownership.allKnown(), { clock, logger }))
+  own(deleteEndedBaselines(baselines, () => ownership.allKnown(), { clock, logger }))
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
   const phases: Runtime['phases'] = new Broadcast()
@@ -163,13 +167,26 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     admit: (workload, _from, arrival) => admit(context, workload, arrival),
     advisor,
     usesPipe,
+    rateOf,
     linkNamed: (peer) => links.classified(peer, CLASSIFY_TIMEOUT_MS),
     clock,
     logger,
     ...withoutUndefined({ limits: options.limits }),
   })
   room.keepWhile((workload) => table.has(workload) || migrator.arrival(workload) !== undefined)
-  const parts = { ownership, table, durable, migrator, codec, usesPipe, relay, phases, crashRecovery, sources, progress: new WeakMap() }
+  const parts = {
+    ownership,
+    table,
+    durable,
+    migrator,
+    codec: baselines,
+    usesPipe,
+    relay,
+    phases,
+    crashRecovery,
+    sources,
+    progress: new WeakMap(),
+  }
   const adopted = settleFormerRun(context, parts, journal)
   changes.follow(({ kind }) => kind === 'workload' && void survivors.saveInBackground())
 
@@ -225,6 +242,7 @@ function asHosted(workload: Workload): HostedWorkload {
 
 async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<{
   readonly codec: PageCodec
+  readonly rateOf: (peer: NodeId) => number | undefined
   readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
 }> {
   const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
@@ -247,7 +265,11 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
   // Only an encoder finds pages in the baselines of other workloads, so whoever asks for that gets it wherever images are kept.
   const pipes: typeof outrunsDeltas =
     sharedBaselines > 0 || encodingChoice === 'profile' ? (peer: NodeId) => encoding.profile(peer, 0) === 'datacenter' : outrunsDeltas
-  return { codec, usesPipe: (peer, isWayBack) => !isV1('compression') && !isV1('transport') && pipes(peer, isWayBack) }
+  return {
+    codec,
+    rateOf: byRate.shareBytesPerSecond,
+    usesPipe: (peer, isWayBack) => !isV1('compression') && !isV1('transport') && pipes(peer, isWayBack),
+  }
 }
 
 /** Opens the store of baselines. They only save bytes, so a node runs without them if the store cannot be opened. */

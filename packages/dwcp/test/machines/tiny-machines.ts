@@ -134,7 +134,8 @@ export async function openSite(id: string, { definition = {}, node: options, isR
       const before = await read(1 << 20, 4)
       await expect.poll(async () => (await read(1 << 20, 4)).equals(before), { timeout: 10_000 }).toBe(false)
     },
-    expectNothing: () => expect.poll(() => readdir(machines), { timeout: 10_000 }).toEqual([]),
+    expectNothing: () =>
+      expect.poll(async () => (await readdir(machines)).filter((name) => name !== '.stock'), { timeout: 10_000 }).toEqual([]),
     async restart() {
       await site.node.close()
       site.node = await start()
@@ -157,10 +158,10 @@ export async function moveChecked(
   wrap?: Site['hooks']['wrap'],
 ): ReturnType<DwcpNode['migrate']> {
   let comparisons = 0
-  to.hooks.wrap = (target) => ({
-    ...wrap?.(target),
+  to.hooks.wrap = (target, own = wrap?.(target)) => ({
+    ...own,
     async import(chunks) {
-      const digest = await target.import(chunks)
+      const digest = await (own?.import ? own.import(chunks) : target.import(chunks))
       const arrived = await to.memory()
       const sent = await from.memory()
       const pages = Array.from({ length: sent.length / 4096 }, (_, page) => page * 4096)

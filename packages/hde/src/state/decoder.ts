@@ -110,7 +110,15 @@ export class StateDecoder implements PageDecoder {
       case FRAME_KINDS.pages:
       case FRAME_KINDS.passingPages:
         this.#hasGaps ||= frame.kind === FRAME_KINDS.passingPages
-        return this.#pagesDecoder === undefined ? [] : [{ kind: 'pages', ...(await this.#pagesDecoder.decode(frame, memoryOf)) }]
+        return this.#pagesDecoder === undefined
+          ? []
+          : [
+              {
+                kind: 'pages',
+                ...(await this.#pagesDecoder.decode(frame, memoryOf)),
+                ...(frame.kind === FRAME_KINDS.passingPages && { isPassing: true }),
+              },
+            ]
       case FRAME_KINDS.opaque: {
         const bytes = await this.#opaque.add(frame, kernels)
         return bytes === undefined ? [] : [{ kind: 'opaque', bytes }]

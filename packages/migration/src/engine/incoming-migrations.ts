@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, onAbort } from '@dwcp/base'
+import { Deferred, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -218,7 +218,10 @@ export class IncomingMigrations {
       await this.#options.admit?.(workload, from, arrival)
       const prefetch = this.#prefetches.get(workload)
       prefetch?.cancel(new DwcpError('ERR_MIGRATION_CANCELLED', `${from} sends ${workload} anew`))
-      await Promise.all([prefetch?.finished, this.#context.leftBaselines.made(workload)])
+      await Promise.all([
+        prefetch?.finished,
+        unlessLate(this.#context.clock, limits.prepareTimeoutMs, this.#context.leftBaselines.made(workload)),
+      ])
       abort.signal.throwIfAborted()
       return await prepare(driver, abort.signal)
     } finally {

@@ -20,7 +20,7 @@ interface Departure {
   readonly hasLeft: Promise<boolean>
 }
 
-/** The baselines that are being made of workloads that have left through a pipe. No migration waits for its own. */
+/** The baselines that are being made of workloads that have left, if the encoder has made none. No migration waits for its own. */
 export class LeftBaselines {
   readonly #context: BaselineContext
   readonly #making = new Map<string, Promise<unknown>>()
@@ -56,6 +56,7 @@ export class LeftBaselines {
     await using held = memory
     if (!(await hasLeft)) return
     const { closing, codec } = this.#context
+    if (held.keep) return await held.keep(closing)
     const { pages, source } = held
     // The other cores stay with the workloads that run here.
     const threads = Math.min(MAX_THREADS, Math.ceil(availableParallelism() / 2))

@@ -29,6 +29,8 @@ export interface MigrationContext {
   readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
   /** See `MigratorOptions.usesPipe`. */
   readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
+  /** See `MigratorOptions.rateOf`. */
+  readonly rateOf: (peer: NodeId) => number | undefined
   /** The node from which each workload has come through a pipe. */
   readonly pipedFrom: WeakMap<object, NodeId>
   readonly leftBaselines: LeftBaselines

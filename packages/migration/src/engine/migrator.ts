@@ -64,6 +64,8 @@ export interface MigratorOptions {
    * only a pipe can use the baseline that it has left there. @defaultValue to no peer
    */
   readonly usesPipe?: (peer: NodeId, isWayBack?: boolean) => boolean
+  /** The bytes a second that the link to a peer carries, by which a driver decides what is worth looking for. @defaultValue not known */
+  readonly rateOf?: (peer: NodeId) => number | undefined
   readonly clock?: Clock
   readonly logger?: Logger
   readonly limits?: Partial<MigrationLimits>
@@ -150,6 +152,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     leftBaselines: new LeftBaselines({ closing: closing.signal, codec, logger }),
     replies: new AwaitedReplies(),
     usesPipe: options.usesPipe ?? (() => false),
+    rateOf: options.rateOf ?? (() => undefined),
     pipedFrom: new WeakMap(),
     requestClient,
     clock,

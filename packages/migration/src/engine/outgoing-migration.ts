@@ -200,6 +200,7 @@ export class OutgoingMigration {
     const prepared = unlessAborted(ending.signal, target.prepared)
     using replying = new LinkedAbort(ending.signal)
     using _replied = disposable(() => replying.abort())
+    const replier = this.#context.replies.targetFor(this.#context, { ...target, to: this.to, workload }, replying.signal)
     const sender = new StateSender({
       prepared,
       context: this.#context,
@@ -214,7 +215,7 @@ export class OutgoingMigration {
       since,
       mayReturn,
       extensions: target.extensions,
-      target: this.#context.replies.targetFor(this.#context, { ...target, to: this.to, workload }, replying.signal),
+      target: replier,
       sync: target.isDurable || workload.timing || pipe ? (frames) => this.#sync(target.migration, frames, ending.signal) : undefined,
       isDurable: target.isDurable,
     })
@@ -234,7 +235,7 @@ export class OutgoingMigration {
     try {
       const state = await sender.finished
       const departure = { workload, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
-      const held = pipe && this.#context.leftBaselines.begin({ ...departure, link: pipe.isLocal ? undefined : this.to })
+      const held = (pipe ?? replier) && this.#context.leftBaselines.begin({ ...departure, link: pipe?.isLocal ? undefined : this.to })
       if (!ownership.targetConsents) await receipt
       isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)

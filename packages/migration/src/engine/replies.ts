@@ -1,9 +1,17 @@
 // What the driver on a target tells the export on the source, in an object of its own: docs/wire/migration.md.
+
 import { AsyncQueue, LinkedAbort, onAbort, untilAborted } from '@dwcp/base'
+import type { Clock, MessageTransport } from '@dwcp/interface'
 import { DwcpError, type ExportTarget, type IncomingObject, type NodeId, type Workload, type WorkloadTarget } from '@dwcp/interface'
-import type { MigrationContext } from './migration-context.js'
 import { streamHeader } from './migration-messages.js'
 import { frameHeader, readFrames } from './pages/state-framing.js'
+
+interface ReplyContext {
+  readonly transport: MessageTransport
+  readonly clock: Clock
+  readonly limits: { readonly queueBytes: number; readonly stallTimeoutMs: number }
+  readonly rateOf: (peer: NodeId) => number | undefined
+}
 
 export const REPLY_CHANNEL = 'migration/replies'
 /** The extension by which a target says that it can reply. */
@@ -12,7 +20,7 @@ const MAX_HEADER_BYTES = 256
 
 /** Sends the replies of a target until they end. Most migrations have none, and then nothing is sent. */
 export async function sendReplies(
-  { transport }: MigrationContext,
+  { transport }: ReplyContext,
   { from, migration, target }: { readonly from: NodeId; readonly migration: string; readonly target: WorkloadTarget | undefined },
   { onReply, signal }: { readonly onReply: () => void; readonly signal: AbortSignal },
 ): Promise<void> {
@@ -36,7 +44,7 @@ export class AwaitedReplies {
 
   /** Describes a target to an export, until `signal` aborts. */
   targetFor(
-    { advisor, clock, limits }: MigrationContext,
+    { clock, limits, rateOf }: ReplyContext,
     asked: { readonly to: NodeId; readonly migration: string; readonly workload: Workload; readonly extensions: readonly string[] },
     signal: AbortSignal,
   ): ExportTarget | undefined {
@@ -56,8 +64,7 @@ export class AwaitedReplies {
     return {
       node: to,
       get bytesPerSecond() {
-        const forecast = advisor?.forecast(to, { horizonMs: 1_000, class: 'migration' })
-        return forecast?.source === 'prior' ? undefined : forecast?.shareBytesPerSecond.p50
+        return rateOf(to)
       },
       async reply() {
         using late = new LinkedAbort().abortAfter(clock, limitMs, stalled)

@@ -6,6 +6,7 @@ import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
 import { definitionOf, isImageName } from './image-definition.js'
+import { BaselineFiles } from './lacking/baseline-files.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
 import { readOffer } from './processor-offers.js'
@@ -19,14 +20,16 @@ const CORRUPTED_MULTIPLE_BYTES = 256 << 10
 export class MachineSite {
   readonly directory: string
   readonly network: MachineSwitch = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [])
+  readonly baselines: BaselineFiles
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
   #offer: Promise<HostTraits> | undefined
 
-  constructor(definitions: string, directory: string) {
+  constructor(definitions: string, directory: string, baselineSpaceBytes?: number) {
     this.#definitions = resolve(definitions)
     this.directory = resolve(directory)
+    this.baselines = new BaselineFiles(this.directory, baselineSpaceBytes)
     mkdirSync(this.directory, { recursive: true, mode: 0o700 })
   }
 

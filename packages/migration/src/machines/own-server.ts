@@ -3,7 +3,7 @@ import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf, SerialQueue } from '@dwcp/base'
 import * as v from 'valibot'
-import type { QemuProcess } from './qemu-process.js'
+import { diskNode, type QemuProcess } from './qemu-process.js'
 import { NbdClient } from './stream/nbd-client.js'
 
 export const DISK_SOCKET = 'disks.sock'
@@ -55,6 +55,12 @@ export function openExport(qemu: QemuProcess, id: string, signal: AbortSignal, c
 /** As {@link openExport}, with a connection for each thread of a pipe. */
 export function openExportForPipe(qemu: QemuProcess, id: string, signal: AbortSignal, threads: number): Promise<readonly Socket[]> {
   return qemu.qmp.whileIdle(signal, () => NbdClient.openForPipe(() => qemu.connect(DISK_SOCKET, signal), id, threads))
+}
+
+/** Makes the QEMU of a guest that has arrived paused take its disks over. Otherwise it does that only when the guest runs. */
+export async function activateDisks(qemu: QemuProcess, count: number): Promise<void> {
+  for (let index = 0; index < count; index++)
+    await (await exportDisk(qemu, { id: diskNode(index), node: diskNode(index) }))[Symbol.asyncDispose]()
 }
 
 /** Stops the NBD server if an arrival or an earlier process has left it. */

@@ -181,7 +181,15 @@ export class QemuProcess {
   endAfter(done: Promise<void>): void {
     const { directory } = this.#files
     lingering.set(directory, this)
-    this.lingering = done.then(() => this.end()).finally(() => lingering.get(directory) === this && lingering.delete(directory))
+    // Its directory may be gone soon, so no later process of the node would find it. This shell kills it if its input ends without a line.
+    const guard = spawn('/bin/sh', ['-c', `read line || kill -9 ${this.pid}`], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+    for (const part of [guard, guard.stdin]) part?.on('error', () => undefined)
+    this.lingering = done
+      .then(() => this.end())
+      .finally(() => {
+        guard.stdin?.end('\n')
+        if (lingering.get(directory) === this) lingering.delete(directory)
+      })
   }
 
   disconnect(): void {

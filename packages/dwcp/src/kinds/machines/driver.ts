@@ -11,12 +11,16 @@ export type MachineHooks = Pick<QemuDriverOptions, 'secretsOf'>
 export type Relay = LibvirtRelay
 
 /** Loads the driver of virtual machines, which other nodes never do. @throws RangeError, `ERR_CORE_UNSUPPORTED` */
-export async function openMachineDriver(definitions: string, dataDirectory: string, { secretsOf }: MachineHooks): Promise<HostingDriver> {
+export async function openMachineDriver(
+  definitions: string,
+  { baselineStoreBytes, dataDirectory }: { readonly dataDirectory: string; readonly baselineStoreBytes?: number },
+  { secretsOf }: MachineHooks,
+): Promise<HostingDriver> {
   requireLinux('virtual machines')
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
   const { createQemuDriver } = await import('@dwcp/migration/qemu')
-  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines'), secretsOf })
+  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines'), secretsOf, baselineSpaceBytes: baselineStoreBytes })
 }
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {

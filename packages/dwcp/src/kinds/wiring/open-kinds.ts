@@ -13,7 +13,7 @@ export async function openKinds(
   { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
   own: Own,
 ): Promise<Kinds> {
-  const { id, dataDirectory, drivers = [], machines } = options
+  const { id, drivers = [], machines } = options
   if (machines !== undefined) checkString('machines', machines)
   if (options.wasm) checkObject('wasm', options.wasm)
   checkArray('drivers', drivers)
@@ -21,7 +21,7 @@ export async function openKinds(
   const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
   return new Kinds(id, [
     programs,
-    ...(machines === undefined ? [] : [await openMachineDriver(machines, dataDirectory, { secretsOf })]),
+    ...(machines === undefined ? [] : [await openMachineDriver(machines, options, { secretsOf })]),
     ...drivers,
   ])
 }

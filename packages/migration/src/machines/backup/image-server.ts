@@ -21,19 +21,19 @@ export interface ServedImage extends AsyncDisposable {
 const POLL_MS = 4
 
 /**
- * Has qemu-nbd serve a qcow2 image to this process. It ends with its connections, so also with this process. A reader takes no lock, and
+ * Has qemu-nbd serve an image to this process. It ends with its connections, so also with this process. A reader takes no lock, and
  * therefore keeps no machine from starting.
  */
 export async function serveImage(
   filename: string,
   access: 'read' | 'write',
-  { signal, threads }: { readonly threads: number; readonly signal: AbortSignal },
+  { format = 'qcow2', signal, threads }: { readonly threads: number; readonly signal: AbortSignal; readonly format?: string },
 ): Promise<ServedImage> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-nbd-'))
   // The path of a socket may have only 107 bytes, so both sides reach the folder through a descriptor.
   await using directory = await open(folder, 'r')
   await using _removed = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true, force: true }) }
-  const image = { driver: 'qcow2', file: { driver: 'file', filename }, ...(access === 'read' && { 'force-share': true }) }
+  const image = { driver: format, file: { driver: 'file', filename }, ...(access === 'read' && { 'force-share': true }) }
   const mode = access === 'read' ? ['--read-only', '--allocation-depth'] : ['--discard=unmap']
   const child = spawn(
     'qemu-nbd',

@@ -87,9 +87,9 @@ export function knownStates(disks: readonly DiskStatus[]): readonly Digest[] {
   return names.filter((name) => disks.every(({ writtenBytes }) => writtenBytes.has(name)))
 }
 
-/** How many bytes of the disks an export sends first: what was written since a state, or else about what their files hold. */
+/** How many bytes of the disks an export sends first: what was written since a state and not trimmed, or else about what their files hold. */
 export function firstPassBytes(disks: readonly DiskStatus[], since: string | undefined): number {
-  return disks.reduce((sum, { fileBytes, writtenBytes }) => sum + (writtenBytes.get(since ?? '') ?? fileBytes), 0)
+  return disks.reduce((sum, { fileBytes, writtenBytes }) => sum + Math.min(writtenBytes.get(since ?? '') ?? fileBytes, fileBytes), 0)
 }
 
 /** Begins a bitmap on each disk. */

@@ -1,12 +1,25 @@
 import type { Socket } from 'node:net'
-import { SerialQueue } from '@dwcp/base'
+import { type ByteReader, SerialQueue } from '@dwcp/base'
 import { DwcpError, type PageSink } from '@dwcp/interface'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
-import type { MachineDefinition } from '../definition.js'
+import { type Beginning, FILL_BYTES, NO_BEGINNING, type OpenBeginning, openBeginning, type Piece } from '../lacking/beginning.js'
+import { Hints } from '../lacking/hints.js'
+import { invalid, readRanges } from '../lacking/notes.js'
+import type { MachineFiles } from '../machine-files.js'
 import { DISK_SOCKET } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import { type DiskRange, diskRefusal, NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
+
+interface ImportParts {
+  readonly qemu: QemuProcess
+  readonly files: MachineFiles
+  /** Those of the disks that are sent. */
+  readonly sizes: readonly number[]
+  readonly beginnings: readonly (readonly Beginning[])[]
+  /** Ends all connections. */
+  readonly signal: AbortSignal
+}
 
 /** qcow2 takes room in clusters, so only whole clusters of zeros are worth telling apart. */
 const CLUSTER_PAGES = 16
@@ -16,8 +29,7 @@ const FLUSH_BYTES = 256 << 20
 
 /** Writes arriving pages to the disks of a QEMU that waits for its guest. Thin disks stay thin. */
 export class DiskImport {
-  readonly #qemu: QemuProcess
-  readonly #connect: () => Promise<Socket>
+  readonly #parts: ImportParts
   readonly #clients: readonly NbdClient[]
   /** The connections of a pipe's threads, by region. */
   readonly #piped = new Map<number, readonly Socket[]>()
@@ -27,27 +39,58 @@ export class DiskImport {
   /** The last flush, which may go on while a pipe writes further pages. It fails if an earlier one has. */
   #flushing: Promise<void> | undefined
 
-  private constructor(qemu: QemuProcess, connect: () => Promise<Socket>, clients: readonly NbdClient[]) {
-    this.#connect = connect
-    this.#qemu = qemu
+  /** The beginning of the disk that is being filled. Disks come one after the other. */
+  #beginning: { readonly disk: number; readonly open: OpenBeginning | undefined } | undefined
+
+  private constructor(parts: ImportParts, clients: readonly NbdClient[]) {
+    this.#parts = parts
     this.#clients = clients
   }
 
-  /** The connections end with `signal`. */
-  static async open(qemu: QemuProcess, { disks }: MachineDefinition, signal: AbortSignal): Promise<DiskImport> {
-    if (disks.length > 0) await qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
-    const connect = (): Promise<Socket> => qemu.connect(DISK_SOCKET, signal)
+  static async open(parts: ImportParts): Promise<DiskImport> {
+    const { qemu, signal, sizes } = parts
+    if (sizes.length > 0) await qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
     const clients: NbdClient[] = []
-    for (const node of disks.map((_, index) => diskNode(index))) {
+    for (const node of sizes.map((_, index) => diskNode(index))) {
       await qemu.qmp.call('block-export-add', { type: 'nbd', id: node, 'node-name': node, writable: true })
-      clients.push(await NbdClient.open(await connect(), node))
+      clients.push(await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), node))
     }
-    return new DiskImport(qemu, connect, clients)
+    return new DiskImport(parts, clients)
+  }
+
+  /** Copies the ranges of a note from the disk's beginning. @returns the reply */
+  async fill(note: ByteReader): Promise<Uint8Array> {
+    const { beginnings, files, signal, sizes } = this.#parts
+    const { disk, ranges } = readRanges(note, sizes)
+    if (ranges.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) > FILL_BYTES) throw invalid('it asks for too many blocks at once')
+    if (this.#beginning?.disk !== disk) {
+      await this.closeBeginning()
+      this.#beginning = { disk, open: await openBeginning(beginnings[disk] ?? [], signal) }
+    }
+    const write = async (pieces: readonly Piece[]): Promise<void> => {
+      const noted = pieces.map(({ bytes, offsetBytes }) => Hints.of(files, disk).noteBytes(offsetBytes, bytes))
+      await Promise.all([this.#turns.run(() => this.#clientOf(disk + 1).write(pieces)), ...noted])
+      await this.#count(pieces.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0))
+    }
+    return (await this.#beginning.open?.copy(ranges, write)) ?? NO_BEGINNING
+  }
+
+  async closeBeginning(): Promise<void> {
+    await this.#beginning?.open?.[Symbol.asyncDispose]()
+    this.#beginning = undefined
+  }
+
+  /** Makes the ranges of a note zeros. */
+  async clear(note: ByteReader): Promise<void> {
+    const { disk, ranges } = readRanges(note, this.#parts.sizes)
+    for (const range of ranges) await this.#turns.run(() => this.#clientOf(disk + 1).clear(range))
+    await this.#count(PAGE_BYTES)
   }
 
   async sink(region: number, { lengthBytes, threads }: { readonly lengthBytes: number; readonly threads: number }): Promise<PageSink> {
     this.#clientOf(region)
-    const sockets = this.#piped.get(region) ?? (await NbdClient.openForPipe(this.#connect, diskNode(region - 1), threads))
+    const connect = (): Promise<Socket> => this.#parts.qemu.connect(DISK_SOCKET, this.#parts.signal)
+    const sockets = this.#piped.get(region) ?? (await NbdClient.openForPipe(connect, diskNode(region - 1), threads))
     this.#piped.set(region, sockets)
     return nbdSink(sockets, lengthBytes, diskRefusal)
   }
@@ -55,11 +98,8 @@ export class DiskImport {
   /** Writes the pages of a chunk, unless a pipe has placed them. */
   async write(chunk: PagesChunk): Promise<void> {
     if (chunk.placed === undefined) await this.#writeBytes(chunk)
-    this.#unflushedBytes += chunk.pages.length * PAGE_BYTES
-    if (this.#unflushedBytes < FLUSH_BYTES) return
-    await this.#flushing
-    // The next flush reports a failure.
-    this.flush().catch(() => undefined)
+    await Hints.of(this.#parts.files, chunk.region - 1).notePages(chunk)
+    await this.#count(chunk.pages.length * PAGE_BYTES)
   }
 
   async flush(): Promise<void> {
@@ -76,7 +116,15 @@ export class DiskImport {
   /** Flushes the disks, and leaves them to the guest. */
   async finish(): Promise<void> {
     await this.flush()
-    if (this.#clients.length > 0) await this.#qemu.qmp.call('nbd-server-stop')
+    if (this.#clients.length > 0) await this.#parts.qemu.qmp.call('nbd-server-stop')
+  }
+
+  async #count(writtenBytes: number): Promise<void> {
+    this.#unflushedBytes += writtenBytes
+    if (this.#unflushedBytes < FLUSH_BYTES) return
+    await this.#flushing
+    // The next flush reports a failure.
+    this.flush().catch(() => undefined)
   }
 
   #writeBytes({ bytes, pages, region }: PagesChunk): Promise<void> {

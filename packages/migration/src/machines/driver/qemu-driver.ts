@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkString, messageOf } from '@dwcp/base'
+import { checkNumber, checkString, messageOf } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
@@ -20,6 +20,7 @@ import { MachineDisks } from '../off/machine-disks.js'
 import { OffMachine } from '../off/off-machine.js'
 import { QemuProcess } from '../qemu-process.js'
 import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
+import { removeLinks } from '../replica/linked-disks.js'
 import { machineDurability } from '../replica/machine-durability.js'
 import { KIND, Machine } from '../running/machine.js'
 
@@ -31,6 +32,8 @@ export interface QemuDriverOptions {
   readonly directory: string
   /** Gives the machine of an image its secrets at each start. @defaultValue it has only those that it was given while it ran */
   readonly secretsOf?: SecretsOf | undefined
+  /** The disk space for the memory of guests that have left, which makes their way back cheap. @defaultValue 16 GiB */
+  readonly baselineSpaceBytes?: number | undefined
 }
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
@@ -48,10 +51,11 @@ const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image)$/
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
  * that started it, and its disks stay when it ends.
  */
-export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
+export function createQemuDriver({ baselineSpaceBytes, definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
   checkString('definitions', definitions)
   checkString('directory', directory)
-  const site = new MachineSite(definitions, directory)
+  checkNumber('baselineSpaceBytes', baselineSpaceBytes ?? 0, { min: 0, max: Number.POSITIVE_INFINITY })
+  const site = new MachineSite(definitions, directory, baselineSpaceBytes)
   const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
   return {
     ...{ keeping: durability },
@@ -72,6 +76,7 @@ export function createQemuDriver({ definitions, directory, secretsOf }: QemuDriv
     run: (spec) => run(site, spec, secretsOf),
     target: () => new Arrival(site),
     openNetwork: (fleet) => site.network.open(fleet),
+    forgetBaselines: (ids) => site.baselines.forget(ids),
     recover: () => recover(site),
   }
 }
@@ -121,7 +126,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
     })
     // A start that fails from here on must not take forced disks for an arrival, and drop them.
     if (!isNew && mark !== undefined) await files.removeMark()
-    return new Machine(record, files, qemu, site.network)
+    return new Machine(record, files, qemu, site)
   } catch (error) {
     await qemu?.end()
     if (isNew) await files.remove()
@@ -141,8 +146,8 @@ async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
       else if (SCRATCH.test(name)) {
         await qemu?.end()
         await rm(files.directory, { recursive: true })
-      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site.network))
-      else machines.push(...(await unsettledIn(site, files)))
+      } else if (qemu !== undefined) machines.push(new Machine(await files.readRecord(), files, qemu, site))
+      else if (!(await removeLinks(files))) machines.push(...(await unsettledIn(site, files)))
     }
   } catch (error) {
     await Promise.all(machines.map((machine) => machine.detach()))

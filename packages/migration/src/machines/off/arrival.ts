@@ -2,6 +2,7 @@ import type { Digest, Grant, HostedWorkload, HostingTarget, PageSink, StateChunk
 import { arrivingLineage, readLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import type { MachineSite } from '../machine-site.js'
+import type { ReplicaDisks } from '../replica/linked-disks.js'
 import { MachineTarget } from '../running/machine-target.js'
 import { OFF_FORMAT_VERSION } from './off-machine.js'
 import { OffTarget } from './off-target.js'
@@ -13,9 +14,10 @@ export class Arrival implements HostingTarget {
   readonly #running: MachineTarget
   #target: MachineTarget | OffTarget
 
-  constructor(site: MachineSite) {
+  /** @param replica - The copy that this node keeps of a durable machine. */
+  constructor(site: MachineSite, replica?: ReplicaDisks) {
     this.#site = site
-    this.#running = new MachineTarget(site)
+    this.#running = new MachineTarget(site, replica)
     this.#target = this.#running
   }
 
@@ -25,6 +27,10 @@ export class Arrival implements HostingTarget {
 
   get extensions(): readonly string[] {
     return this.#running.extensions
+  }
+
+  get replies(): HostingTarget['replies'] {
+    return this.#target === this.#running ? this.#running.replies : undefined
   }
 
   async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {

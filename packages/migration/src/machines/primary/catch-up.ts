@@ -1,8 +1,9 @@
-import { announcedRuns } from '../../engine/pages/peer-pipe.js'
+import { announcedRuns, type PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { encodePipeRun } from '../../engine/pages/pipe-frame.js'
 import { frameHeader } from '../../engine/pages/state-framing.js'
 import { firstPassBytes, knownStates, readDisks } from '../disks/disk-bitmaps.js'
 import { lineageRequirements } from '../disks/lineage.js'
+import { Hints } from '../lacking/hints.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { CATCH_UP_BYTE, encodeChange } from './changes.js'
 import { type MissingParts, missingWrites } from './missing-writes.js'
@@ -23,6 +24,15 @@ interface CatchUpParts extends Pick<MissingParts, 'askHashes' | 'pipe' | 'qemu' 
 
 const framed = (batch: Uint8Array): readonly Uint8Array[] => [frameHeader(batch), batch]
 
+const noting = (pipe: PeerPipe, hints: Hints): PeerPipe => ({
+  ...pipe,
+  async send(...run) {
+    const result = await pipe.send(...run)
+    await hints.notePages({ pages: result.pages, placed: result.hashes })
+    return result
+  },
+})
+
 /** The stream with which a keeper catches up: docs/wire/durable-machines.md. */
 export async function* catchUp(parts: CatchUpParts): AsyncGenerator<Uint8Array> {
   const { files, qemu, record, signal, token } = parts
@@ -40,7 +50,7 @@ export async function* catchUp(parts: CatchUpParts): AsyncGenerator<Uint8Array> 
   for await (const read of missingWrites({ ...parts, disks, since })) {
     if ('pipe' in read) {
       const run = { region: read.disk, lengthBytes: disks[read.disk]?.sizeBytes ?? 0, usesBaseline: false }
-      yield* announcedRuns(read.pipe, read, framed(encodePipeRun(run)))
+      yield* announcedRuns(noting(read.pipe, Hints.of(files, read.disk)), read, framed(encodePipeRun(run)))
     } else yield* framed(Buffer.concat(read.map((write) => encodeChange({ kind: 'write', ...write }))))
     yield* parts.drain().flatMap(framed)
   }

@@ -1,15 +1,16 @@
 // Two copies of a disk whose history is not known are compared by the hashes of their blocks.
+
 import { isUint8Array } from 'node:util/types'
-import type { Hash } from '@dwcp/native-rdma/hash'
+import { loadBlake3, loadHash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
+import { BLOCK_BYTES } from '../lacking/beginning.js'
+import type { Hints } from '../lacking/hints.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
+import { hasData } from '../stream/nbd-client.js'
 import { MAX_WRITE_BYTES } from './changes.js'
 
-/** A cluster of qcow2. */
-export const BLOCK_BYTES: number = 64 << 10
-export const HASH_BYTES = 16
 /** An answer ends when it has so many blocks, so that it fits into a message. */
-const BLOCKS_AT_ONCE = 2048
+export const BLOCKS_AT_ONCE = 2048
 
 /** The blocks that hold data between the place that was asked for and `endBytes`, by their offsets. All others hold zeros. */
 export interface BlockHashes {
@@ -18,6 +19,16 @@ export interface BlockHashes {
   readonly hashes: Uint8Array
   /** Set if the copy is not whole, so that a pipe may write straight to its disks. */
   readonly takesRuns?: boolean | undefined
+  /** Set if the hashes are BLAKE3. Those of XXH3-128, which a guest could forge, are for earlier versions. */
+  readonly isStrong?: boolean | undefined
+}
+
+/** Asks for the blocks of a disk from a place on. */
+export interface BlocksQuestion {
+  readonly disk: number
+  readonly fromBytes: number
+  /** The next parts of the owner's disk that hold data. Earlier versions name none, and know no strong hashes. */
+  readonly data?: readonly DiskRange[] | undefined
 }
 
 const Offset = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
@@ -26,6 +37,13 @@ export const BlockHashesSchema: v.GenericSchema<BlockHashes> = v.object({
   offsets: v.array(Offset),
   hashes: v.custom<Uint8Array>(isUint8Array),
   takesRuns: v.optional(v.boolean()),
+  isStrong: v.optional(v.boolean()),
+})
+
+export const BlocksQuestionSchema: v.GenericSchema<unknown, BlocksQuestion> = v.object({
+  disk: Offset,
+  fromBytes: Offset,
+  data: v.optional(v.pipe(v.array(v.object({ offsetBytes: Offset, lengthBytes: Offset })), v.maxLength(BLOCKS_AT_ONCE))),
 })
 
 /** Which parts of a disk are read, and in which steps. */
@@ -34,7 +52,7 @@ export interface Selection {
   readonly stepBytes: number
 }
 
-export const WITH_DATA: Selection = { isChosen: (flags) => (flags & 2) === 0, stepBytes: BLOCK_BYTES }
+export const WITH_DATA: Selection = { isChosen: hasData, stepBytes: BLOCK_BYTES }
 
 /** Yields the chosen parts from `fromBytes` to `endBytes`, widened to whole steps and cut to the length of one write. */
 export async function* rangesOf(
@@ -64,14 +82,33 @@ export async function readRange(client: NbdClient, range: DiskRange): Promise<Bu
   return bytes
 }
 
-/** Hashes the next blocks of a disk that hold data. */
-export async function hashBlocks(client: NbdClient, hash: Hash, fromBytes: number, sizeBytes: number): Promise<BlockHashes> {
+/** How blocks are hashed, and the length of each hash. */
+export async function blockHashOf(
+  isStrong: boolean,
+): Promise<{ readonly of: (block: Uint8Array) => Uint8Array; readonly lengthBytes: number }> {
+  const [blake3, hash] = await Promise.all([loadBlake3(), loadHash()])
+  return isStrong ? { of: (block) => blake3.digest(block), lengthBytes: 32 } : { of: (block) => hash.xxh3_128(block), lengthBytes: 16 }
+}
+
+/** Hashes the next blocks of a disk that hold data, up to `endBytes` at most. */
+export async function hashBlocks(
+  client: NbdClient,
+  { data, fromBytes }: BlocksQuestion,
+  endBytes: number,
+  hints: Hints,
+): Promise<BlockHashes> {
+  const isStrong = data !== undefined
+  const hash = await blockHashOf(isStrong)
   const offsets: number[] = []
   const hashes: Uint8Array[] = []
-  for await (const range of rangesOf(client, WITH_DATA, fromBytes, sizeBytes)) {
-    if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes) }
-    hashes.push(hash.hashPages(await readRange(client, range), BLOCK_BYTES))
-    for (let at = 0; at < range.lengthBytes; at += BLOCK_BYTES) offsets.push(range.offsetBytes + at)
+  for await (const range of rangesOf(client, WITH_DATA, fromBytes, endBytes)) {
+    if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes), isStrong }
+    const bytes = await readRange(client, range)
+    await hints.noteBytes(range.offsetBytes, bytes)
+    for (let at = 0; at < range.lengthBytes; at += BLOCK_BYTES) {
+      offsets.push(range.offsetBytes + at)
+      hashes.push(hash.of(bytes.subarray(at, at + BLOCK_BYTES)))
+    }
   }
-  return { endBytes: sizeBytes, offsets, hashes: Buffer.concat(hashes) }
+  return { endBytes, offsets, hashes: Buffer.concat(hashes), isStrong }
 }

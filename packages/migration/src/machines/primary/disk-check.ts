@@ -1,4 +1,5 @@
 // What the owner and the keepers of a machine each find out about their own disks, and what they ask each other.
+
 import { stat } from 'node:fs/promises'
 import { isUint8Array } from 'node:util/types'
 import { isRecord, isSystemError, messageOf } from '@dwcp/base'
@@ -7,6 +8,7 @@ import { loadHash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import { Count, Reason } from '../../engine/parser.js'
 import { runTool } from '../host.js'
+import { Hints } from '../lacking/hints.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
 import { MAX_WRITE_BYTES } from './changes.js'
@@ -65,7 +67,7 @@ export const CheckAnswerSchema: v.GenericSchema<unknown, CheckAnswer> = v.object
 export const isInputOutputError = (error: unknown): boolean => isDwcpError(error) && error.details['isInputOutputError'] === true
 
 /** Reads from a disk what a question asks for. */
-export async function readDisk(client: NbdClient, reading: Reading): Promise<CheckAnswer> {
+export async function readDisk(client: NbdClient, reading: Reading, files: MachineFiles): Promise<CheckAnswer> {
   const { disk, lengthBytes, offsetBytes, step } = reading
   try {
     if (step === 'chunks') {
@@ -75,6 +77,7 @@ export async function readDisk(client: NbdClient, reading: Reading): Promise<Che
       return { chunks }
     }
     const bytes = await readRange(client, reading)
+    if (step === 'digest') await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
     return step === 'bytes' ? { bytes } : { digest: Buffer.from(await (await loadHash()).xxh3_128Async(bytes)).toString('base64') }
   } catch (error) {
     if (!isInputOutputError(error)) throw error

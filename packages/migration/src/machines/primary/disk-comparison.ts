@@ -5,6 +5,7 @@ import { protocolError } from '../../replication/messages.js'
 import type { MachineDefinition } from '../definition.js'
 import { tapNode } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
+import { Hints } from '../lacking/hints.js'
 import type { MachineFiles } from '../machine-files.js'
 import { exportDisk, openExport } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
@@ -89,7 +90,8 @@ export class DiskComparison {
   }
 
   noteWrite(write: DiskWrite): void {
-    const { disk, lengthBytes, offsetBytes } = write
+    const { bytes, disk, lengthBytes, offsetBytes } = write
+    if (bytes !== undefined) void Hints.of(this.#parts.files, disk).noteBytes(offsetBytes, bytes)
     if (!this.#isLookDue) setTimeout(() => this.#noteGrowth(), GROWTH_MS).unref()
     this.#isLookDue = true
     for (let at = offsetBytes - (offsetBytes % CHUNK_BYTES); at < offsetBytes + lengthBytes; at += CHUNK_BYTES) {
@@ -260,7 +262,7 @@ export class DiskComparison {
 
   /** The answers of all copies that have no fault. */
   async #readAll(pass: Pass, client: NbdClient, reading: Reading): Promise<ReadonlyMap<string, CheckAnswer>> {
-    const [own, others] = await Promise.all([readDisk(client, reading), this.#askKeepers(pass, reading)])
+    const [own, others] = await Promise.all([readDisk(client, reading, this.#parts.files), this.#askKeepers(pass, reading)])
     this.#damage ??= own.fault
     return own.fault === undefined ? others.set(OWN, own) : others
   }

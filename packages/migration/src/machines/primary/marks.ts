@@ -7,6 +7,7 @@ import type { Qmp } from '../qmp.js'
 
 /** Marks have the form of the states that a move can build on. This tells them from the digests of transfers. */
 const MARK_PREFIX = 'xxh3-128:00000000'
+const MAX_REMEMBERED_KEEPERS = 8
 
 export const newMark = (): string => `${MARK_PREFIX}${randomBytes(12).toString('hex')}`
 
@@ -19,12 +20,24 @@ export async function addMark(qmp: Qmp, { disks }: MachineDefinition, mark: stri
   await qmp.call('transaction', { actions })
 }
 
-/** Removes all marks but the two newest, and those that a keeper has. */
-export async function pruneMarks(qmp: Qmp, definition: MachineDefinition, isUsed: (mark: string) => boolean): Promise<void> {
-  const marks = knownStates(await readDisks(qmp, definition)).filter((state) => state.startsWith(MARK_PREFIX))
-  await removeBitmaps(
-    qmp,
-    definition,
-    marks.slice(2).filter((mark) => !isUsed(mark)),
-  )
+/** The last mark of each keeper, also of one that is away. */
+export class KeeperMarks {
+  readonly #marks = new Map<string, string>()
+
+  remember(keeper: string, mark: string): void {
+    this.#marks.delete(keeper)
+    this.#marks.set(keeper, mark)
+    for (const oldest of [...this.#marks.keys()].slice(0, -MAX_REMEMBERED_KEEPERS)) this.#marks.delete(oldest)
+  }
+
+  /** Removes all marks from a QEMU but the two newest, and those that a keeper has. */
+  async prune(qmp: Qmp, definition: MachineDefinition): Promise<void> {
+    const marks = knownStates(await readDisks(qmp, definition)).filter((state) => state.startsWith(MARK_PREFIX))
+    const used = [...this.#marks.values()]
+    await removeBitmaps(
+      qmp,
+      definition,
+      marks.slice(2).filter((mark) => !used.includes(mark)),
+    )
+  }
 }

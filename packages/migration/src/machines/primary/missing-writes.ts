@@ -2,17 +2,19 @@ import { randomUUID } from 'node:crypto'
 import type { Socket } from 'node:net'
 import { disposable } from '@dwcp/base'
 import type { PageSource } from '@dwcp/interface'
-import { loadHash } from '@dwcp/native-rdma/hash'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
 import { type DiskStatus, granularityFor } from '../disks/disk-bitmaps.js'
+import { BLOCK_BYTES, joined } from '../lacking/beginning.js'
+import { Hints } from '../lacking/hints.js'
+import type { MachineFiles } from '../machine-files.js'
 import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { type DiskRange, diskRefusal } from '../stream/nbd-client.js'
+import { type DiskRange, diskRefusal, type NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
-import { BLOCK_BYTES, type BlockHashes, HASH_BYTES, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
+import { BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, blockHashOf, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
 
 /** Begins the names of the bitmaps and exports with which a keeper catches up. */
 export const CATCH_UP_PREFIX = 'dwcp-catch-up-'
@@ -29,10 +31,11 @@ type Reads = AsyncGenerator<readonly DiskWrite[] | PipedRead, void, undefined>
 
 export interface MissingParts {
   readonly qemu: QemuProcess
+  readonly files: MachineFiles
   readonly disks: readonly DiskStatus[]
   /** A bitmap that has all places in which the keeper's copy may differ. Without one, the copies are compared. */
   readonly since: string | undefined
-  readonly askHashes: (disk: number, fromBytes: number) => Promise<BlockHashes>
+  readonly askHashes: (question: BlocksQuestion) => Promise<BlockHashes>
   /** Gives the pipe to the keeper, if there can be one. */
   readonly pipe: () => Promise<PeerPipe | undefined>
   readonly signal: AbortSignal
@@ -85,9 +88,12 @@ async function* written({ qemu, signal, since }: MissingParts, disk: number, { n
   }
 }
 
-async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingParts, disk: number, { node, sizeBytes }: DiskStatus): Reads {
+async function* compared(
+  { askHashes, files, pipe: openPipe, qemu, signal }: MissingParts,
+  disk: number,
+  { node, sizeBytes }: DiskStatus,
+): Reads {
   const name = `${CATCH_UP_PREFIX}${randomUUID()}`
-  const hash = await loadHash()
   await using _export = await exportDisk(qemu, { id: name, node })
   using client = await openExport(qemu, name, signal)
   const sockets: Socket[] = []
@@ -100,17 +106,24 @@ async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingPar
     return { pipe, disk, source: nbdSource(sockets, diskRefusal), pages: Uint32Array.from(gathered.splice(0)) }
   }
   for (let fromBytes = 0; fromBytes < sizeBytes; ) {
-    const { endBytes, hashes, offsets, takesRuns } = await askHashes(disk, fromBytes)
+    const data = await nextData(client, fromBytes, sizeBytes)
+    const { endBytes, hashes, isStrong = false, offsets, takesRuns } = await askHashes({ disk, fromBytes, data })
+    const hash = await blockHashOf(isStrong)
     const isOutside = (offset: number): boolean => offset < fromBytes || offset >= endBytes || offset % BLOCK_BYTES !== 0
     if (endBytes <= fromBytes || endBytes > sizeBytes || offsets.some(isOutside)) throw protocolError('a replica describes other blocks')
-    const theirs = new Map(offsets.map((offset, index) => [offset, hashes.subarray(index * HASH_BYTES, (index + 1) * HASH_BYTES)]))
-    const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> =>
-      blocksOf(disk, range, await readRange(client, range)).flatMap((block) => {
+    const theirs = new Map(
+      offsets.map((offset, index) => [offset, hashes.subarray(index * hash.lengthBytes, (index + 1) * hash.lengthBytes)]),
+    )
+    const differing = async (range: DiskRange): Promise<readonly DiskWrite[]> => {
+      const bytes = await readRange(client, range)
+      await Hints.of(files, disk).noteBytes(range.offsetBytes, bytes)
+      return blocksOf(disk, range, bytes).flatMap((block) => {
         const their = theirs.get(block.offsetBytes)
         theirs.delete(block.offsetBytes)
-        const isSame = their === undefined ? isZero(block.bytes) : Buffer.compare(their, hash.xxh3_128(block.bytes)) === 0
+        const isSame = their === undefined ? isZero(block.bytes) : Buffer.compare(their, hash.of(block.bytes)) === 0
         return isSame ? [] : [thinned(block)]
       })
+    }
     const isLacking = ({ lengthBytes, offsetBytes }: DiskRange): boolean => {
       for (let at = 0; at < lengthBytes; at += BLOCK_BYTES) if (theirs.has(offsetBytes + at)) return false
       return lengthBytes % PAGE_BYTES === 0
@@ -127,6 +140,18 @@ async function* compared({ askHashes, pipe: openPipe, qemu, signal }: MissingPar
       yield await differing({ offsetBytes, lengthBytes: Math.min(BLOCK_BYTES, sizeBytes - offsetBytes) })
     fromBytes = endBytes
   }
+}
+
+/** The parts with data from a place on, as many as one answer can describe. */
+async function nextData(client: NbdClient, fromBytes: number, sizeBytes: number): Promise<readonly DiskRange[]> {
+  const ranges: DiskRange[] = []
+  let dataBytes = 0
+  for await (const range of rangesOf(client, WITH_DATA, fromBytes, sizeBytes)) {
+    dataBytes += range.lengthBytes
+    if (dataBytes > BLOCKS_AT_ONCE * BLOCK_BYTES) break
+    ranges.push(range)
+  }
+  return joined(ranges)
 }
 
 function blocksOf(disk: number, { offsetBytes }: DiskRange, all: Buffer): readonly Required<DiskWrite>[] {

@@ -10,14 +10,15 @@ import type { MachineDefinition } from '../definition.js'
 import { readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import { type QemuProcess } from '../qemu-process.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { linkName } from '../replica/linked-disks.js'
 import { catchUp } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
 import { BlockHashesSchema } from './disk-blocks.js'
 import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
-import { addMark, newMark, pruneMarks } from './marks.js'
+import { addMark, KeeperMarks, newMark } from './marks.js'
 import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import { tapWrites } from './write-tap.js'
@@ -50,7 +51,6 @@ const WINDOW_BYTES = 16 << 20
 const TICK_MS = 250
 /** How often a new mark is set while the guest writes. A keeper that comes back gets what was written since its last one. */
 const MARK_TICKS = 20
-const MAX_REMEMBERED_KEEPERS = 8
 /** How long the last writes of a machine that ends may take to reach its keepers. */
 const LAST_WRITES_MS = 2_000
 
@@ -71,8 +71,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #gate = new Gate(() => this.#changed.notify())
   /** The keepers that the gate waits for, each with the token of its last demand. */
   readonly #required = new Map<string, object>()
-  /** The last mark of each keeper, also of one that is away. */
-  readonly #marks = new Map<string, string>()
+  readonly #marks = new KeeperMarks()
   #lead: { readonly epoch: number; readonly ask: AskKeeper } | undefined
   #tap: { readonly signal: AbortSignal; readonly ready: Promise<void> } | undefined
   /** Counts the writes, the frames and the records of this epoch. */
@@ -150,6 +149,16 @@ export class ReplicatedDisks implements PrimaryReplica {
     return { life: '', index: this.#gate.isOpen ? Math.min(this.#storedIndex, ...kept) : -1 }
   }
 
+  /** Names the links of the keepers that have caught up, so that a target can tell whether its copy is current. */
+  get links(): string {
+    return [...this.#feeds.values()].flatMap(({ feed, token }) => (feed.isStarted ? [linkName(token)] : [])).join(' ')
+  }
+
+  /** Aborts when a keeper may have missed a write. */
+  linkTo(name: string): AbortSignal {
+    return this.#feeds.get(name)?.ending.signal ?? AbortSignal.abort(this.#error('its link has ended'))
+  }
+
   /** Whether a keeper lacks so much that the guest's writes wait for it, or are about to. */
   get isThrottling(): boolean {
     return this.#unsyncedBytes() > WINDOW_BYTES / 2
@@ -176,7 +185,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       index: () => Math.min(this.#index, lastIndex),
       position: (index) => (index >= requiredIndex ? encodeChange({ kind: 'position', term: this.#epoch, index }) : undefined),
       onSynced: (mark) => {
-        if (mark !== undefined) this.#remember(name, mark)
+        if (mark !== undefined) this.#marks.remember(name, mark)
         if (!ending.signal.aborted) this.#gate.synced(name, feed.syncedIndex)
       },
       onError: (error) => ending.abort(error),
@@ -219,7 +228,7 @@ export class ReplicatedDisks implements PrimaryReplica {
         void opening?.then((opened) => opened?.[Symbol.dispose]())
       }
       reading.signal.throwIfAborted()
-      this.#remember(name, mark)
+      this.#marks.remember(name, mark)
       this.requireDisk(name)
       requiredIndex = this.#index
       feed.start()
@@ -379,7 +388,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       token,
       theirMark: content?.checkpointDigest,
       admit: (isCompared) => this.comparison.requireTrusted({ name, isOverwritten: isCompared && content !== undefined }),
-      askHashes: async (disk, fromBytes) => v.parse(BlockHashesSchema, await this.#ask(name, { token, disk, fromBytes }, parts.signal)),
+      askHashes: async (question) => v.parse(BlockHashesSchema, await this.#ask(name, { token, ...question }, parts.signal)),
       drain: () => {
         this.#changed.notify()
         return feed.drain()
@@ -423,13 +432,7 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   async #pruneMarks(): Promise<void> {
     if ([...this.#feeds.values()].some(({ feed }) => !feed.isStarted)) return
-    await pruneMarks(this.#parts.qemu.qmp, this.#definition, (mark) => [...this.#marks.values()].includes(mark))
-  }
-
-  #remember(name: string, mark: string): void {
-    this.#marks.delete(name)
-    this.#marks.set(name, mark)
-    for (const oldest of [...this.#marks.keys()].slice(0, -MAX_REMEMBERED_KEEPERS)) this.#marks.delete(oldest)
+    await this.#marks.prune(this.#parts.qemu.qmp, this.#definition)
   }
 
   #unsyncedBytes(): number {

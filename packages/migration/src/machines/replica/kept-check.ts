@@ -17,7 +17,7 @@ interface KeptParts {
 /** The keeper's side of the checks of a machine's copy. It has no checksums, so only the owner can have its bytes compared. */
 export class KeptCheck {
   /** The token of the last catch-up. Only the owner knows it, so nobody else can read the copy or have it replaced. */
-  #token: string | undefined
+  token: string | undefined
   #verifiedMs: number | undefined
   readonly #parts: KeptParts
 
@@ -27,13 +27,13 @@ export class KeptCheck {
 
   /** Call this when a catch-up begins. */
   begin(token: string): void {
-    this.#token = token
+    this.token = token
     this.#verifiedMs = undefined
   }
 
   async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
     const { files, inTurn, open } = this.#parts
-    const token = this.#token
+    const token = this.token
     const { fault, watch, isJournalLost } = await inTurn(async () => {
       const current = open()?.watch ?? new FileWatch(await files())
       const found = await current.look()
@@ -45,12 +45,12 @@ export class KeptCheck {
     const known = { verifiedMs: this.#verifiedMs, writtenMs: watch.writtenMs }
     if (isJournalLost) return { ...known, fault: 'its journal or its record was gone or cut', isRepaired: true }
     const tables = fault === undefined && depth === 'bytes' && isOrdered && open() === undefined ? await watch.checkTables(true) : undefined
-    return { ...known, fault: token === this.#token ? (fault ?? tables) : undefined }
+    return { ...known, fault: token === this.token ? (fault ?? tables) : undefined }
   }
 
   async answer(token: string, question: Exclude<CheckQuestion, { readonly step: 'exists' }>): Promise<CheckAnswer> {
     const { inTurn, markDamaged, open } = this.#parts
-    if (token !== this.#token) throw protocolError('this copy has not caught up with that owner')
+    if (token !== this.token) throw protocolError('this copy has not caught up with that owner')
     if (question.step === 'end') {
       if (question.fault === undefined) this.#verifiedMs = Date.now()
       else await markDamaged(question.fault)

@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs'
-import { readdir, rename, rm, rmdir, stat } from 'node:fs/promises'
-import { dirname, join } from 'node:path'
-import { codeOf, messageOf, SerialQueue, syncDirectory } from '@dwcp/base'
+import { rm } from 'node:fs/promises'
+import { join } from 'node:path'
+import { messageOf, SerialQueue } from '@dwcp/base'
 import type { LogRecord } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
@@ -16,16 +16,18 @@ import { arrivingLineage, type Lineage, readLineage, writeLineage } from '../dis
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { hasBase } from '../durable-definition.js'
 import { machineError } from '../errors.js'
-import { MachineFiles } from '../machine-files.js'
+import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { MAX_BATCH_BYTES } from '../primary/changes.js'
 import { type CopyRecord, readCopyRecord, removeCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
-import type { BlockHashes } from '../primary/disk-blocks.js'
+import type { BlockHashes, BlocksQuestion } from '../primary/disk-blocks.js'
 import { isInputOutputError } from '../primary/disk-check.js'
 import { livingPid } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { requirementsOf, requireSameDefinition } from '../running/requirements.js'
+import { remove, replace, roomOf } from './copy-directories.js'
 import { KeptCheck } from './kept-check.js'
+import { asideOf, linkName, type ReplicaDisks } from './linked-disks.js'
 import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
 
 const Head = v.pipe(
@@ -38,7 +40,7 @@ const Head = v.pipe(
  * This node's copy of one durable machine. Disks that have run here are in the machine's directory. Those that an owner writes to are in
  * `<directory>.kept`, so that the machine can arrive beside them. One rename turns either into the other.
  */
-export class MachineCopy implements StateDisk {
+export class MachineCopy implements StateDisk, ReplicaDisks {
   /** As it was last read or written. */
   record: CopyRecord | undefined
   /** The token of the catch-up that is under way. */
@@ -67,7 +69,7 @@ export class MachineCopy implements StateDisk {
     this.#site = site
     this.#id = id
     this.#own = site.filesOf(id)
-    this.#aside = new MachineFiles(`${this.#own.directory}.kept`)
+    this.#aside = asideOf(this.#own)
     this.#journal = join(this.#aside.directory, 'kept.journal')
     this.#room = new DiskRoom(`a copy of ${id}`, this.#aside.directory, this.#own.directory)
     this.check = new KeptCheck({
@@ -86,6 +88,10 @@ export class MachineCopy implements StateDisk {
   /** Whether a QEMU has these disks, and so they cannot have come back from a snapshot. */
   get isRunning(): boolean {
     return livingPid(this.#own) !== undefined
+  }
+
+  get #isFollowing(): boolean {
+    return this.#sequence !== undefined && this.#open?.record.position !== undefined && !this.#open.isBroken
   }
 
   /** A copy that has lost a disk, or cannot be read, is not whole. */
@@ -173,8 +179,27 @@ export class MachineCopy implements StateDisk {
     }
   }
 
-  hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
-    return this.#inTurn(async () => this.#open?.hashes(disk, fromBytes) ?? Promise.reject(protocolError('no catch-up is under way')))
+  hashes(question: BlocksQuestion): Promise<BlockHashes> {
+    return this.#inTurn(async () => this.#open?.hashes(question) ?? Promise.reject(protocolError('no catch-up is under way')))
+  }
+
+  isCurrent(links: string): Promise<boolean> {
+    return this.#inTurn(async () => this.#isFollowing && links.split(' ').includes(linkName(this.check.token ?? '')))
+  }
+
+  settle(state?: string): Promise<void> {
+    return this.#inTurn(async () => {
+      const found = await this.#open?.watch.look()
+      if (found !== undefined) await this.#markDamaged(found.fault)
+      const open = this.#open
+      // Changes come in their order, so a copy with the mark of the move has each write before it.
+      if (open === undefined || !this.#isFollowing || (state !== undefined && open.record.mark !== state))
+        throw machineError('ERR_MACHINE_DISKS', `the replica of ${this.#id} on its target ${this.#damage ? 'is bad' : 'has fallen behind'}`)
+      if (state === undefined) return open.settleIfNeeded()
+      // The guest may write to these files next, and no bitmap of its former QEMU would have that.
+      open.record = { ...open.record, mark: undefined }
+      await open.settle()
+    })
   }
 
   /** Deletes the copy that was kept for another owner, since the machine's directory has newer disks. */
@@ -388,29 +413,6 @@ export class MachineCopy implements StateDisk {
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
     return this.#turns.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error))))
   }
-}
-
-async function roomOf(files: MachineFiles): Promise<number> {
-  return (await Promise.all(files.presentDisks().map((path) => stat(path)))).reduce((sum, { blocks }) => sum + blocks * 512, 0)
-}
-
-async function remove(files: MachineFiles): Promise<void> {
-  if (!existsSync(files.directory)) return
-  await removeCopyRecord(files)
-  await files.remove()
-}
-
-/** Gives a directory the name of another. The files that a user has put into that one stay under the name. */
-async function replace(old: MachineFiles, next: MachineFiles): Promise<void> {
-  await remove(old)
-  const left = await readdir(old.directory).catch((error: unknown) => (codeOf(error) === 'ENOENT' ? undefined : Promise.reject(error)))
-  for (const name of left ?? []) {
-    const path = join(next.directory, name)
-    await rename(join(old.directory, name), existsSync(path) ? `${path}.${Date.now()}` : path)
-  }
-  if (left !== undefined) await rmdir(old.directory)
-  await rename(next.directory, old.directory)
-  await syncDirectory(dirname(old.directory))
 }
 
 async function* withoutFirstByte(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {

@@ -3,7 +3,6 @@ import { join } from 'node:path'
 import { sleep } from '@dwcp/base'
 import type { Durability, DurabilitySite, HostedWorkload, ReplicaStore, StoredWorkload, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
-import { Count } from '../../engine/parser.js'
 import { createRequestClient } from '../../engine/request-client.js'
 import type { CopyStore, Keeping } from '../../replication/keeping.js'
 import { protocolError } from '../../replication/messages.js'
@@ -13,6 +12,7 @@ import type { MachineSite } from '../machine-site.js'
 import { Arrival } from '../off/arrival.js'
 import { CATCH_UP_BYTE } from '../primary/changes.js'
 import { readCopyRecord } from '../primary/copy-record.js'
+import { BlocksQuestionSchema } from '../primary/disk-blocks.js'
 import { CheckQuestionSchema } from '../primary/disk-check.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
 import { MachineCopy } from './machine-copy.js'
@@ -28,7 +28,6 @@ const ANSWER_TIMEOUT_MS = 50_000
 const HEAD_POLLS = 1_000
 const POLL_MS = 10
 const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()) })
-const HashesQuestion = v.object({ disk: Count, fromBytes: Count })
 
 /** How machines are durable. It also is the driver's `keeping`. */
 export function machineDurability(site: MachineSite, run: Run): Durability & Keeping {
@@ -69,10 +68,10 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
         const copy = copies.get(workload) ?? new MachineCopy(site, workload)
         return asked.step === 'exists' ? { exists: copy.exists } : copy.check.answer(token, asked)
       }
-      const { disk, fromBytes } = v.parse(HashesQuestion, question)
+      const asked = v.parse(BlocksQuestionSchema, question)
       for (let polls = 0; polls < HEAD_POLLS && copies.get(workload)?.token !== token; polls++) await sleep(clock, POLL_MS)
       if (copies.get(workload)?.token !== token) throw protocolError('no such catch-up is under way')
-      return copyOf(workload).hashes(disk, fromBytes)
+      return copyOf(workload).hashes(asked)
     },
   })
   const own = async ({ id, replica }: HostedWorkload, epoch: number): Promise<void> => {
@@ -112,7 +111,7 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     // The copy that this node keeps stays whole beside the machine, until that runs here.
     async target(id) {
       await copies.get(id)?.setAside()
-      return new Arrival(site)
+      return new Arrival(site, copies.get(id))
     },
     async boot(id) {
       const record = await copyOf(id).read()

@@ -6,18 +6,20 @@ import { connect, type Socket } from 'node:net'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { HangWatch, SerialQueue, syncDirectory } from '@dwcp/base'
-import { loadHash } from '@dwcp/native-rdma/hash'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
+import { beginningsOf, NO_BEGINNING, openBeginning } from '../lacking/beginning.js'
+import { Hints } from '../lacking/hints.js'
+import { areAscending } from '../lacking/notes.js'
 import type { MachineFiles } from '../machine-files.js'
-import { decodeBatch } from '../primary/changes.js'
+import { type DiskWrite, decodeBatch } from '../primary/changes.js'
 import { type CopyRecord, readCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
-import { type BlockHashes, hashBlocks } from '../primary/disk-blocks.js'
+import { type BlockHashes, type BlocksQuestion, hashBlocks } from '../primary/disk-blocks.js'
 import { type CheckAnswer, FileWatch, type Reading, readDisk } from '../primary/disk-check.js'
 import { sizeOfDisk } from '../recorded-settings.js'
-import { diskRefusal, NbdClient } from '../stream/nbd-client.js'
+import { type DiskRange, diskRefusal, hasData, NbdClient } from '../stream/nbd-client.js'
 import { reusedBuffers } from '../stream/socket-reader.js'
 import { readEntries, writeEntry } from './copy-journal.js'
 
@@ -49,6 +51,8 @@ export class OpenCopy {
   /** The connections of comparisons, by disk. */
   readonly #readers = new Map<number, NbdClient>()
   readonly #reads = new SerialQueue()
+  /** The disks whose image has nothing further to give. */
+  readonly #filled = new Set<number>()
   #isClosed = false
   #journal: FileHandle | undefined
   #journalBytes = 0
@@ -97,7 +101,7 @@ export class OpenCopy {
 
   async apply(batch: Uint8Array): Promise<void> {
     for (const change of decodeBatch(batch, this.#sizes)) {
-      if (change.kind === 'write') await this.#disks[change.disk]?.client.write([change])
+      if (change.kind === 'write') await this.#write(change)
       else if (change.kind === 'mark') this.record = { ...this.record, mark: change.mark }
       else this.record = { ...this.record, position: { term: change.term, index: change.index } }
     }
@@ -119,13 +123,14 @@ export class OpenCopy {
       throw protocolError('a run of the pipe does not fit the copy')
     const sockets = this.#piped.get(disk) ?? []
     this.#piped.set(disk, sockets)
-    await receive(async (threads) => {
+    const run = await receive(async (threads) => {
       while (sockets.length < threads) {
         await using directory = await open(this.#files.directory, 'r')
         sockets.push(...(await NbdClient.openForPipe(() => connectIn(directory, socketOf(disk)), '', 1)))
       }
       return nbdSink(sockets, sizeBytes, diskRefusal)
     })
+    await Hints.of(this.#files, disk).notePages({ pages: run.pages, placed: run.hashes })
   }
 
   /** Ends a catch-up, which must have begun with an empty journal. */
@@ -172,15 +177,21 @@ export class OpenCopy {
     return this.#reads.run(async () => {
       if (this.#isClosed || offsetBytes + lengthBytes > (this.#sizes[disk] ?? -1)) throw protocolError('a read does not fit the copy')
       const client = this.#readers.get(disk) ?? (await this.#openReader(disk))
-      return readDisk(client, reading)
+      return readDisk(client, reading, this.#files)
     })
   }
 
-  async hashes(disk: number, fromBytes: number): Promise<BlockHashes> {
+  async hashes(question: BlocksQuestion): Promise<BlockHashes> {
+    const { data = [], disk } = question
     const client = this.#disks[disk]?.client
-    if (client === undefined) throw protocolError(`there is no disk ${disk}`)
-    const blocks = await hashBlocks(client, await loadHash(), fromBytes, this.#sizes[disk] ?? 0)
-    return { ...blocks, takesRuns: this.record.position === undefined }
+    const sizeBytes = this.#sizes[disk] ?? 0
+    if (client === undefined || !areAscending(data, sizeBytes)) throw protocolError(`a question does not fit disk ${disk}`)
+    const isWhole = this.record.position !== undefined
+    if (!isWhole) await this.#fill(disk, client, data)
+    // What lies behind these parts has not been filled yet.
+    const last = data.at(-1)
+    const blocks = await hashBlocks(client, question, last ? last.offsetBytes + last.lengthBytes : sizeBytes, Hints.of(this.#files, disk))
+    return { ...blocks, takesRuns: !isWhole }
   }
 
   /** Leaves the journal as it is, and resolves when no process has the disks open. */
@@ -192,6 +203,23 @@ export class OpenCopy {
     await Promise.allSettled([this.#journal?.close(), this.#staged?.close(), ...this.#disks.map(({ ended }) => ended)])
     // Best effort: the next opening deletes it too. It may be what has filled the disk.
     await rm(`${this.#path}.part`, { force: true }).catch(() => undefined)
+  }
+
+  async #write({ bytes, disk, ...range }: DiskWrite): Promise<void> {
+    const client = this.#disks[disk]?.client
+    if (bytes === undefined) return client?.clear(range)
+    await Promise.all([client?.write([{ ...range, bytes }]), Hints.of(this.#files, disk).noteBytes(range.offsetBytes, bytes)])
+  }
+
+  /** Copies the image that a disk began as into the parts where the owner has data, and this copy has none. */
+  async #fill(disk: number, client: NbdClient, data: readonly DiskRange[]): Promise<void> {
+    if (this.#filled.has(disk)) return
+    const holes: DiskRange[] = []
+    for (const range of data) for await (const part of client.parts(range)) if (!hasData(part.flags)) holes.push(part)
+    if (holes.length === 0) return
+    const { definition } = await this.#files.readRecord()
+    await using image = await openBeginning(beginningsOf(definition, disk, []), new AbortController().signal)
+    if (((await image?.copy(holes, (pieces) => client.write(pieces))) ?? NO_BEGINNING) === NO_BEGINNING) this.#filled.add(disk)
   }
 
   async #openReader(disk: number): Promise<NbdClient> {

@@ -1,21 +1,20 @@
 import { randomUUID } from 'node:crypto'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { MachineDefinition } from '../definition.js'
-import { DiskExport } from '../disks/disk-export.js'
+import type { DiskExport } from '../disks/disk-export.js'
 import type { GuestPause } from '../guest/guest-pause.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { GOODBYE } from '../stream/stream-format.js'
 import { StreamReader } from '../stream/stream-reader.js'
 import { allowSwitchover, holdSwitchover } from '../switchover-hold.js'
+import type { MemoryExport } from './memory-export.js'
 
 export interface ExportParts {
   readonly qemu: QemuProcess
-  readonly definition: MachineDefinition
+  readonly disks: DiskExport
   readonly memory: Region
   readonly pause: GuestPause
-  /** Gets the reader of the memory when QEMU has begun its stream. */
-  readonly onReader: (reader: StreamReader) => void
+  readonly pages: MemoryExport
   /** Ends all connections of the export. */
   readonly signal: AbortSignal
 }
@@ -34,12 +33,15 @@ const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }),
  * each pass ends a round. It is held for as long as the guest runs. One that cannot be held stops an idle guest by itself.
  */
 export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
-  const { qemu, pause, signal } = parts
+  for await (const chunk of readMachine(parts, control)) yield await parts.pages.pass(chunk)
+}
+
+async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+  const { disks, qemu, pause, signal } = parts
   const { qmp } = qemu
   let beganMs = performance.now()
   // The random part makes the digest of each transfer its own, since that also names a baseline.
   yield { kind: 'opaque', bytes: Buffer.from(`${randomUUID()} ${control.since ?? ''}`) }
-  const disks = new DiskExport(qemu, parts.definition, signal, control.pipe)
   yield* disks.firstPass(control.since)
   for (let before = Number.POSITIVE_INFINITY, left = await disks.writtenBytes(); left > SMALL_DISK_PASS_BYTES && left < before / 2; ) {
     yield* disks.nextPass()
@@ -69,8 +71,8 @@ export async function* exportMachine(parts: ExportParts, control: ExportControl)
   const socket = await qemu.accept(MEMORY_SOCKET, signal, () => qmp.call('migrate', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }))
   const completed = qmp.migrationReaches('completed', signal)
   const reader = await StreamReader.open(socket, parts.memory)
-  parts.onReader(reader)
   yield { kind: 'opaque', bytes: reader.head.bytes }
+  yield* parts.pages.begin(reader, signal)
 
   async function* endRound(): AsyncGenerator<StateChunk, number, undefined> {
     yield* reader.flush()

@@ -13,28 +13,37 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
+import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
-import { createDisks } from '../disks/disk-images.js'
+import { filesOfBase } from '../disks/disk-images.js'
 import { DiskImport } from '../disks/disk-import.js'
 import { DiskRoom, mib } from '../disks/disk-room.js'
-import { arrivingLineage, type Lineage, writeLineage } from '../disks/lineage.js'
+import { arrivingLineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { describeMedia, readDrives } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../guest/guest-pause.js'
+import { ArrivalNotes } from '../lacking/arrival-notes.js'
+import { Hints, sweepHints } from '../lacking/hints.js'
+import { EXTENSION, invalid } from '../lacking/notes.js'
+import type { Shelf } from '../lacking/shelves.js'
 import { MachineFiles, type MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { Cable } from '../network/cable.js'
+import { activateDisks } from '../own-server.js'
 import { writeCopyRecord } from '../primary/copy-record.js'
 import { type Launch, QemuProcess } from '../qemu-process.js'
+import type { ReplicaDisks } from '../replica/linked-disks.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter, type TargetMemory } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
+import { beginningsFor, createForArrival, hasCopyOf, removeOldCopy, setOldCopyAside } from './arrival-disks.js'
+import { MEMORY_STEP_BYTES } from './describe-machine.js'
 import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
 import { hugePageBytesFor } from './huge-pages.js'
-import { FORMAT_VERSION, Machine, MEMORY_STEP_BYTES } from './machine.js'
+import { FORMAT_VERSION, Machine } from './machine.js'
 import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from './requirements.js'
 
 interface Prepared {
@@ -53,7 +62,11 @@ export class MachineTarget implements HostingTarget {
   /** The state of the old disks that are kept. A failed arrival writes only what the next one writes again, so they stay of use. */
   former: Digest | undefined
   readonly borrowsPages = true
-  readonly extensions: readonly string[] = [CONSOLE_EXTENSION]
+  readonly extensions: string[] = [CONSOLE_EXTENSION, EXTENSION.notes]
+  readonly #notes = new ArrivalNotes()
+  readonly replies: AsyncIterable<Uint8Array> = this.#notes.replies
+  /** From the end of `prepare` on, it is present only if its disks become the machine's. */
+  #replica: ReplicaDisks | undefined
   readonly #site: MachineSite
   readonly #connections = new AbortController()
   #claim: Disposable | undefined
@@ -71,7 +84,8 @@ export class MachineTarget implements HostingTarget {
   #isWhole = false
   #importing: Promise<unknown> | undefined
 
-  constructor(site: MachineSite) {
+  constructor(site: MachineSite, replica?: ReplicaDisks) {
+    this.#replica = replica
     this.#site = site
   }
 
@@ -90,8 +104,17 @@ export class MachineTarget implements HostingTarget {
 
   store(chunks: AsyncIterable<StateChunk>, name: Digest): Promise<void> {
     return this.#receive(async () => {
-      const { disks } = this.#require()
-      for await (const chunk of this.#afterOpening(chunks)) if (chunk.kind === 'pages' && chunk.region > 0) await disks.write(chunk)
+      const { disks, memory, record } = this.#require()
+      const { baselines } = this.#site
+      await using baseline = await baselines.begin(record.id, memory.region.lengthBytes / PAGE_BYTES)
+      let isKeptByCodec = true
+      for await (const chunk of this.#afterOpening(chunks)) {
+        if (chunk.kind !== 'pages') continue
+        isKeptByCodec &&= chunk.isPassing !== true
+        await (chunk.region > 0 ? disks : baseline).write(chunk)
+      }
+      if (isKeptByCodec) await baselines.forget([record.id])
+      await this.#dropBeginnings()
       await disks.finish()
       if (this.#files?.hasDisks) this.former = name
     })
@@ -112,7 +135,7 @@ export class MachineTarget implements HostingTarget {
 
   async sync(): Promise<void> {
     // A pipe also writes into a QEMU that hangs, and the source must not stop its guest for such a one.
-    await Promise.all([this.#prepared?.disks.flush(), this.#writer?.drained(), this.#qemu?.requireAnswer()])
+    await Promise.all([this.#prepared?.disks.flush(), this.#replica?.settle(), this.#writer?.drained(), this.#qemu?.requireAnswer()])
   }
 
   async start({ epoch }: Grant): Promise<HostedWorkload> {
@@ -120,8 +143,9 @@ export class MachineTarget implements HostingTarget {
     const files = this.#site.filesOf(record.id)
     // From here on the disks are the machine's own, whatever fails.
     this.#files = undefined
-    const machine = new Machine(record, files, qemu, this.#site.network)
-    await machine.cable?.open()
+    const machine = new Machine(record, files, qemu, this.#site)
+    await Promise.all([machine.cable?.open(), this.#replica?.close()])
+    if (this.#replica && !this.#isToRun) await activateDisks(qemu, record.definition.disks.length)
     await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
     const { durable: settings } = record.definition
     // Disks with neither a mark nor this record would pass for the machine's newest after a crash, although a keeper has gone on.
@@ -130,11 +154,14 @@ export class MachineTarget implements HostingTarget {
     this.#qemu = undefined
     this.#cable = undefined
     await this.discard()
+    // Best effort: a baseline that stays only takes room from others.
+    this.#site.baselines.forget([record.id]).catch(() => undefined)
     return machine
   }
 
   async discard(): Promise<void> {
     this.#connections.abort()
+    this.#notes.replies.fail(this.#connections.signal.reason)
     this.#cable?.unplug('detached')
     const qemu = this.#qemu
     const files = this.#files
@@ -144,6 +171,7 @@ export class MachineTarget implements HostingTarget {
       await qemu?.end()
       await this.#importing?.catch(() => undefined)
       await files?.abandonArrival(this.former)
+      if (files) await Promise.all([removeOldCopy(files), sweepHints(this.#site.directory)])
     } finally {
       this.#room?.[Symbol.dispose]()
       this.#claim?.[Symbol.dispose]()
@@ -169,20 +197,36 @@ export class MachineTarget implements HostingTarget {
     const run = requires['run']
     if (run === undefined) throw invalid('it does not name its run')
     const copy = await inspectOldCopy(files, id, run)
-    const former = copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
+    const lineage = arrivingLineage(manifest)
+    if (!(await this.#replica?.isCurrent(requires['links'] ?? ''))) this.#replica = undefined
+    const isLinked = this.#replica !== undefined
+    const former = !isLinked && copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
+    const room = new DiskRoom(id, files.directory)
+    this.#room = room
+    const neededBytes = isLinked ? 0 : Number(requires[`room ${former ?? 'whole'}`])
     const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
-    this.#room = new DiskRoom(id, files.directory)
-    await this.#room.reserve(Number(requires[`room ${former ?? 'whole'}`]) - freedBytes)
+    // The disks begin from an old copy in an unknown state only if there is room for both.
+    const fitsBeside = (): Promise<boolean> =>
+      room.reserve(neededBytes).then(
+        () => true,
+        () => false,
+      )
+    const usesCopy = !isLinked && former === undefined && (await hasCopyOf(files, lineage)) && (await fitsBeside())
+    if (!usesCopy) await room.reserve(neededBytes - freedBytes)
     await requireMemory(definition)
     const record = { id, run, definition }
-    const lineage = arrivingLineage(manifest)
     // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
     if (former === undefined && copy !== undefined) await tryBeside(files, record, launch, manifest)
     this.former = former
+    if (isLinked) this.extensions.push(EXTENSION.replica)
+    const hasShelves = definition.disks.length > 0 || this.#site.baselines.find(id) !== undefined
+    if (hasShelves && pipeBackend().kind === 'native') this.extensions.push(EXTENSION.names)
     onLikely?.()
     if (former === undefined) {
       this.#files = files
-      await createForArrival(files, record, lineage)
+      if (usesCopy) await setOldCopyAside(files)
+      await createForArrival(files, record, lineage, isLinked)
+      if (usesCopy) await room.reserve(neededBytes)
     }
     const qemu = await QemuProcess.launch(files, launch)
     this.#qemu = qemu
@@ -200,7 +244,14 @@ export class MachineTarget implements HostingTarget {
       qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
       qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
     ])
-    this.#prepared = { record, qemu, memory, disks: await DiskImport.open(qemu, definition, this.#connections.signal) }
+    const sizes = isLinked ? [] : definition.disks.map(({ size }) => size)
+    const beginnings = await beginningsFor(files, record, lineage)
+    this.#prepared = {
+      record,
+      qemu,
+      memory,
+      disks: await DiskImport.open({ qemu, files, sizes, beginnings, signal: this.#connections.signal }),
+    }
   }
 
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
@@ -215,11 +266,13 @@ export class MachineTarget implements HostingTarget {
       else if (this.#writer === undefined) {
         if (chunk.kind === 'pages') throw invalid('memory comes before its list of blocks')
         const isNew = !record.definition.args.some((argument) => /memory-backend|mem-path/.test(argument))
+        await this.#dropBeginnings()
         const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
         this.#writer = await StreamWriter.open(socket, chunk.bytes, { ...memory, isNew })
       } else if (chunk.kind === 'pages') {
         if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
       } else {
+        if (!this.#notes.isConfirmed) throw invalid('its source has not confirmed the pages that this node has placed')
         this.#isWhole = true
         this.#isToRun = chunk.bytes[0] === 1
         // The devices find the disks as the guest has left them.
@@ -230,19 +283,45 @@ export class MachineTarget implements HostingTarget {
       }
     }
     if (!this.#isWhole) throw invalid('it ends before the state of the devices')
-    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value())])
+    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value()), this.#replica?.settle(digest.value())])
     return digest.value()
   }
 
-  /** Checks the first chunk, which names the state that the source builds on, and yields the others. */
+  /** Checks the first chunk, which names the state that the source builds on, acts on the notes, and yields the others. */
   async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
+    const { disks, memory } = this.#require()
+    const sink = (): Promise<PageSink> => this.sink(0, { lengthBytes: memory.region.lengthBytes, threads: 0 })
+    const parts = { disks, memoryBytes: memory.region.lengthBytes, shelves: () => this.#shelves(), sink, signal: this.#connections.signal }
     for await (const chunk of chunks) {
       onChunk?.(chunk)
-      if (this.#isBaseChecked) yield chunk
-      else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
+      if (this.#isBaseChecked) {
+        if (!(await this.#notes.take(chunk, parts))) yield chunk
+      } else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
         throw invalid('it builds on other disks than this node has')
       this.#isBaseChecked = true
     }
+    this.#notes.replies.end()
+  }
+
+  /** Only the machine's own files are among them, so that no tenant learns what another one stores. */
+  async #shelves(): Promise<readonly Shelf[]> {
+    const { disks, record } = this.#require()
+    const { definition, id } = record
+    const files = this.#site.filesOf(id)
+    await Promise.all([disks.flush(), this.#replica?.settle()])
+    const baseline = this.#site.baselines.find(id)
+    const bases = await Promise.all(definition.disks.map(async ({ base }) => (base === undefined ? [] : filesOfBase(base, definition))))
+    return [
+      ...(baseline ? [{ ...baseline, kind: 'baseline' as const }] : []),
+      ...files.disksOf(definition).map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) })),
+      ...bases.flat().map((path) => ({ path, kind: 'disk' as const })),
+    ]
+  }
+
+  /** The first pass over the disks is over. */
+  async #dropBeginnings(): Promise<void> {
+    await this.#prepared?.disks.closeBeginning()
+    if (this.#files) await removeOldCopy(this.#files)
   }
 
   /** Runs an import, and gives its failure the words of a QEMU that has ended over it. */
@@ -271,18 +350,6 @@ export class MachineTarget implements HostingTarget {
     if (this.#prepared === undefined) throw new Error('the target of a machine has not been prepared')
     return this.#prepared
   }
-}
-
-/** Replaces what a directory holds of a machine by empty disks. */
-async function createForArrival(files: MachineFiles, record: MachineRecord, lineage?: Lineage): Promise<void> {
-  await files.remove()
-  await files.create()
-  // The mark comes first, since a record without one says that its disks were lost.
-  await files.writeMark({ disks: 'copy', isArriving: true })
-  // After a failure the directory is removed, so no write may be under way then.
-  const writes = await Promise.allSettled([files.writeRecord(record), ...(lineage ? [writeLineage(files, lineage)] : [])])
-  for (const write of writes) if (write.status === 'rejected') throw write.reason
-  await createDisks(files, record.definition, true)
 }
 
 /** Makes the checks that need a QEMU in a directory of their own. A node that crashes meanwhile finds an arrival there, and drops it. */
@@ -332,8 +399,4 @@ async function requireMemory(definition: MachineDefinition): Promise<void> {
   const freeBytes = freeMemoryBytes() + (await hugePageBytesFor(definition))
   const message = `there is no room for ${name}: it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`
   if (memory > freeBytes) throw machineError('ERR_MACHINE_NO_ROOM', message)
-}
-
-function invalid(reason: string): DwcpError {
-  return new DwcpError('ERR_MIGRATION_STATE_INVALID', `the arriving machine is refused: ${reason}`)
 }

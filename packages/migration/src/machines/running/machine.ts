@@ -10,6 +10,7 @@ import {
   isDwcpError,
   type LeftMemory,
   type Region,
+  type ReusedBytes,
   type StateChunk,
   type WorkloadId,
   type WorkloadManifest,
@@ -21,18 +22,10 @@ import { noteCommandEnd } from '../containers/command-end.js'
 import { RestartWatch } from '../containers/restart-watch.js'
 import { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
-import {
-  addBitmap,
-  EXPORT_BITMAPS,
-  firstPassBytes,
-  knownStates,
-  readDisks,
-  removeBitmaps,
-  requireDefinedDisks,
-} from '../disks/disk-bitmaps.js'
-import { lineageRequirements } from '../disks/lineage.js'
-import { requireMovable, requireStillMovable } from '../disks/movable.js'
-import { type Drive, describeMedia, digestsOfOpenBases } from '../disks/open-drives.js'
+import { addBitmap, EXPORT_BITMAPS, firstPassBytes, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { DiskExport } from '../disks/disk-export.js'
+import { requireStillMovable } from '../disks/movable.js'
+import type { Drive } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, withConsole } from '../guest/console-transfer.js'
 import { followGrowth, requireSentSizes } from '../guest/disk-growth.js'
@@ -42,26 +35,28 @@ import { activateDrives, GuestPause, letGuestRun, startGuest } from '../guest/gu
 import { restoreActions } from '../guest/guest-power.js'
 import { SerialConsole } from '../guest/serial-console.js'
 import { isImageName, restartOf } from '../image-definition.js'
+import type { BaselineFiles } from '../lacking/baseline-files.js'
+import { EXTENSION, noneReused, targetWith } from '../lacking/notes.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import { type MachineSwitch, portsOf } from '../machine-switch.js'
+import type { MachineSite } from '../machine-site.js'
+import { portsOf } from '../machine-switch.js'
 import type { Cable } from '../network/cable.js'
-import { stopOwnServer } from '../own-server.js'
+import { activateDisks, stopOwnServer } from '../own-server.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { readProcessor } from '../read-processor.js'
+import { removeLinks } from '../replica/linked-disks.js'
 import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
-import type { StreamReader } from '../stream/stream-reader.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
+import { describeMachine } from './describe-machine.js'
 import { ExportWatch } from './export-watch.js'
-import { readGuestMemory } from './guest-memory.js'
 import { exportMachine } from './machine-export.js'
-import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
+import { MemoryExport } from './memory-export.js'
+import { requirementsOf } from './requirements.js'
 
 export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
-/** The region of the memory is rounded up to this, so that another version of the firmware's tables leaves baselines usable. */
-export const MEMORY_STEP_BYTES: number = 64 << 20
 /** Each known state costs a bitmap for each disk, which every write of the guest updates. */
 const MAX_KNOWN_STATES = 4
 
@@ -78,7 +73,9 @@ export class Machine implements HostedWorkload {
   /** Present if the machine is durable. */
   readonly replica: ReplicatedDisks | undefined
   knownStates: readonly Digest[] = []
-  pendingBytes: number | undefined
+  reusedBytes: ReusedBytes | undefined
+  #pendingBytes: number | undefined
+  readonly #baselines: BaselineFiles
   readonly #run: string
   #definition: MachineDefinition
   readonly #files: MachineFiles
@@ -95,8 +92,8 @@ export class Machine implements HostedWorkload {
   /** The drives as they were described to the target. */
   #drives: readonly Drive[] = []
   #pause: GuestPause | undefined
-  /** The reader of the last export, which knows the pages that have content. */
-  #reader: StreamReader | undefined
+  /** That of the last export, which knows the pages that have content. */
+  #pages: MemoryExport | undefined
   /** Present while the guest's memory is read for a baseline. It resolves when that is over. */
   #reading: Promise<void> | undefined
   /** The digest of the export that the guest is paused after. */
@@ -105,12 +102,18 @@ export class Machine implements HostedWorkload {
   /** The end as the guest of an image has told it. */
   #told: HostedEnd | undefined
 
-  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, network: MachineSwitch) {
+  constructor(
+    record: MachineRecord,
+    files: MachineFiles,
+    qemu: QemuProcess,
+    { baselines, network }: Pick<MachineSite, 'baselines' | 'network'>,
+  ) {
     const { definition, id, run } = record
     this.cable = network.cableOf(record, qemu)
     this.network = this.cable && portsOf(record)
     this.id = id
     this.#run = run
+    this.#baselines = baselines
     this.#definition = definition
     this.#files = files
     this.#qemu = qemu
@@ -203,6 +206,14 @@ export class Machine implements HostedWorkload {
     this.#condition.look().catch(() => undefined)
   }
 
+  get pendingBytes(): number | undefined {
+    return this.#pendingBytes === undefined ? undefined : Math.max(0, this.#pendingBytes - this.#sparedBytes)
+  }
+
+  get #sparedBytes(): number {
+    return Object.values(this.reusedBytes ?? {}).reduce((sum, bytes) => sum + bytes, this.#pages?.placedBytes ?? 0)
+  }
+
   get standstill(): HostedWorkload['standstill'] {
     return this.#pause?.standstill
   }
@@ -247,33 +258,16 @@ export class Machine implements HostedWorkload {
     const { qmp } = this.#qemu
     const definition = await followGrowth(qmp, this.#files, { id: this.id, run: this.#run, definition: this.#definition })
     this.#definition = definition
-    const [drives, hardware, disks, lineage] = await Promise.all([
-      requireMovable(this.#qemu, this.#files, definition),
-      readHardware(qmp, definition),
-      readDisks(qmp, definition),
-      lineageRequirements(this.#files),
-    ])
-    this.#drives = drives
-    const [defined, media] = await Promise.all([
-      digestsOfOpenBases(this.#qemu, definition, drives).then((bases) => requirementsOf(definition, bases)),
-      describeMedia(this.#qemu, definition, drives),
-    ])
-    requireDefinedDisks(disks, this.#files, definition)
-    this.knownStates = knownStates(disks)
-    this.#memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
-    const regions = [this.#memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
-    const room = [undefined, ...this.knownStates].map((state) => [`room ${state ?? 'whole'}`, `${firstPassBytes(disks, state)}`])
-    const requires = {
-      definition: definition.name,
+    const { drives, knownStates, memory, regions, requires } = await describeMachine(this.#qemu, this.#files, {
+      id: this.id,
       run: this.#run,
-      ...(this.replica && { durable: 'disks' }),
-      ...lineage,
-      ...defined,
-      ...hardwareRequirements(hardware),
-      ...mediaRequirements(media),
-      ...Object.fromEntries(room),
-    }
-    return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires }
+      definition,
+    })
+    this.#drives = drives
+    this.#memory = memory
+    this.knownStates = knownStates
+    const durable = this.replica && { durable: 'disks', links: this.replica.links }
+    return { workload: this.id, kind: KIND, version: FORMAT_VERSION, regions, requires: { ...requires, ...durable } }
   }
 
   async canPipe(): Promise<boolean> {
@@ -281,7 +275,7 @@ export class Machine implements HostedWorkload {
   }
 
   async readMemory(): Promise<LeftMemory | undefined> {
-    const memory = this.#reader && (await readGuestMemory(this.#qemu, this.#reader))
+    const memory = await this.#pages?.left(this.#baselines)
     if (memory === undefined) return undefined
     const reading = new Deferred()
     this.#reading = reading.promise
@@ -302,7 +296,12 @@ export class Machine implements HostedWorkload {
     const qemu = this.#qemu
     const definition = this.#definition
     const { prefetchAs, since } = control
-    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang)
+    const replica = targetWith(control, EXTENSION.replica)
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, replica && this.replica?.linkTo(replica.node))
+    using pages = new MemoryExport(qemu, { id: this.id, run: this.#run, definition }, control)
+    this.#pages = pages
+    const reused = noneReused()
+    this.reusedBytes = reused
     const digest = createTransferDigest(await loadHash())
     const pause = new GuestPause(qemu, this.#files, this.#run)
     this.#pause = pause
@@ -320,29 +319,33 @@ export class Machine implements HostedWorkload {
         )
         await addBitmap(qemu.qmp, definition, prefetchAs)
       }
-      this.pendingBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since) + Math.min(definition.memory, qemu.residentBytes)
-      const onReader = (reader: StreamReader): void => void (this.#reader = reader)
-      const chunks = exportMachine({ qemu, definition, memory: this.#memory, pause, onReader, signal: over.signal }, control)
+      const diskBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since)
+      if (replica) reused.disksFromReplica = diskBytes
+      const sent = replica ? { ...definition, disks: [] } : definition
+      const disks = new DiskExport({ qemu, files: this.#files, definition: sent, reused, signal: over.signal }, control)
+      this.#pendingBytes = diskBytes + Math.min(definition.memory, qemu.residentBytes)
+      const chunks = exportMachine({ qemu, disks, memory: this.#memory, pause, pages, signal: over.signal }, control)
       const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, this.#files.directory) : chunks
       // A pipe sends its pages as it reads them, so it must not get ahead of the chunks before them.
       for await (const chunk of control.pipe ? all : readAhead(all, () => over.abort())) {
         digest.add(chunk)
         if (chunk.kind === 'stopped') this.cable?.hold(pause.standstill?.stoppedForMs ?? 0)
-        if (chunk.kind === 'pages') this.pendingBytes = Math.max(0, this.pendingBytes - chunk.pages.length * PAGE_BYTES)
-        if (chunk.kind === 'round') [this.pendingBytes, unusedState] = [chunk.remainingBytes, undefined]
+        if (chunk.kind === 'pages') this.#pendingBytes -= chunk.pages.length * PAGE_BYTES
+        if (chunk.kind === 'round') [this.#pendingBytes, unusedState] = [chunk.remainingBytes + this.#sparedBytes, undefined]
         yield chunk
         control.signal.throwIfAborted()
       }
       await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
       await this.replica?.handOver(digest.value(), control.signal)
+      pages.count(reused)
       this.#leftAs = digest.value()
       yield { kind: 'final', digest: this.#leftAs }
     } catch (error) {
       control.signal.throwIfAborted()
-      throw await this.#causeOf(error)
+      throw await this.#causeOf(over.signal.aborted && isDwcpError(over.signal.reason) ? over.signal.reason : error)
     } finally {
       over.abort()
-      this.pendingBytes = undefined
+      this.#pendingBytes = undefined
       await pause.close()
       const undone = this.#leftAs === undefined ? this.#undoExport(unusedState === undefined ? [] : [unusedState]) : Promise.resolve()
       await undone.finally(() => (this.#isExporting = false))
@@ -362,6 +365,7 @@ export class Machine implements HostedWorkload {
       if (this.#reading === undefined) await this.#qemu.end()
       else this.#qemu.endAfter(this.#reading)
       if (!this.#files.hasDisks) return this.#files.remove(this.#definition)
+      if (await removeLinks(this.#files)) return
       // Disks without a mark were never handed over. Another machine has taken the name while this node was away.
       if ((await this.#files.readMark()) !== undefined) await this.#files.markAsCopy(this.#leftAs)
     })
@@ -401,9 +405,10 @@ export class Machine implements HostedWorkload {
   /** Leaves QEMU as it was before an export, also one of an earlier process. The machine belongs to this node. */
   async #undoExport(states: readonly Digest[]): Promise<void> {
     const { qmp } = this.#qemu
-    this.#reader = undefined
+    this.#pages = undefined
     try {
       await this.cable?.open()
+      if ((await this.#files.readMark())?.disks === 'arrived') await activateDisks(this.#qemu, this.#definition.disks.length)
       await letGuestRun(qmp, this.#files)
       await restoreActions(qmp, this.#definition)
       await stopOwnServer(this.#qemu)

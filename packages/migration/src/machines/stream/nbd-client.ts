@@ -35,6 +35,12 @@ const STEP_BYTES = 2 ** 32 - 2 ** 20
 /** So many questions about extents are sent together. */
 const STEPS_AT_ONCE = 64
 
+/** QEMU takes less than 2 GiB in one request. */
+const MAX_ZEROS_BYTES = 1 << 30
+
+/** Whether a part with these flags of `base:allocation` may hold other bytes than zeros. */
+export const hasData = (flags: number): boolean => (flags & 2) === 0
+
 /** One connection to one disk. Wait for each call before the next. */
 export class NbdClient implements Disposable {
   readonly #socket: Socket
@@ -150,6 +156,25 @@ export class NbdClient implements Disposable {
     }
     this.#socket.uncork()
     return this.#replies(ranges.length)
+  }
+
+  /** Yields the parts of a range, each with its flags. The range must lie within the disk. */
+  async *parts({ lengthBytes, offsetBytes }: DiskRange, isInMemory = false): AsyncGenerator<Extent> {
+    const endBytes = offsetBytes + lengthBytes
+    for (let atBytes = offsetBytes; atBytes < endBytes; ) {
+      for (const extent of await this.extents({ offsetBytes: atBytes, lengthBytes: endBytes - atBytes }, isInMemory)) {
+        const part = { ...extent, lengthBytes: Math.min(extent.lengthBytes, endBytes - atBytes) }
+        atBytes += part.lengthBytes
+        if (part.lengthBytes > 0) yield part
+      }
+    }
+  }
+
+  /** Makes a range zeros. It writes only where there is data, since even zeros make the tables of an image grow. */
+  async clear(range: DiskRange): Promise<void> {
+    for await (const { flags, lengthBytes, offsetBytes } of this.parts(range))
+      for (let at = 0; at < lengthBytes && hasData(flags); at += MAX_ZEROS_BYTES)
+        await this.write([{ offsetBytes: offsetBytes + at, lengthBytes: Math.min(MAX_ZEROS_BYTES, lengthBytes - at) }])
   }
 
   flush(): Promise<void> {

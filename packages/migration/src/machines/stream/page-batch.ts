@@ -41,12 +41,19 @@ export class PageBatch {
     if (this.#places[page] !== NEVER_SENT) this.add(page, ZEROS)
   }
 
+  /** The pages that may have content on the target, ascending. */
+  sentPages(): Uint32Array {
+    const pages = new Uint32Array(this.#places.reduce((count, place) => count + Number(place !== NEVER_SENT), 0))
+    for (let page = 0, count = 0; count < pages.length; page++) if (this.#places[page] !== NEVER_SENT) pages[count++] = page
+    return pages
+  }
+
   /** Yields what has been collected, if there is anything. */
   *take(): Generator<PagesChunk, void, undefined> {
     if (this.#pages.length === 0) return
     const pages = new Uint32Array(this.#pages)
     const buffer = this.#isAscending ? this.#buffer : this.#inOrderOf(pages.sort())
-    this.#markAsSent(pages)
+    this.markAsSent(pages)
     this.#pages = []
     this.#isAscending = true
     this.#maxPages = LARGE_PAGES
@@ -57,7 +64,7 @@ export class PageBatch {
   }
 
   /** This loop has a function of its own, so that V8 does not compile all of `take` for it. */
-  #markAsSent(pages: Uint32Array): void {
+  markAsSent(pages: Uint32Array): void {
     for (let index = 0; index < pages.length; index++) this.#places[pages[index] ?? 0] = SENT
   }
 

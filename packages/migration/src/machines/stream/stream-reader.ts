@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { PagePipe, Region } from '@dwcp/interface'
-import { type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
+import { type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
 import { PageBatch } from './page-batch.js'
 import { SocketReader } from './socket-reader.js'
 import {
@@ -33,6 +33,8 @@ export class StreamReader {
   isAtDevices = false
   /** The target must get its bytes, with the list of blocks, as an opaque chunk before any page. */
   readonly head: StreamHead
+  /** A pipe leaves out the pages that this has. Set it before the first `run`. */
+  placed: PlacedPages | undefined
   readonly #input: SocketReader
   readonly #socket: Socket
   #batch: PageBatch | undefined
@@ -72,7 +74,7 @@ export class StreamReader {
 
   /** Sends the next pages through a pipe, which goes from section to section until its run is over. */
   async run(pipe: PagePipe, until: AbortSignal): Promise<PagesChunk> {
-    const source = (this.#source ??= qemuSource(this.#socket, layoutOf(this.head), unknownInStream))
+    const source = (this.#source ??= qemuSource(this.#socket, layoutOf(this.head), unknownInStream, this.placed))
     if (this.#pipedSection === undefined) {
       this.#pipedSection = await this.#enterSection()
       source.enter(this.#input.handOver(), this.#pipedSection === SECTION.end)
@@ -87,9 +89,15 @@ export class StreamReader {
     return chunk
   }
 
-  /** The pages that had content when a pipe last read them. */
+  /** Call this before the first `section` for pages that have content on the target, so that zeros are sent there. */
+  notePlaced(pages: Uint32Array): void {
+    this.#batch ??= new PageBatch(this.head.pages)
+    this.#batch.markAsSent(pages)
+  }
+
+  /** The pages that may have had content when they were last read. */
   pagesWithContent(): Uint32Array {
-    return this.#source?.pagesWithContent() ?? new Uint32Array(0)
+    return this.#source?.pagesWithContent() ?? this.#batch?.sentPages() ?? new Uint32Array(0)
   }
 
   /** Returns the bytes of the pages with content that were read since the last call. */

@@ -1,0 +1,165 @@
+// A disk that arrives begins from the best that its target has. The target copies blocks from there, and says what it has written. The
+// source sends each block that it has otherwise, so the beginning may be old, damaged or changing.
+import { existsSync } from 'node:fs'
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import { loadBlake3 } from '@dwcp/native-rdma/hash'
+import * as v from 'valibot'
+import { protocolError } from '../../replication/messages.js'
+import { serveImage } from '../backup/image-server.js'
+import type { MachineDefinition } from '../definition.js'
+import { ImageSchema } from '../disks/image-files.js'
+import { runTool } from '../host.js'
+import type { DiskRange } from '../stream/nbd-client.js'
+
+/** An image with which a disk may have much in common at equal offsets. */
+export interface Beginning {
+  readonly path: string
+  readonly origin: Origin
+}
+
+/** A part of a disk with its bytes, which are only lent. */
+export type Piece = DiskRange & { readonly bytes: Uint8Array }
+
+export interface OpenBeginning extends AsyncDisposable {
+  /** Gives `write` the blocks of these ranges that hold data here. @returns the reply for {@link lackingOf} */
+  copy(ranges: readonly DiskRange[], write: (pieces: readonly Piece[]) => Promise<void>): Promise<Uint8Array>
+}
+
+type Origin = (typeof ORIGINS)[number]
+
+/** A cluster of qcow2. */
+export const BLOCK_BYTES: number = 64 << 10
+/** The reply of a target that has nothing for these ranges, nor for later ones of the disk. */
+export const NO_BEGINNING: Uint8Array = Uint8Array.of(0xff)
+/** The most that a source asks to be copied at once. */
+export const FILL_BYTES: number = 32 << 20
+const ORIGINS = ['disksFromOldCopy', 'disksFromImage'] as const
+const BLOCKS_AT_ONCE = 16
+const DIGEST_BYTES = 32
+const ZEROS = Buffer.alloc(BLOCK_BYTES)
+
+/** What a disk may begin from, the best first. @param oldCopies - Files of this very disk that the node has. */
+export function beginningsOf({ disks }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly Beginning[] {
+  const { base, from } = disks[index] ?? {}
+  const image = base === undefined && from !== undefined ? [{ path: from, origin: ORIGINS[1] }] : []
+  return [...oldCopies.map((path) => ({ path, origin: ORIGINS[0] })), ...image].filter(({ path }) => existsSync(path))
+}
+
+/** Opens the first one that can be read. */
+export async function openBeginning(all: readonly Beginning[], signal: AbortSignal): Promise<OpenBeginning | undefined> {
+  for (const beginning of all) {
+    const opened = await open(beginning, signal).catch(() => signal.throwIfAborted())
+    if (opened) return opened
+  }
+  return undefined
+}
+
+/**
+ * Compares what the target has written with the source's disk.
+ *
+ * @param read - Reads ranges into a buffer, one after the other.
+ * @returns the blocks to send. Without an `origin`, the target has nothing further of this disk.
+ */
+export async function lackingOf(
+  ranges: readonly DiskRange[],
+  reply: Uint8Array,
+  read: (ranges: readonly DiskRange[], target: Buffer) => Promise<void>,
+): Promise<{ readonly lacking: readonly DiskRange[]; readonly origin: Origin | undefined; readonly sameBytes: number }> {
+  const from = new ByteReader(reply, protocolError)
+  const origin = ORIGINS[from.u8()]
+  if (origin === undefined) return { lacking: ranges, origin, sameBytes: 0 }
+  const blake3 = await loadBlake3()
+  const buffer = Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)
+  const lacking: DiskRange[] = []
+  let sameBytes = 0
+  for (const blocks of blocksOf(ranges)) {
+    const digests = blocks.map(() => (from.flag() ? from.take(DIGEST_BYTES) : undefined))
+    const written = blocks.filter((_, index) => digests[index] !== undefined)
+    if (written.length > 0) await read(joined(written), buffer)
+    const own = piecesOf(written, buffer)
+    for (const [index, block] of blocks.entries()) {
+      const digest = digests[index]
+      const bytes = digest && own.shift()?.bytes
+      if (bytes && Buffer.compare(digest, blake3.digest(bytes)) === 0) sameBytes += block.lengthBytes
+      else lacking.push(block)
+    }
+  }
+  from.end()
+  return { lacking: joined(lacking), origin, sameBytes }
+}
+
+/** Joins the ranges that touch. */
+export function joined(ranges: readonly DiskRange[]): readonly DiskRange[] {
+  const all: { offsetBytes: number; lengthBytes: number }[] = []
+  for (const { lengthBytes, offsetBytes } of ranges) {
+    const last = all.at(-1)
+    if (last !== undefined && last.offsetBytes + last.lengthBytes === offsetBytes) last.lengthBytes += lengthBytes
+    else all.push({ offsetBytes, lengthBytes })
+  }
+  return all
+}
+
+async function open({ origin, path }: Beginning, signal: AbortSignal): Promise<OpenBeginning> {
+  const known = origin === 'disksFromOldCopy' ? ['-f', 'qcow2'] : []
+  const image = v.parse(ImageSchema, JSON.parse(await runTool('qemu-img', ['info', '-U', ...known, '--output=json', path])))
+  const sizeBytes = image['virtual-size']
+  const blake3 = await loadBlake3()
+  const served = await serveImage(path, 'read', { threads: 0, signal, format: image.format })
+  const buffer = Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)
+  let hasFailed = false
+  const read = async (blocks: readonly DiskRange[]): Promise<readonly Piece[]> => {
+    const inside = blocks.filter(({ lengthBytes, offsetBytes }) => offsetBytes + lengthBytes <= sizeBytes)
+    // The source sends what cannot be read.
+    if (inside.length > 0 && !hasFailed) await served.client.read(joined(inside), buffer).catch(() => (hasFailed = true))
+    return hasFailed ? [] : piecesOf(inside, buffer).filter(({ bytes }) => !ZEROS.subarray(0, bytes.length).equals(bytes))
+  }
+  return {
+    async copy(ranges, write) {
+      if (hasFailed || (ranges[0]?.offsetBytes ?? 0) >= sizeBytes) return NO_BEGINNING
+      const reply = new ByteWriter().u8(ORIGINS.indexOf(origin))
+      for (const blocks of blocksOf(ranges)) {
+        const pieces = await read(blocks)
+        const writing = pieces.length > 0 ? write(adjoined(pieces)) : undefined
+        for (const block of blocks) {
+          const piece = pieces.find(({ offsetBytes }) => offsetBytes === block.offsetBytes)
+          reply.flag(piece !== undefined)
+          if (piece !== undefined) reply.raw(blake3.digest(piece.bytes))
+        }
+        await writing
+      }
+      return reply.finish()
+    },
+    [Symbol.asyncDispose]: () => served[Symbol.asyncDispose](),
+  }
+}
+
+/** Cuts ranges at the multiples of a block, and yields a few blocks at a time. */
+function* blocksOf(ranges: readonly DiskRange[]): Generator<readonly DiskRange[]> {
+  let blocks: DiskRange[] = []
+  for (const range of ranges) {
+    const endBytes = range.offsetBytes + range.lengthBytes
+    for (let offsetBytes = range.offsetBytes; offsetBytes < endBytes; ) {
+      const lengthBytes = Math.min(endBytes - offsetBytes, BLOCK_BYTES - (offsetBytes % BLOCK_BYTES))
+      blocks.push({ offsetBytes, lengthBytes })
+      offsetBytes += lengthBytes
+      if (blocks.length < BLOCKS_AT_ONCE) continue
+      yield blocks
+      blocks = []
+    }
+  }
+  if (blocks.length > 0) yield blocks
+}
+
+/** @param buffer - Has the ranges one after the other. */
+export function piecesOf(ranges: readonly DiskRange[], buffer: Uint8Array): Piece[] {
+  let endBytes = 0
+  return ranges.map((range) => ({ ...range, bytes: buffer.subarray(endBytes, (endBytes += range.lengthBytes)) }))
+}
+
+/** Pieces that touch on the disk also touch in their buffer. */
+function adjoined(pieces: readonly Piece[]): readonly Piece[] {
+  return joined(pieces).flatMap((range) => {
+    const first = pieces.find(({ offsetBytes }) => offsetBytes === range.offsetBytes)?.bytes
+    return first ? [{ ...range, bytes: new Uint8Array(first.buffer, first.byteOffset, range.lengthBytes) }] : []
+  })
+}

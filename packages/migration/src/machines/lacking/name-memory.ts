@@ -1,0 +1,119 @@
+// The source's side of naming memory. It gives the target a hint for each page, and learns which pages the target has put in place.
+import { randomBytes } from 'node:crypto'
+import { open } from 'node:fs/promises'
+import { ByteWriter } from '@dwcp/base'
+import type { ExportTarget, StateChunk } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processSource } from '@dwcp/native-rdma/pipe'
+import { protocolError } from '../../replication/messages.js'
+import { PAGE_BYTES, type RamBlock } from '../stream/stream-format.js'
+import { hintsOf } from './hints.js'
+import { LookingBudget } from './looking-budget.js'
+import { noteOf, numbersOf, type Reused } from './notes.js'
+import { encodeHints } from './wanted-pages.js'
+
+/** A link that has not been measured is taken for one on which packing no longer pays. */
+const UNPACKED_BYTES_PER_SECOND = 400e6
+/** A slower link carries pages at about this multiple of its rate. */
+const PACKING_RATIO = 2
+const STEP_PAGES = 1 << 15
+/** The bits in the last byte of an entry of `pagemap` that say that a page is in memory, or in swap. */
+const HAS_CONTENT = 0xc0
+const KEY_BYTES = 16
+const REPLIED_BYTES = 4 + 16
+
+/** The pages of a guest's main memory that its target has found by itself. */
+export class NamedMemory implements Disposable {
+  readonly placed: PlacedPages
+  /** How many pages the target has placed. Some of them may turn out to differ. */
+  placedPages = 0
+  readonly #key = randomBytes(KEY_BYTES)
+  readonly #block: RamBlock
+  readonly #mapped: MappedBlock
+
+  constructor(block: RamBlock, mapped: MappedBlock) {
+    this.#block = block
+    this.#mapped = mapped
+    this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
+  }
+
+  /** Yields the notes of the whole exchange. @param onPlaced - Is told of the pages that no longer hold zeros on the target. */
+  async *exchange(target: ExportTarget, onPlaced: (pages: Uint32Array) => void, signal: AbortSignal): AsyncGenerator<StateChunk> {
+    const linkRate = target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
+    const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
+    let after = 0
+    for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
+      yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), after))
+      after = pages.at(-1) ?? after
+    }
+    yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
+    const digest = (await loadHash()).stream()
+    for (let reply = await target.reply(); reply.length > 1; reply = await target.reply()) {
+      const count = (reply.length - 1) / REPLIED_BYTES
+      if (!Number.isInteger(count) || (reply[0] ?? 0) > 1) throw protocolError('a reply with the names of pages is malformed')
+      const pages = numbersOf(reply.subarray(1, 1 + 4 * count))
+      this.placed.add(pages, reply.subarray(1 + 4 * count), reply[0] ?? 0)
+      this.placedPages += count
+      onPlaced(pages)
+      digest.update(reply)
+    }
+    // A page that was placed without the source knowing would stay where the guest has zeros.
+    yield noteOf('placed', digest.digest())
+  }
+
+  /** Adds the pages that have been left out. */
+  count(reused: Reused): void {
+    const [fromDisks = 0, fromBaseline = 0] = this.placed.counts()
+    reused.memoryFromDisks = fromDisks * PAGE_BYTES
+    reused.memoryFromBaseline = fromBaseline * PAGE_BYTES
+  }
+
+  [Symbol.dispose](): void {
+    this.placed[Symbol.dispose]()
+  }
+
+  /** Hashes the pages with content while the guest runs, for as long as that is much quicker than the link. */
+  async *#hashes(
+    bytesPerSecond: number,
+    signal: AbortSignal,
+  ): AsyncGenerator<{ readonly pages: Uint32Array; readonly hashes: Uint8Array }> {
+    const { address, pid } = this.#mapped
+    const { firstPage, pages: blockPages } = this.#block
+    const zeros = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
+    const source = processSource(pid, address - firstPage * PAGE_BYTES)
+    const budget = new LookingBudget(bytesPerSecond)
+    try {
+      await using map = await open(`/proc/${pid}/pagemap`)
+      const entries = Buffer.alloc(8 * STEP_PAGES)
+      for (let first = 0; first < blockPages && budget.isLeft; first += STEP_PAGES) {
+        const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
+        const present: number[] = []
+        for (let index = 0; 8 * index < bytesRead; index++)
+          if ((entries[8 * index + 7] ?? 0) & HAS_CONTENT) present.push(firstPage + first + index)
+        for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(present), isUrgent: true, signal })) {
+          budget.read(run.pages.length)
+          budget.risk(run.pages.length)
+          yield withoutZeros(run.pages, numbersOf(run.hashes), zeros)
+        }
+      }
+    } catch {
+      // The system may forbid reading another process. Its pages are then sent.
+      signal.throwIfAborted()
+    }
+  }
+}
+
+function withoutZeros(
+  pages: Uint32Array,
+  hashes: Uint32Array,
+  zeros: Uint32Array,
+): { readonly pages: Uint32Array; readonly hashes: Uint8Array } {
+  let kept = 0
+  for (let index = 0; index < pages.length; index++) {
+    if (hashes[4 * index] === zeros[0] && hashes[4 * index + 1] === zeros[1]) continue
+    pages[kept] = pages[index] ?? 0
+    hashes[4 * kept] = hashes[4 * index] ?? 0
+    hashes[4 * kept++ + 1] = hashes[4 * index + 1] ?? 0
+  }
+  return { pages: pages.subarray(0, kept), hashes: new Uint8Array(hashes.buffer, 0, 16 * kept) }
+}

@@ -22,12 +22,16 @@ interface OffMove extends Pick<NodeMigrationReport, 'to' | 'totalMs' | 'rawBytes
   readonly proof: Proof
 }
 
+/** The live move of the durable machine to the node that has its replica. */
+type ReplicaMove = NodeMigrationReport & { readonly proof: Proof }
+
 /** The last line of `dwcp demo --vm --json`. */
 export interface MachineDemoReport extends Totals, Pick<DemoReport, 'verified' | 'place' | 'nodes'> {
   readonly accelerator: 'kvm' | 'tcg'
   readonly migrations: readonly MachineMigration[]
   readonly off: OffMove
-  /** Absent over an emulated link. */
+  /** This and the take-over are absent over an emulated link. */
+  readonly toReplica?: ReplicaMove
   readonly takeOver?: TakeOver
   readonly client: Pick<GuestClient, 'answered' | 'wrong'>
 }
@@ -54,8 +58,8 @@ const FILE_KIB = 256
 const SETTLE_ANSWERS = 50
 
 /**
- * Boots the test guest on one node, moves it to another one and back, and once more while it is off. Then it kills the guest's
- * host. Every QEMU has ended when this settles.
+ * Boots the test guest on one node, moves it to another one and back, and once more while it is off. Then it moves the guest to
+ * its replica, and kills that host. Every QEMU has ended when this settles.
  */
 export async function showMachine(show: Show): Promise<MachineDemoReport> {
   const { output } = show
@@ -66,7 +70,7 @@ export async function showMachine(show: Show): Promise<MachineDemoReport> {
     bold(
       verified
         ? green(
-            `The machine has moved while it ran and while it was off, ${report.takeOver ? 'has outlived its host, ' : ''}and all its data are right.`,
+            `The machine has moved while it ran and while it was off, ${report.takeOver ? 'has moved to its replica, has outlived its host, ' : ''}and all its data are right.`,
           )
         : red('Something is not right: see ✗ above.'),
     ),
@@ -101,14 +105,16 @@ async function runSteps(show: Show, cleanUp: CleanUp): Promise<MachineDemoReport
   const migrations = [await move(show, guest, a, b), await move(show, guest, b, a)]
   const checkRecords = await client.finish()
   const off = await moveWhileOff(show, { ...guest, checkRecords, isDurable: isGroup }, a, b)
-  const takeOver = c && (await killHost(show, { lab, host: b, door: c, records: RECORDS, checkRecords }))
+  const toReplica = c && (await moveToReplica(show, { ...guest, checkRecords }, b))
+  const [host, door] = toReplica?.to === a.id ? [a, c] : [c, a]
+  const takeOver = host && door && (await killHost(show, { lab, host, door, records: RECORDS, checkRecords }))
   return {
-    verified: [...migrations, off, ...(takeOver ? [takeOver] : [])].every(({ proof }) => proof.verified),
+    verified: [...migrations, off, toReplica, takeOver].every((step) => step?.proof.verified !== false),
     ...totalsOf(migrations),
     ...facts,
     migrations,
     off,
-    ...(takeOver && { takeOver }),
+    ...withoutUndefined({ toReplica, takeOver }),
     client: { answered: client.answered, wrong: client.wrong },
   }
 }
@@ -205,6 +211,29 @@ async function moveWhileOff(
   )
   output.line()
   return off
+}
+
+async function moveToReplica(
+  show: Show,
+  guest: RunningGuest & { readonly checkRecords: Awaited<ReturnType<GuestClient['finish']>> },
+  from: StagedNode,
+): Promise<ReplicaMove> {
+  const { signal, output, display } = show
+  const access = await guest.reach()
+  const bootId = await access.guest.bootId(signal)
+  display.begin(`${NAME} → its replica`)
+  const args = { workload: NAME, to: 'auto', exceedDowntime: true, ...withoutUndefined({ downtimeMs: show.downtimeMs }) }
+  const report = await callMigrate(from.caller, { args, signal, onProgress: (now) => display.migration(now) })
+  display.end()
+  const checkRecords: GuestClient['checkRecords'] = (onProgress) => guest.checkRecords(onProgress, access.redisPort)
+  const proof = await prove(show, { reach: guest.reach, bootId, client: { wrong: guest.client.wrong, checkRecords } })
+  output.record({ event: 'moved-to-replica', ...report, proof })
+  const { bold, green, red } = output.palette
+  output.line(bold(`${from.id} → ${report.to}, which has its replica`))
+  output.line(`${proof.verified ? green('✓') : red('✗')} ${from.id} is the replica now`)
+  output.lines([...migrationLines(report), proof.text], '  ')
+  output.line()
+  return { ...report, proof }
 }
 
 /** Asks the guest itself, so that the proof does not rest on the digest of the migration. */

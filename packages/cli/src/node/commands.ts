@@ -21,7 +21,7 @@ import { admitTo, openInvitation } from '../security/open-invitation.js'
 import { addSecurityFlags, certifiedName, readSecurity, type Security, type SecurityFlags } from '../security-flags.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { checkNodeId, stateDirectory } from '../state-directory.js'
-import { parseDuration, wholeNumber } from '../units.js'
+import { parseBytes, parseDuration, wholeNumber } from '../units.js'
 import { type ForegroundOptions, runForeground } from './foreground.js'
 
 const MODES: readonly (NetworkMode | 'auto')[] = ['auto', 'datacenter', 'internet', 'hybrid']
@@ -34,6 +34,7 @@ export interface NodeFlags
     GatewayFlags,
     Pick<NodeOptions, 'join' | 'advertise' | 'capacity' | 'labels' | 'carriers' | 'machines' | 'libvirtSockets' | 'allowFetch'> {
   readonly nodeId?: string
+  readonly baselineSpace?: number
   readonly listen?: string
   readonly dir?: string
   readonly peer: Readonly<Record<string, string>>
@@ -149,6 +150,11 @@ export function nodeFlags(command: Command): Command {
     )
     .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', parsePath)
     .option(
+      '--baseline-space <size>',
+      'the disk space for the memory of workloads that have left, which makes their way back cheap',
+      (text) => parseBytes(text, '--baseline-space'),
+    )
+    .option(
       '--libvirt-sockets <directory>',
       'carry the domains of libvirt, by sockets in this directory; the same path on each host',
       parsePath,
@@ -203,7 +209,20 @@ export async function startForeground(
     directory: flags.dir === undefined ? stateDirectory(id) : resolve(flags.dir),
     preferredPort,
     peers: flags.peer,
-    fleet: withoutUndefined({ join, advertise, capacity, labels, carriers, machines, libvirtSockets, allowFetch, relay, rights, cluster }),
+    fleet: withoutUndefined({
+      join,
+      advertise,
+      capacity,
+      labels,
+      carriers,
+      machines,
+      libvirtSockets,
+      allowFetch,
+      relay,
+      rights,
+      cluster,
+      baselineStoreBytes: flags.baselineSpace,
+    }),
     mode: flags.mode,
     security,
     securityFlags: flags,

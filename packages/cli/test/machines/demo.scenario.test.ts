@@ -29,7 +29,7 @@ function commandsIn(folder: string): readonly string[] {
 }
 
 test.skipIf(!canRunGuest)(
-  'demo --vm moves a Linux guest there, back and once more while it is off, kills its host, proves it, and leaves nothing behind',
+  'demo --vm moves a Linux guest there, back and once more while it is off, then to its replica, kills its host, proves it, and leaves nothing behind',
   PATIENT,
   async () => {
     const result = await run('demo', '--vm', '--json', '--downtime', '5s')
@@ -44,7 +44,9 @@ test.skipIf(!canRunGuest)(
     }
     expect(report.off).toMatchObject({ to: 'demo-b', proof: { verified: true } })
     expect(report.off.proof.text).toMatch(/^the guest has booted again; 20,000 of 20,000 records as written; ([1-9]\d*) of \1 files/)
-    expect(report.takeOver).toMatchObject({ from: 'demo-b', proof: { verified: true } })
+    expect(report.toReplica).toMatchObject({ from: 'demo-b', proof: { verified: true } })
+    expect(report.toReplica?.reusedBytes?.disksFromReplica).toBeGreaterThan(0)
+    expect(report.takeOver).toMatchObject({ from: report.toReplica?.to, proof: { verified: true } })
     expect(report.takeOver?.proof.text).toMatch(/^100 of the last 100 answered writes are there; 20,000 of 20,000 records/)
     const folder = dirname(report.nodes[0]?.directory ?? '')
     expect({ commands: commandsIn(folder), hasFolder: existsSync(folder) }).toEqual({ commands: [], hasFolder: false })

@@ -118,7 +118,8 @@ export interface NodeOptions extends KindOptions, EffectOptions {
   readonly baselineBytes?: number
   /**
    * How many bytes of baselines of earlier workloads are kept in `dataDirectory`. A workload that comes back, even after a restart,
-   * then brings only what has changed since. 0 keeps them in memory only. @defaultValue 4 GiB
+   * then brings only what has changed since. 0 keeps them in memory only. The baseline files of machines get as much again.
+   * @defaultValue 4 GiB, and 16 GiB for those files
    */
   readonly baselineStoreBytes?: number
   /** How fast the copies of durable workloads are read and verified in the background. With 0 they are not. @defaultValue 8 MiB */

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto'
 import { existsSync, readdirSync } from 'node:fs'
-import { mkdir, readdir, rm, rmdir } from 'node:fs/promises'
+import { mkdir, readdir, rm, rmdir, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
@@ -147,6 +147,8 @@ export class MachineFiles {
   /** Whether a disk has snapshots or bitmaps that a durable machine may have gone on without. Any other machine is refused such a move. */
   async isIrreplaceable(path: string): Promise<boolean> {
     if (!(await hasAdditions(path)) || (await this.readMark())?.isCarried) return false
+    // A machine that moves to its replica shares that copy's files.
+    if ((await stat(path)).nlink > 1) return false
     return (await this.readRecord().catch(() => undefined))?.definition.durable !== undefined
   }
 

@@ -279,7 +279,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     if ((this.#damage ?? (await readCopyRecord(aside))?.damage) !== undefined) {
       // The owner has a better copy, and is sending it. Pages that a failed sync has lost would compare equal, so no file is used again.
       await this.#close()
-      for (const path of aside.presentDisks()) await rm(path)
+      for (const path of aside.presentDisks()) await aside.removeDisk(path)
       await remove(aside)
       this.#damage = undefined
     }
@@ -301,7 +301,8 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
       await rm(this.#journal, { force: true })
       // Other disks stay, since each block that they have right spares its bytes.
       for (const path of aside.presentDisks())
-        if ((await sizeOfDisk(path)) > (definition.disks[paths.indexOf(path)]?.size ?? 0) || (await hasBase(path))) await rm(path)
+        if ((await sizeOfDisk(path)) > (definition.disks[paths.indexOf(path)]?.size ?? 0) || (await hasBase(path)))
+          await aside.removeDisk(path)
       await createDisks(aside, definition, true)
       await growDisks(aside, definition)
     }

@@ -34,7 +34,8 @@ export async function hasCopyOf(files: MachineFiles, { identity }: Lineage): Pro
 export async function setOldCopyAside(files: MachineFiles): Promise<void> {
   await removeOldCopy(files)
   await mkdir(formerOf(files), { mode: 0o700 })
-  for (const path of files.presentDisks()) await rename(path, join(formerOf(files), basename(path)))
+  for (const path of files.presentDisks())
+    if (!(await files.isIrreplaceable(path))) await rename(path, join(formerOf(files), basename(path)))
 }
 
 export function removeOldCopy(files: MachineFiles): Promise<void> {

@@ -71,8 +71,9 @@ export class MemoryExport implements Disposable {
   /** The memory for a baseline, unless the encoder's image is one. Only a source of this version can use one that is a file. */
   async left(baselines: BaselineFiles): Promise<Omit<LeftMemory, typeof Symbol.asyncDispose> | undefined> {
     const reader = this.#reader
-    const isFile = targetWith(this.#control, EXTENSION.notes) !== undefined
-    if (reader === undefined || this.#image?.isWhole || pipeBackend().kind !== 'native' || (isFile && !baselines.isWanted)) return undefined
+    const isFile = targetWith(this.#control, EXTENSION.notes) !== undefined && baselines.isWanted
+    const isNeeded = this.#control.pipe !== undefined || (isFile && this.#image?.isWhole === false)
+    if (reader === undefined || !isNeeded || pipeBackend().kind !== 'native') return undefined
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
     const { block, mapped } = main

@@ -167,11 +167,11 @@ describe.skipIf(host.problem !== undefined)('the space for baselines', { timeout
 })
 
 describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_000 }, () => {
-  async function openKept(hasImages = false) {
+  async function openKept({ hasImages = false, takeOverMs = 30_000 } = {}) {
     const trio = await openTrio(definition)
     const [a] = trio.sites
     await Promise.all(trio.sites.map((site) => provide(site, hasImages || site === a)))
-    await a.node.run({ machine: 'vm' }, { durable: { takeOverMs: 2000 } })
+    await a.node.run({ machine: 'vm' }, { durable: { takeOverMs } })
     return { ...trio, a, replica: trio.named((await whole(a))[0]) }
   }
 
@@ -217,7 +217,7 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
   })
 
   test('keeps its replica through a move that is cancelled, which can then take over', async () => {
-    const { a, replica } = await openKept()
+    const { a, replica } = await openKept({ takeOverMs: 3_000 })
     const cancel = new AbortController()
     const onProgress = ({ phase }: { phase: string }) => phase === 'stopped' && cancel.abort()
     await expect(a.node.migrate('vm', replica.node.id, { downtimeMs: 10_000, signal: cancel.signal, onProgress })).rejects.toThrow(
@@ -243,8 +243,34 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     await whole(a)
   })
 
+  test('gives back what its guest trims on all copies, but no sector that was not trimmed or was written again', async () => {
+    const { a, replica } = await openKept()
+    const kept = join(`${replica.directory}.kept`, 'disk-0.qcow2')
+    const expected = Buffer.concat([image, Buffer.alloc(40 * MIB)])
+    // All but one sector of each of two blocks.
+    for (const at of [MIB, MIB + 65536]) await a.onDisk(`discard ${at + 512} ${65536 - 512}`)
+    await a.onDisk('discard 4M 20M')
+    await a.onDisk('write -P 7 10M 4k')
+    expected
+      .fill(0, 4 * MIB, 10 * MIB)
+      .fill(7, 10 * MIB, 10 * MIB + 4096)
+      .fill(0, 10 * MIB + 65536)
+    for (const path of [a.disk, kept]) await expect.poll(() => roomOf(path), SOON).toBeLessThan(6 * MIB)
+    await a.expectRunning()
+    await a.onDisk('flush')
+    await writeFile(join(a.definitions, 'expected.raw'), expected)
+    expect(await qemuImg('compare', '-U', a.disk, join(a.definitions, 'expected.raw'))).toContain('identical')
+    await a.restart()
+    await whole(a)
+    await a.node.migrate('vm', replica.node.id, { downtimeMs: 10_000 })
+    await whole(replica)
+    expect(await qemuImg('compare', '-U', replica.disk, join(a.definitions, 'expected.raw'))).toContain('identical')
+    await replica.onDisk('discard 0 4M')
+    await expect.poll(() => roomOf(replica.disk), SOON).toBeLessThan(2 * MIB)
+  })
+
   test('gives a new replica only what its image lacks, and is sent to a replica by `auto`', async () => {
-    const { a, passedBytes, replica } = await openKept(true)
+    const { a, passedBytes, replica } = await openKept({ hasImages: true })
     // Nodes that meet measure their link with some MiB.
     expect(passedBytes()).toBeLessThan(image.length)
     await expectSameDisks(a, `${replica.directory}.kept`)

@@ -228,12 +228,14 @@ function isAlive({ directory }: Pick<MachineFiles, 'directory'>, pid: number): b
 function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
   const { args, cpu, cpus, disks, memory } = definition
   const paths = files.disksOf(definition)
+  // The node clears what the guest of a durable machine trims. Other processes are still kept out of the files.
+  const shared = definition.durable ? ',share-rw=on' : ''
   const drives = (wanted: DriveRole | undefined): string[] =>
     disks.flatMap(({ cache, io, role }, index) => {
       const file = { driver: 'file', filename: paths[index], aio: io }
       const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', cache: { direct: cache === 'none' }, file }
       const device =
-        role === 'firmware' ? ['-machine', `pflash0=${diskNode(index)}`] : ['-device', `virtio-blk-pci,drive=${diskNode(index)}`]
+        role === 'firmware' ? ['-machine', `pflash0=${diskNode(index)}`] : ['-device', `virtio-blk-pci,drive=${diskNode(index)}${shared}`]
       return role === wanted ? ['-blockdev', JSON.stringify(node), ...device] : []
     })
   return [

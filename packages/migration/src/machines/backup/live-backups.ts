@@ -17,8 +17,8 @@ const MAX_STATES = 4
 
 /** Takes the archives of one running machine, one at a time. */
 export class LiveBackups {
-  /** Whether the guest stands still for the last pass. */
-  isHolding = false
+  /** Present while the guest stands still for the last pass, or for other work. It resolves when that is over. */
+  holding: Promise<void> | undefined
   readonly #id: string
   readonly #machine: () => Running
   readonly #isMoving: () => boolean
@@ -49,6 +49,28 @@ export class LiveBackups {
     return this.#turns.idle()
   }
 
+  /** Does other work while the guest stands still, between two backups. @returns false if it is moving, or `isBusy` says so */
+  hold(work: () => Promise<void>, isBusy: () => boolean): Promise<boolean> {
+    return this.#turns.run(async () => {
+      if (this.#isMoving() || isBusy()) return false
+      await this.#whileStopped(work)
+      return true
+    })
+  }
+
+  async #whileStopped(work: () => Promise<void>): Promise<void> {
+    const { files, qemu } = this.#machine()
+    const pause = new GuestPause(qemu, files, '')
+    const holding = pause.during(work)
+    this.holding = holding.catch(() => undefined)
+    try {
+      await holding
+    } finally {
+      this.holding = undefined
+      await pause.close()
+    }
+  }
+
   async #take(machine: Running, sink: ArchiveSink, wanted: string | undefined, signal: AbortSignal): Promise<void> {
     const { definition, files, qemu } = machine
     const disks = await readDisks(qemu.qmp, definition)
@@ -67,16 +89,7 @@ export class LiveBackups {
       state,
       ...(isKnown && { since: wanted, files: [] }),
     }
-    const whileStopped = async (work: () => Promise<void>): Promise<void> => {
-      const pause = new GuestPause(qemu, files, '')
-      this.isHolding = true
-      try {
-        await pause.during(work)
-      } finally {
-        this.isHolding = false
-        await pause.close()
-      }
-    }
+    const whileStopped = (work: () => Promise<void>): Promise<void> => this.#whileStopped(work)
     const writing = { threads: 0, signal }
     const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
     const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))

@@ -37,13 +37,18 @@ const Drives = v.array(
 /** The name of the job that copies the writes to a disk of a durable machine, and of the filter that it puts above that disk. */
 export const tapNode = (index: number): string => `dwcp-tap-${index}`
 
+/** The name of the filter above that one, which notes what the guest trims. */
+export const topNode = (index: number): string => `dwcp-top-${index}`
+
 export async function readDrives(qmp: Qmp, { disks }: Pick<MachineDefinition, 'disks'>): Promise<readonly Drive[]> {
   const own = disks.map((_, index) => diskNode(index))
   return (await qmp.query(Drives, 'query-block')).flatMap(({ device, inserted, qdev }) => {
     if (inserted === undefined) return []
-    const { active: isActive, image: top, 'node-name': topNode, ro: isReadOnly } = inserted
-    const tapped = own.find((_, index) => topNode === tapNode(index))
-    const [node, image] = tapped === undefined ? [topNode, top] : [tapped, top['backing-image'] ?? top]
+    const { active: isActive, 'node-name': name, ro: isReadOnly } = inserted
+    const node = own.find((_, index) => name === tapNode(index) || name === topNode(index)) ?? name
+    let { image } = inserted
+    // A durable machine's disk has no base, so it lies below all filters.
+    while (node !== name && image.format !== 'qcow2' && image['backing-image']) image = image['backing-image']
     const kind = own.includes(node) ? 'disk' : /^\/machine\/system\.flash\d$/.test(qdev) ? 'flash' : 'other'
     return [{ name: device || qdev, kind, node, isReadOnly, isActive, image }]
   })

@@ -139,4 +139,4 @@ export class GuestCondition {
 }
 
 /** The guest's device writes through a tap while the machine has keepers. */
-const isOwnDisk = (node: unknown): boolean => typeof node === 'string' && /^(disk|dwcp-tap-)\d+$/.test(node)
+const isOwnDisk = (node: unknown): boolean => typeof node === 'string' && /^(disk|dwcp-t[ao]p-)\d+$/.test(node)

@@ -27,6 +27,8 @@ export interface OrderParts {
   readonly serial: SerialConsole
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
+  /** Present while the node holds the guest for a moment, in which no order may let it run. */
+  readonly holding: () => Promise<void> | undefined
   /** Present if the machine is durable. It resolves when the keepers have all writes so far. */
   readonly gate: (() => Promise<void> | undefined) | undefined
 }
@@ -95,6 +97,10 @@ export class GuestOrders {
     }
   }
 
+  get isBusy(): boolean {
+    return this.#busyWith !== undefined
+  }
+
   /** @throws `ERR_MACHINE_STATE`, which is retryable, while an order is being carried out */
   requireIdle(): void {
     if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
@@ -109,6 +115,7 @@ export class GuestOrders {
     if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
     this.#busyWith = what
     try {
+      await this.#parts.holding()
       const result = await work()
       // QEMU may have ended meanwhile, since the guest has shut down.
       return { ...result, condition: await this.#parts.condition.look().catch(() => 'shutdown') }

@@ -3,7 +3,7 @@ import { disposable, LinkedAbort, unlessAborted } from '@dwcp/base'
 import { type CopyCheck, type CopyVerdict, DwcpError } from '@dwcp/interface'
 import { protocolError } from '../../replication/messages.js'
 import type { MachineDefinition } from '../definition.js'
-import { tapNode } from '../disks/open-drives.js'
+import { tapNode, topNode } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import { Hints } from '../lacking/hints.js'
 import type { MachineFiles } from '../machine-files.js'
@@ -82,7 +82,7 @@ export class DiskComparison {
   constructor(parts: ComparisonParts) {
     this.#parts = parts
     this.#watch = new FileWatch(parts.files)
-    const nodes = parts.definition.disks.flatMap((_, disk) => [diskNode(disk), tapNode(disk)])
+    const nodes = parts.definition.disks.flatMap((_, disk) => [diskNode(disk), tapNode(disk), topNode(disk)])
     parts.qemu.qmp.events.on('BLOCK_IO_ERROR', (event: Readonly<Record<string, unknown>>) => {
       if (event['nospace'] !== true && nodes.some((node) => node === event['node-name']))
         this.#damage ??= `QEMU could not read or write a disk in ${parts.files.directory} (${String(event['reason'])})`

@@ -21,6 +21,7 @@ import { DiskComparison } from './disk-comparison.js'
 import { addMark, KeeperMarks, newMark } from './marks.js'
 import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
+import type { Hold } from './trims.js'
 import { tapWrites } from './write-tap.js'
 
 /** Sends a question to the store of a keeper. It has the token of that keeper's catch-up. */
@@ -44,6 +45,7 @@ interface ReplicaParts {
   /** What the definition of a keeper must agree with. */
   readonly requirements: () => Promise<Readonly<Record<string, string>>>
   readonly isMoving: () => boolean
+  readonly hold?: Hold
 }
 
 /** The guest's writes wait while a keeper lacks more than this. */
@@ -341,7 +343,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
   #tapped(): { readonly signal: AbortSignal; readonly ready: Promise<void> } {
     if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
-    const { qemu } = this.#parts
+    const { hold, qemu } = this.#parts
     const ending = new LinkedAbort(this.#closing.signal)
     const former = this.#tap?.ready
     this.comparison.forgetDigests()
@@ -354,7 +356,7 @@ export class ReplicatedDisks implements PrimaryReplica {
           this.#definition,
           left.filter((name) => name.startsWith(CATCH_UP_PREFIX)),
         )
-      await tapWrites(qemu, this.#definition, (write) => this.#onWrite(write, ending.signal), ending)
+      await tapWrites(qemu, this.#definition, { onWrite: (write) => this.#onWrite(write, ending.signal), hold }, ending)
       await this.#setMark()
     }
     this.#tap = { signal: ending.signal, ready: start() }

@@ -1,15 +1,17 @@
 // QEMU copies each write of the guest to a small NBD server in the node, and completes it only when that has answered.
+
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type LinkedAbort, onAbort } from '@dwcp/base'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import { tapNode } from '../disks/open-drives.js'
+import { tapNode, topNode } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
 import { SocketReader } from '../stream/socket-reader.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
+import { type Hold, removeTop, Trims } from './trims.js'
 
 /** Takes a write, whose bytes it may keep. The guest waits for the promise. */
 type OnWrite = (write: DiskWrite) => Promise<void> | undefined
@@ -35,13 +37,22 @@ const sinkNode = (index: number): string => `dwcp-sink-${index}`
  * Resolves when `onWrite` hears of each further write, in an order that the guest could have caused. QEMU lets the guest go on writing when
  * the copy fails, so `ending` is aborted then. Aborting it ends the copy.
  */
-export async function tapWrites(qemu: QemuProcess, { disks }: MachineDefinition, onWrite: OnWrite, ending: LinkedAbort): Promise<void> {
+export async function tapWrites(
+  qemu: QemuProcess,
+  { disks }: MachineDefinition,
+  { hold, onWrite }: { readonly onWrite: OnWrite; readonly hold?: Hold | undefined },
+  ending: LinkedAbort,
+): Promise<void> {
   const { qmp } = qemu
   const { signal } = ending
   const jobs = disks.map((_, index) => tapNode(index))
-  const sinks = disks.map((_, index) => sinkNode(index))
   const fail = (error: unknown): void => ending.abort(error)
-  await removeTaps(qmp, jobs, sinks)
+  const trims = disks.map(({ size }, index) => hold && new Trims(qemu, { index, sizeBytes: size }, hold, signal))
+  const hear: OnWrite = (write) => {
+    trims[write.disk]?.noteWrite(write)
+    return onWrite(write)
+  }
+  await removeTaps(qmp, disks.length)
   const follow = ({ id, status }: Readonly<Record<string, unknown>>): void => {
     if (jobs.some((job) => job === id) && ['waiting', 'aborting', 'concluded'].some((end) => end === status))
       fail(machineError('ERR_MACHINE_QEMU', 'QEMU has stopped copying the writes of the guest'))
@@ -56,7 +67,7 @@ export async function tapWrites(qemu: QemuProcess, { disks }: MachineDefinition,
       const server = { type: 'unix', path: qemu.pathOf(name) }
       added = qmp.call('blockdev-add', { driver: 'nbd', 'node-name': sinkNode(index), server }).catch(fail)
     }
-    serve(await qemu.accept(name, signal, add, false), index, size, onWrite).catch(fail)
+    serve(await qemu.accept(name, signal, add, false), index, size, hear).catch(fail)
     await added
     const job = { 'job-id': tapNode(index), 'filter-node-name': tapNode(index), device: diskNode(index), target: sinkNode(index) }
     await qmp.call('blockdev-mirror', { ...job, sync: 'none', 'copy-mode': 'write-blocking' })
@@ -69,18 +80,24 @@ export async function tapWrites(qemu: QemuProcess, { disks }: MachineDefinition,
     return nodes.every((node) => node['dirty-bitmaps'].every(({ count, name }) => name !== undefined || count === 0))
   }
   while (!(await isReady())) await sleep(POLL_MS, undefined, { signal })
+  // Best effort: a QEMU without that filter only keeps the room of what its guest trims.
+  for (const each of trims) await each?.begin().catch(() => undefined)
   signal.throwIfAborted()
 }
 
 /** Removes what an earlier attempt, or an earlier process of the node, has left in QEMU. */
-async function removeTaps(qmp: Qmp, jobs: readonly string[], sinks: readonly string[]): Promise<void> {
+export async function removeTaps(qmp: Qmp, disks: number): Promise<void> {
+  const jobs = Array.from({ length: disks }, (_, index) => tapNode(index))
   const left = async (): Promise<readonly string[]> =>
     (await qmp.query(Jobs, 'query-jobs')).flatMap(({ id }) => (jobs.includes(id) ? [id] : []))
   // The job may be ending by itself.
   for (const device of await left()) await qmp.call('block-job-cancel', { device, force: true }).catch(() => undefined)
   while ((await left()).length > 0) await sleep(POLL_MS)
-  for (const { 'node-name': name } of await qmp.query(Nodes, 'query-named-block-nodes', { flat: true }))
-    if (sinks.includes(name)) await qmp.call('blockdev-del', { 'node-name': name })
+  const nodes = (await qmp.query(Nodes, 'query-named-block-nodes', { flat: true })).map((node) => node['node-name'])
+  for (const index of jobs.keys()) {
+    if (nodes.includes(topNode(index))) await removeTop(qmp, index)
+    if (nodes.includes(sinkNode(index))) await qmp.call('blockdev-del', { 'node-name': sinkNode(index) })
+  }
 }
 
 /** Rejects when the connection ends. */

@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, onAbort, processorMsOf, unlessLate } from '@dwcp/base'
 import {
   type ArchiveOptions,
   type ArchiveSink,
@@ -12,6 +12,7 @@ import {
   type Region,
   type ReusedBytes,
   type StateChunk,
+  systemClock,
   type WorkloadId,
   type WorkloadManifest,
   type WorkloadTiming,
@@ -43,6 +44,8 @@ import { portsOf } from '../machine-switch.js'
 import type { Cable } from '../network/cable.js'
 import { activateDisks, stopOwnServer } from '../own-server.js'
 import { ReplicatedDisks } from '../primary/replicated-disks.js'
+import type { Hold } from '../primary/trims.js'
+import { removeTaps } from '../primary/write-tap.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { readProcessor } from '../read-processor.js'
 import { removeLinks } from '../replica/linked-disks.js'
@@ -50,6 +53,7 @@ import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { describeMachine } from './describe-machine.js'
+import { causeOf, shutdownText } from './end-causes.js'
 import { ExportWatch } from './export-watch.js'
 import { exportMachine } from './machine-export.js'
 import { MemoryExport } from './memory-export.js'
@@ -59,6 +63,7 @@ export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
 /** Each known state costs a bitmap for each disk, which every write of the guest updates. */
 const MAX_KNOWN_STATES = 4
+const DETACH_MS = 1_000
 
 /** A QEMU virtual machine on this node. */
 export class Machine implements HostedWorkload {
@@ -121,12 +126,13 @@ export class Machine implements HostedWorkload {
     const isMoving = (): boolean => this.#isExporting || this.#leftAs !== undefined
     const { durable: settings } = definition
     const requirements = (): ReturnType<typeof requirementsOf> => requirementsOf(definition)
-    this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements })
+    const hold: Hold = (work) => this.#backups.hold(work, () => this.#orders.isBusy)
+    this.replica = settings && new ReplicatedDisks({ record, settings, files, qemu, finished: this.finished, isMoving, requirements, hold })
     if (this.cable && this.replica) this.cable.gate = this.replica.gate
     this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
     const condition = new GuestCondition(qemu.qmp, {
       id,
-      isMoving: () => isMoving() || this.#backups.isHolding,
+      isMoving: () => isMoving() || this.#backups.holding !== undefined,
       // A command may wait for the guest's writes, and those for the keepers.
       isHeldUp: () => this.#exports.isHeld || this.replica?.isThrottling === true,
     })
@@ -143,6 +149,7 @@ export class Machine implements HostedWorkload {
       versions: this.#versions,
       serial,
       isMoving,
+      holding: () => this.#backups.holding,
       gate: this.replica?.gate,
       definition: () => this.#definition,
     })
@@ -342,7 +349,7 @@ export class Machine implements HostedWorkload {
       yield { kind: 'final', digest: this.#leftAs }
     } catch (error) {
       control.signal.throwIfAborted()
-      throw await this.#causeOf(over.signal.aborted && isDwcpError(over.signal.reason) ? over.signal.reason : error)
+      throw await causeOf(this, qemu.qmp, over.signal.aborted && isDwcpError(over.signal.reason) ? over.signal.reason : error)
     } finally {
       over.abort()
       this.#pendingBytes = undefined
@@ -383,7 +390,16 @@ export class Machine implements HostedWorkload {
 
   detach(): Promise<void> {
     this.cable?.unplug('detached')
-    return this.#leave({ kind: 'closed' }, async () => this.#qemu.disconnect())
+    return this.#leave({ kind: 'closed' }, async () => {
+      // Best effort: a node of an earlier version could give the disks no replica with these filters above them.
+      if (this.replica)
+        await unlessLate(
+          systemClock,
+          DETACH_MS,
+          removeTaps(this.#qemu.qmp, this.#definition.disks.length).catch(() => undefined),
+        )
+      this.#qemu.disconnect()
+    })
   }
 
   /** Only the first way of leaving counts. */
@@ -420,28 +436,4 @@ export class Machine implements HostedWorkload {
     }
     await this.#files.removeMark()
   }
-
-  /** A socket that ends says little. QEMU knows why, or has ended itself. */
-  async #causeOf(error: unknown): Promise<unknown> {
-    const reason = await this.#qemu.qmp.call('query-migrate').then(
-      (answer) => (typeof answer === 'object' && answer !== null && 'error-desc' in answer ? answer['error-desc'] : undefined),
-      () => undefined,
-    )
-    if (this.#qemu.qmp.closed.aborted) {
-      const end = await this.finished
-      const why = end.kind === 'exited' ? end.reason : end.kind === 'failed' ? end.error.message : 'it was ended'
-      return machineError('ERR_MACHINE_QEMU', `${this.id} has ended while it was moving: ${why}`, error)
-    }
-    if (isDwcpError(error)) return error
-    return machineError(
-      'ERR_MACHINE_QEMU',
-      `${this.id} could not be read, and runs on here: ${typeof reason === 'string' ? reason : messageOf(error)}`,
-      error,
-    )
-  }
-}
-
-function shutdownText({ guest, reason }: Readonly<Record<string, unknown>>): string {
-  if (reason === 'guest-panic') return 'the kernel of the guest has panicked'
-  return guest === true ? 'the guest has shut down' : 'QEMU was told to end'
 }

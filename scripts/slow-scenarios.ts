@@ -29,6 +29,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/control/test/lost-state.scenario.test.ts',
   'packages/control/test/machine-backups.scenario.test.ts',
   'packages/control/test/machine-restores.scenario.test.ts',
+  'packages/control/test/machine-trims.scenario.test.ts',
   'packages/control/test/piped-backups.scenario.test.ts',
   'packages/control/test/released-settings.scenario.test.ts',
   'packages/control/test/releases.scenario.test.ts',

@@ -1,7 +1,7 @@
 // Volumes and new versions of an image, on nodes that are processes. Each test boots many times, so they run only in the long form.
 import { type ChildProcess, execFile, execFileSync } from 'node:child_process'
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { WorkloadStatus } from '@dwcp/core'
 import { findKernel, inspectHost, machineDirectory } from '@dwcp/core/machines'
@@ -181,6 +181,18 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     await on(third, 'stop', 'app')
     await on(third, 'backup restore', '--from', directoryOf('backups'), '--workload', 'app', '--as', 'copy', '--yes')
     await logged(third, 'two has 1 two three three two two and two two two', 'copy')
+  })
+
+  test('gives the room of deleted files back to the host, as the root does', LONG, async () => {
+    endGuestsAfterwards()
+    await start('today', 'a', nodeWords())
+    const files = '/var/data/log /tmp/log'
+    const command = `for file in ${files}; do yes | head -c 40000000 >$file; done; sync; echo full; sleep 9; rm ${files}; sync; sleep 999`
+    await on('a', 'start', '--image', image('1', { Cmd: ['sh', '-c', command] }), '--id', 'app')
+    await logged('a', 'full')
+    const taken = () => [0, 2].map((disk) => statSync(diskOf('a', disk)).blocks * 512)
+    const full = taken()
+    await expect.poll(() => taken().map((bytes, at) => (full[at] ?? 0) - bytes > 35e6), WAIT).toEqual([true, true])
   })
 
   test('that is added later takes the files at its path, without which another image is refused', LONG, async () => {

@@ -6,6 +6,9 @@ import { createFileHash, type FileExtent, fileSource, hasFileHashes } from '@dwc
 
 type HashStream = ReturnType<Awaited<ReturnType<typeof loadHash>>['stream']>
 
+/** Records of zeros are short and come in thousands, so a file is read by at least so much. */
+const AHEAD_BYTES = 4096
+
 /** The bytes of an archive, from its beginning on. */
 export interface ArchiveInput {
   hasMore(): Promise<boolean>
@@ -34,6 +37,8 @@ export class FileInput implements ArchiveInput {
   readonly #sizeBytes: number
   readonly #hash: FileHash
   #atBytes = 0
+  /** What was read last, and where it ends in the file. */
+  #ahead: { readonly bytes: Buffer; readonly endBytes: number } = { bytes: Buffer.alloc(0), endBytes: 0 }
 
   constructor(file: FileHandle, sizeBytes: number) {
     this.#file = file
@@ -46,9 +51,14 @@ export class FileInput implements ArchiveInput {
   }
 
   async read(length: number): Promise<Buffer> {
-    const bytes = Buffer.allocUnsafe(length)
-    if ((await readInto(this.#file, this.skip(length), bytes)) < length) throw invalid('it is cut short')
-    return bytes
+    const atBytes = this.skip(length)
+    if (this.#atBytes > this.#ahead.endBytes) {
+      const bytes = Buffer.allocUnsafe(Math.min(Math.max(length, AHEAD_BYTES), this.#sizeBytes - atBytes))
+      if ((await readInto(this.#file, atBytes, bytes)) < bytes.length) throw invalid('it is cut short')
+      this.#ahead = { bytes, endBytes: atBytes + bytes.length }
+    }
+    const { bytes, endBytes } = this.#ahead
+    return bytes.subarray(bytes.length - (endBytes - atBytes)).subarray(0, length)
   }
 
   /** Passes over bytes. @returns where they begin */

@@ -89,13 +89,19 @@ async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions,
     })
     const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
     using client = await openExport(qemu, id, signal, context)
+    using allocation = await openExport(qemu, id, signal)
     // A signal of their own keeps the listeners of many sockets off the caller's.
     using piping = new LinkedAbort(signal)
     const sockets = threads > 0 ? await openExportForPipe(qemu, id, piping.signal, threads) : undefined
     using _sockets = disposable(() => {
       for (const socket of sockets ?? []) socket.destroy()
     })
-    for await (const pieces of readPieces(client, { sizeBytes, sockets, keepsZeros: bitmap !== undefined || base !== undefined }))
+    for await (const pieces of readPieces(client, {
+      allocation,
+      sizeBytes,
+      sockets,
+      keepsZeros: bitmap !== undefined || base !== undefined,
+    }))
       yield { disk, pieces }
   }
 }

@@ -5,6 +5,8 @@ import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
 import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
 
 interface ReadOptions {
+  /** A second connection to the disk, with the context `base:allocation`. */
+  readonly allocation: NbdClient
   readonly sizeBytes: number
   /** Whether something lies below the pieces, so that zeros must be said too. */
   readonly keepsZeros: boolean
@@ -16,12 +18,15 @@ interface ReadOptions {
 export const DEPTH = 'qemu:allocation-depth'
 /** qcow2 takes room in clusters, so shorter runs of zeros are not worth telling apart. */
 const ZEROS = Buffer.alloc(64 << 10)
+/** The flag of `base:allocation` for what reads as zeros. */
+const IS_ZEROS = 2
 
 /**
  * Reads in batches the parts of a disk for which the client's context says 1: those that a bitmap marks, or with `DEPTH` those of the top
- * image. A batch is valid until the next one is asked for.
+ * image. What QEMU knows to be zeros is not read, and comes in pieces of any length. A batch is valid until the next one is asked for.
  */
-export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes, sockets }: ReadOptions): AsyncGenerator<Pieces> {
+export async function* readPieces(client: NbdClient, options: ReadOptions): AsyncGenerator<Pieces> {
+  const { keepsZeros, sockets } = options
   const buffer = Buffer.allocUnsafeSlow(PIECE_BYTES)
   let ranges: DiskRange[] = []
   let filledBytes = 0
@@ -38,25 +43,50 @@ export async function* readPieces(client: NbdClient, { keepsZeros, sizeBytes, so
     filledBytes = 0
     return pieces.filter(({ bytes }) => keepsZeros || bytes !== undefined)
   }
-  for (let position = 0; position < sizeBytes; ) {
-    for (const extent of await client.extents({ offsetBytes: position, lengthBytes: sizeBytes - position }, false)) {
-      const end = Math.min(sizeBytes, extent.offsetBytes + extent.lengthBytes)
-      while (extent.flags === 1 && position < end) {
-        // Pieces end at the same places in each archive, so that a delta finds them again.
-        const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
-        const range = { offsetBytes: position, lengthBytes }
-        position += lengthBytes
-        if (pages.length >= PIPED_PAGES) yield pipedBatch()
-        if (sockets !== undefined && addPages(pages, range)) continue
-        if (filledBytes + lengthBytes > PIECE_BYTES) yield await readBatch()
-        ranges.push(range)
-        filledBytes += lengthBytes
-      }
-      position = end
+  for await (const { isZeros, ...part } of markedParts(client, options)) {
+    if (isZeros && keepsZeros) yield [part]
+    const end = part.offsetBytes + part.lengthBytes
+    for (let position = part.offsetBytes; !isZeros && position < end; ) {
+      // Pieces end at the same places in each archive, so that a delta finds them again.
+      const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
+      const range = { offsetBytes: position, lengthBytes }
+      position += lengthBytes
+      if (pages.length >= PIPED_PAGES) yield pipedBatch()
+      if (sockets !== undefined && addPages(pages, range)) continue
+      if (filledBytes + lengthBytes > PIECE_BYTES) yield await readBatch()
+      ranges.push(range)
+      filledBytes += lengthBytes
     }
   }
   if (pages.length > 0) yield pipedBatch()
   if (ranges.length > 0) yield await readBatch()
+}
+
+async function* markedParts(client: NbdClient, { allocation, sizeBytes }: ReadOptions): AsyncGenerator<DiskRange & { isZeros: boolean }> {
+  for await (const { flags, ...marked } of extentsOf(client, { offsetBytes: 0, lengthBytes: sizeBytes })) {
+    if (flags !== 1) continue
+    // Asking about a short part takes about as long as reading it.
+    if (marked.lengthBytes < PIECE_BYTES) yield { ...marked, isZeros: false }
+    else for await (const { flags: kind, ...part } of extentsOf(allocation, marked)) yield { ...part, isZeros: (kind & IS_ZEROS) !== 0 }
+  }
+}
+
+/** The parts of a range that QEMU does not know to be zeros, in pieces of at most `maxBytes`. The context must be `base:allocation`. */
+export async function* dataIn(client: NbdClient, range: DiskRange, maxBytes: number): AsyncGenerator<DiskRange> {
+  for await (const { flags, lengthBytes, offsetBytes } of extentsOf(client, range))
+    for (let at = 0; (flags & IS_ZEROS) === 0 && at < lengthBytes; at += maxBytes)
+      yield { offsetBytes: offsetBytes + at, lengthBytes: Math.min(maxBytes, lengthBytes - at) }
+}
+
+async function* extentsOf(client: NbdClient, range: DiskRange): AsyncGenerator<DiskRange & { flags: number }> {
+  const end = range.offsetBytes + range.lengthBytes
+  for (let position = range.offsetBytes; position < end; ) {
+    for (const extent of await client.extents({ offsetBytes: position, lengthBytes: end - position }, false)) {
+      const lengthBytes = Math.min(end - position, extent.lengthBytes)
+      if (lengthBytes > 0) yield { offsetBytes: position, lengthBytes, flags: extent.flags }
+      position += lengthBytes
+    }
+  }
 }
 
 /** Cuts bytes into runs with content and runs of zeros. */

@@ -14,6 +14,8 @@ import { DEPTH } from './disk-pieces.js'
 /** A connection to an image that no QEMU has open. Disposal waits until the image is closed. */
 export interface ServedImage extends AsyncDisposable {
   readonly client: NbdClient
+  /** A connection with the context `base:allocation`. A writer's client has that itself. */
+  readonly allocation: NbdClient
   /** The connections for a pipe, if they were asked for. A flush of the client covers their writes too. */
   readonly sockets: readonly Socket[] | undefined
 }
@@ -37,7 +39,7 @@ export async function serveImage(
   const mode = access === 'read' ? ['--read-only', '--allocation-depth'] : ['--discard=unmap']
   const child = spawn(
     'qemu-nbd',
-    [...mode, `--shared=${1 + threads}`, '--socket=/proc/self/fd/3/nbd.sock', `json:${JSON.stringify(image)}`],
+    [...mode, `--shared=${2 + threads}`, '--socket=/proc/self/fd/3/nbd.sock', `json:${JSON.stringify(image)}`],
     {
       stdio: ['ignore', 'ignore', 'pipe', directory.fd],
     },
@@ -74,8 +76,9 @@ export async function serveImage(
         continue
       }
       const client = await NbdClient.open(socket, '', access === 'read' ? DEPTH : undefined)
+      const allocation = access === 'read' ? await NbdClient.open(await dial(), '') : client
       const sockets = threads > 0 ? await NbdClient.openForPipe(dial, '', threads) : undefined
-      return { client, sockets, [Symbol.asyncDispose]: close }
+      return { client, allocation, sockets, [Symbol.asyncDispose]: close }
     }
     throw new Error('qemu-nbd has ended')
   } catch (error) {

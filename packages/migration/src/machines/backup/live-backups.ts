@@ -8,6 +8,7 @@ import { machineError } from '../errors.js'
 import { GuestPause } from '../guest/guest-pause.js'
 import { type ArchiveHead, writeArchive } from './archive-format.js'
 import { type Running, readDisksAtOneMoment } from './disk-passes.js'
+import { FilledSpace } from './filled-space.js'
 import { describeMachine, readNamedFile } from './named-files.js'
 
 /** Begins the name of a bitmap that records the writes since a whole backup. */
@@ -23,6 +24,8 @@ export class LiveBackups {
   readonly #machine: () => Running
   readonly #isMoving: () => boolean
   readonly #turns = new SerialQueue()
+  /** What the whole archives of this process hold, by their bitmaps. */
+  readonly #filled = new Map<string, FilledSpace>()
   #interrupted = new AbortController()
 
   constructor(id: string, machine: () => Running, isMoving: () => boolean) {
@@ -92,14 +95,18 @@ export class LiveBackups {
     const whileStopped = (work: () => Promise<void>): Promise<void> => this.#whileStopped(work)
     const writing = { threads: 0, signal }
     const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
+    const filled = (isKnown ? this.#filled.get(bitmapOf(wanted))?.copy() : undefined) ?? FilledSpace.before(head.disks, isKnown)
     const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))
     let unused = state === undefined ? [] : [bitmapOf(state)]
     try {
       await sink(
-        writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), batches, writing),
+        writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), filled.sift(batches), writing),
         signal,
       )
-      if (state !== undefined) unused = former.slice(MAX_STATES - 1)
+      if (state === undefined) return
+      this.#filled.set(bitmapOf(state), filled)
+      unused = former.slice(MAX_STATES - 1)
+      for (const name of unused) this.#filled.delete(name)
     } finally {
       // A sink that has failed may have left the passes unfinished.
       await batches.return()

@@ -19,6 +19,7 @@ import type { MachineSite } from '../machine-site.js'
 import { livingPid } from '../qemu-process.js'
 import { ArchiveReader, type Batch, reportOf, writeArchive } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
+import { FilledSpace } from './filled-space.js'
 import { serveImage } from './image-server.js'
 import { describeMachine, readNamedFile } from './named-files.js'
 import { restoreMachine } from './restore-machine.js'
@@ -54,12 +55,11 @@ export class MachineArchives implements ArchiveStore {
     async function* batches(): AsyncGenerator<Batch> {
       for (const [disk, { base, sizeBytes }] of head.disks.entries()) {
         await using image = await serveImage(paths[disk] ?? '', 'read', writing)
-        for await (const pieces of readPieces(image.client, { sizeBytes, sockets: image.sockets, keepsZeros: base !== undefined }))
-          yield { disk, pieces }
+        for await (const pieces of readPieces(image.client, { ...image, sizeBytes, keepsZeros: base !== undefined })) yield { disk, pieces }
       }
       if (!isDeepStrictEqual(stamps, await look())) throw machineError('ERR_MACHINE_STATE', 'its disks have changed while they were read')
     }
-    const read = batches()
+    const read = FilledSpace.before(head.disks, false).sift(batches())
     await using _read = { [Symbol.asyncDispose]: async () => void (await read.return(undefined)) }
     await sink(
       writeArchive(head, (file) => readNamedFile(dirname(definition.file), file, writing), read, writing),

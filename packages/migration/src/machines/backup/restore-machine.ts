@@ -5,9 +5,8 @@ import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
-import { fileSink, hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
+import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
-import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { durableSettings } from '../../replication/settings.js'
 import { type MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
@@ -20,11 +19,11 @@ import { runTool } from '../host.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { withSizes } from '../recorded-settings.js'
-import { ARCHIVE_THREADS, copyPieces, type PipedPieces, pipeRefusal } from './archive-file.js'
-import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader, PIECE_BYTES } from './archive-format.js'
+import { copyPieces, pipeRefusal } from './archive-file.js'
+import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
-import { type ServedImage, serveImage } from './image-server.js'
 import { within } from './named-files.js'
+import { writeDisks } from './write-disks.js'
 
 const BUSY_MS = 5_000
 const Format = v.pipe(v.string(), v.parseJson(), v.object({ format: v.string() }))
@@ -142,41 +141,6 @@ async function baseFor({ base, name }: ArchivedDisk, files: MachineFiles, defini
   throw new Error(
     `${name} was made over ${base?.path ?? 'no base'}, and ${definition.file} gives it ${path ? `other bytes in ${path}` : 'none'}`,
   )
-}
-
-/** Writes the disks of an archive and flushes them. A trial reads each piece back. */
-async function writeDisks(
-  archive: ArchiveReader,
-  pathOf: (disk: ArchivedDisk) => string,
-  room: DiskRoom,
-  options: ArchiveRestoreOptions,
-): Promise<ArchiveHead> {
-  const { isTrial, signal } = options
-  const images: ServedImage[] = []
-  const found = Buffer.allocUnsafeSlow(PIECE_BYTES)
-  const zeros = Buffer.alloc(PIECE_BYTES)
-  const isPiped = !isTrial && hasFileHashes()
-  const writePiped = async (disk: number, pieces: PipedPieces): Promise<void> => {
-    await room.take(pieces.pages.length * PAGE_BYTES)
-    await copyPieces(pieces, nbdSink(images[disk]?.sockets ?? [], archive.head.disks[disk]?.sizeBytes ?? 0, pipeRefusal), signal)
-  }
-  try {
-    for (const disk of archive.head.disks)
-      images.push(await serveImage(pathOf(disk), 'write', { threads: isPiped ? ARCHIVE_THREADS : 0, signal }))
-    for await (const { disk, piece } of archive.diskPieces(isPiped ? writePiped : undefined)) {
-      await room.take(piece.bytes?.length ?? 0)
-      await images[disk]?.client.write([piece])
-      if (!isTrial) continue
-      await images[disk]?.client.read([piece], found)
-      if (!found.subarray(0, piece.lengthBytes).equals(piece.bytes ?? zeros.subarray(0, piece.lengthBytes)))
-        throw machineError('ERR_MACHINE_DISKS', `the restored disk ${disk} has other bytes at ${piece.offsetBytes}`)
-    }
-    await archive.finish()
-    for (const { client } of images) await client.flush()
-    return archive.head
-  } finally {
-    for (const image of images) await image[Symbol.asyncDispose]()
-  }
 }
 
 /** Makes the disks the machine's own, under a new identity. */

@@ -6,6 +6,12 @@ const MARK = 'empty:'
 export const emptyVolume = (): Buffer => Buffer.concat([partitionTable(1 << 20), Buffer.from(MARK)], 2 * SECTOR_BYTES)
 
 /**
+ * Makes the guest's file systems discard what is deleted. It is part of the settings, since a machine keeps the first process that it was
+ * made with. A trim of all free space at each boot would mark it all as written, which costs an older node that much to receive.
+ */
+export const GIVE_BACK_ROOM = 'for folder in /disk /volumes/*; do [ ! -d $folder ] || mount -o remount,discard $folder; done'
+
+/**
  * The part of the guest's first process that mounts the volumes below /new, which must have its /dev. The command gets the folder `data`
  * of each file system, so it sees no lost+found.
  */

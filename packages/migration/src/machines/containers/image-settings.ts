@@ -10,6 +10,7 @@ import { quoted, signalNumber, startFunction } from './command-script.js'
 import { readDisk, writeDisk } from './disk-access.js'
 import { POINTER_OFFSET } from './guest-init.js'
 import { FORMER_FLAG } from './guest-trial.js'
+import { GIVE_BACK_ROOM } from './guest-volumes.js'
 import { ConfigSchema, type ImageConfig } from './read-image.js'
 
 /** Secrets by their names. The value with the highest `setMs` counts, and null says that it was deleted then. */
@@ -174,7 +175,7 @@ function wholeScriptOf(all: ImageSettings): string {
     .toSorted((one, other) => one.path.length - other.path.length)
   return `#${JSON.stringify({ ...all, id: LATER + id })}
 serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}
-mount_volumes() { ${[':', ...mounts.map(({ line }) => line)].join('; ')}; }
+mount_volumes() { ${[...mounts.map(({ line }) => line), GIVE_BACK_ROOM].join('; ')}; }
 ${former === undefined ? own(all) : `if [ -e ${FORMER_FLAG} ]; then\n${own(former)}else\n${own(all)}fi\n`}`
 }
 

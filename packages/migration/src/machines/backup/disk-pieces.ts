@@ -1,7 +1,7 @@
 import type { Socket } from 'node:net'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { PIPED_PAGES } from '../../engine/pages/page-lists.js'
-import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
+import { type DiskRange, hasData, type NbdClient } from '../stream/nbd-client.js'
 import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
 
 interface ReadOptions {
@@ -18,8 +18,6 @@ interface ReadOptions {
 export const DEPTH = 'qemu:allocation-depth'
 /** qcow2 takes room in clusters, so shorter runs of zeros are not worth telling apart. */
 const ZEROS = Buffer.alloc(64 << 10)
-/** The flag of `base:allocation` for what reads as zeros. */
-const IS_ZEROS = 2
 
 /**
  * Reads in batches the parts of a disk for which the client's context says 1: those that a bitmap marks, or with `DEPTH` those of the top
@@ -63,29 +61,11 @@ export async function* readPieces(client: NbdClient, options: ReadOptions): Asyn
 }
 
 async function* markedParts(client: NbdClient, { allocation, sizeBytes }: ReadOptions): AsyncGenerator<DiskRange & { isZeros: boolean }> {
-  for await (const { flags, ...marked } of extentsOf(client, { offsetBytes: 0, lengthBytes: sizeBytes })) {
+  for await (const { flags, ...marked } of client.parts({ offsetBytes: 0, lengthBytes: sizeBytes })) {
     if (flags !== 1) continue
     // Asking about a short part takes about as long as reading it.
     if (marked.lengthBytes < PIECE_BYTES) yield { ...marked, isZeros: false }
-    else for await (const { flags: kind, ...part } of extentsOf(allocation, marked)) yield { ...part, isZeros: (kind & IS_ZEROS) !== 0 }
-  }
-}
-
-/** The parts of a range that QEMU does not know to be zeros, in pieces of at most `maxBytes`. The context must be `base:allocation`. */
-export async function* dataIn(client: NbdClient, range: DiskRange, maxBytes: number): AsyncGenerator<DiskRange> {
-  for await (const { flags, lengthBytes, offsetBytes } of extentsOf(client, range))
-    for (let at = 0; (flags & IS_ZEROS) === 0 && at < lengthBytes; at += maxBytes)
-      yield { offsetBytes: offsetBytes + at, lengthBytes: Math.min(maxBytes, lengthBytes - at) }
-}
-
-async function* extentsOf(client: NbdClient, range: DiskRange): AsyncGenerator<DiskRange & { flags: number }> {
-  const end = range.offsetBytes + range.lengthBytes
-  for (let position = range.offsetBytes; position < end; ) {
-    for (const extent of await client.extents({ offsetBytes: position, lengthBytes: end - position }, false)) {
-      const lengthBytes = Math.min(end - position, extent.lengthBytes)
-      if (lengthBytes > 0) yield { offsetBytes: position, lengthBytes, flags: extent.flags }
-      position += lengthBytes
-    }
+    else for await (const { flags: kind, ...part } of allocation.parts(marked)) yield { ...part, isZeros: !hasData(kind) }
   }
 }
 

@@ -3,14 +3,10 @@ import { hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import type { DiskRoom } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
-import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
+import { type DiskRange, hasData, type NbdClient } from '../stream/nbd-client.js'
 import { ARCHIVE_THREADS, copyPieces, type PipedPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchiveHead, type ArchiveReader, PIECE_BYTES, type Piece } from './archive-format.js'
-import { dataIn } from './disk-pieces.js'
 import { type ServedImage, serveImage } from './image-server.js'
-
-/** QEMU takes less than 2 GiB in one request. */
-const ZEROS_BYTES = 1 << 30
 
 /** Writes the disks of an archive and flushes them. A trial reads each piece back. */
 export async function writeDisks(
@@ -46,7 +42,7 @@ export async function writeDisks(
   }
 }
 
-/** Writes pieces to one disk. It joins neighbouring zeros, and writes them only over data, since even zeros take room in qcow2's tables. */
+/** Writes pieces to one disk. It joins neighbouring zeros, of which an archive has a record for each MiB. */
 class PieceWriter {
   readonly #client: NbdClient
   readonly #name: string
@@ -75,8 +71,11 @@ class PieceWriter {
   async settle(): Promise<void> {
     const zeros = this.#zeros
     this.#zeros = { offsetBytes: 0, lengthBytes: 0 }
-    for await (const range of dataIn(this.#client, zeros, ZEROS_BYTES)) await this.#client.write([range])
-    if (this.#found !== undefined) for await (const range of dataIn(this.#client, zeros, PIECE_BYTES)) await this.#readBack(range)
+    await this.#client.clear(zeros)
+    if (this.#found === undefined) return
+    for await (const { flags, lengthBytes, offsetBytes } of this.#client.parts(zeros))
+      for (let at = 0; at < lengthBytes && hasData(flags); at += PIECE_BYTES)
+        await this.#readBack({ offsetBytes: offsetBytes + at, lengthBytes: Math.min(PIECE_BYTES, lengthBytes - at) })
   }
 
   async #readBack(piece: Piece): Promise<void> {

@@ -56,6 +56,13 @@ export interface ImageSettings extends ImageVersion {
   readonly secrets: ImageSecrets
 }
 
+interface StoredSettings {
+  readonly settings: ImageSettings
+  readonly slot: number
+  /** Whether an earlier version wrote their script, with which the guest keeps the room of deleted files. */
+  readonly isOutdated: boolean
+}
+
 interface EnvChange {
   readonly settings?: Readonly<Record<string, string | null>> | undefined
   readonly replace?: boolean | undefined
@@ -136,11 +143,12 @@ export function writesOf(settings: ImageSettings, formerSlot?: number): readonly
 }
 
 /** Reads the settings from a machine's disk, also while its QEMU runs. @throws `ERR_MACHINE_DISKS` if it is not the disk of an image */
-export async function readSettings(files: MachineFiles): Promise<{ readonly settings: ImageSettings; readonly slot: number }> {
+export async function readSettings(files: MachineFiles): Promise<StoredSettings> {
   const bytes = await readDisk(files, 0, SETTINGS_END)
-  const slot = Number.parseInt(bytes.toString('latin1', POINTER_OFFSET, POINTER_OFFSET + SECTOR_BYTES), 10)
+  const [slot = 0, length = 0] = bytes.toString('latin1', POINTER_OFFSET, POINTER_OFFSET + SECTOR_BYTES).split(' ', 2).map(Number)
+  const givesBackRoom = bytes.subarray(slot, slot + length).includes(GIVE_BACK_ROOM)
   const parsed = v.safeParse(Stored, SLOTS.some((each) => each === slot) && bytes.toString('utf8', slot + 1, bytes.indexOf('\n', slot)))
-  if (parsed.success) return { settings: parsed.output, slot }
+  if (parsed.success) return { settings: parsed.output, slot, isOutdated: parsed.output.root !== undefined && !givesBackRoom }
   throw machineError(
     'ERR_MACHINE_DISKS',
     `${files.disk(0)} was not made from an image, or is damaged: choose another name, or delete the disks`,
@@ -158,7 +166,7 @@ export async function changeSettings(
 ): Promise<ImageSettings> {
   const former = await readSettings(files)
   const next = await edit(former.settings)
-  if (JSON.stringify(next) === JSON.stringify(former.settings)) return next
+  if (!former.isOutdated && JSON.stringify(next) === JSON.stringify(former.settings)) return next
   for (const [offset, bytes] of writesOf(next, former.slot)) await writeDisk({ files, qemu, index: 0 }, offset, bytes)
   return next
 }

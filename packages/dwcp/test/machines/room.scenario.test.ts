@@ -8,7 +8,7 @@ import { Deferred } from '@dwcp/base'
 import { createQemuDriver } from '@dwcp/migration/qemu'
 import { expect, onTestFinished, test } from 'vitest'
 import { start, stop, twoSites } from './off-sites.ts'
-import { host, type Site } from './tiny-machines.ts'
+import { host, openSite, type Site } from './tiny-machines.ts'
 
 const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
 const RESERVED = /there is no room for .*of which 2\d MiB are reserved for other disks/
@@ -59,9 +59,17 @@ test.for(['off', 'running'])('a machine that arrives %s keeps its room from all 
   for (const isFile of [true, false]) await expect(restore(isFile)).rejects.toThrow(RESERVED)
   goOn.resolve()
   await moved
-  expect(await readdir(dirname(b.directory))).toHaveLength(1)
+  expect((await readdir(dirname(b.directory))).filter((name) => name !== '.stock')).toHaveLength(1)
 
   await stop(b)
   await b.node.operations.call('delete-disks', { workload: 'vm' })
   await restore(false)
+})
+
+test('the zeros of an image need no room, although its file has no holes', PATIENT, async ({ skip }) => {
+  const a = await openSite('a', { definition: { disks: [{ size: '64MiB', from: 'image.raw' }] } })
+  if (!limitRoom(a, 16)) skip('this process may not mount')
+  await writeFile(join(a.definitions, 'image.raw'), Buffer.concat([randomBytes(4 << 20)], 64 << 20))
+  await a.run()
+  await a.expectRunning()
 })

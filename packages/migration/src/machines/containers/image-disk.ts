@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path'
 import { readFileLimited, writeAll } from '@dwcp/base'
 import { DiskRoom } from '../disks/disk-room.js'
 import { machineError, sizeText } from '../errors.js'
-import { prepareBoot, withInit } from './boot-loader.js'
+import { padded, prepareBoot, withInit } from './boot-loader.js'
 import { decompressed } from './compression.js'
 import { COMMAND_LINE, INIT } from './guest-init.js'
 import { type Extent, type ImageSettings, SETTINGS_END, writesOf } from './image-settings.js'
@@ -29,14 +29,19 @@ const SPARE_BYTES = 32 << 20
 
 /** Writes a raw disk to `path`. @throws `ERR_MACHINE_IMAGE` if a layer is damaged; `ERR_MACHINE_NO_ROOM` if the disk is too small */
 export async function writeImageDisk(path: string, { image, kernel, settings, sizeBytes }: DiskPlan): Promise<void> {
-  const read = (name: string): Promise<Buffer> => readFileLimited(join(kernel, name), KERNEL_FILE)
-  const boot = prepareBoot(await read('vmlinuz'), withInit(await read('initrd'), INIT), COMMAND_LINE)
+  const { boot, toolsTar } = await readKernel(kernel)
   await using file = await open(path, 'w', 0o600)
   using disk = new DiskWriter(path, file, SETTINGS_END, sizeBytes)
   const [payloadOffset] = await disk.append([boot.payload])
-  const tools = await disk.append([await read('tools.tar')])
+  const tools = await disk.append([toolsTar])
   const all = { ...settings, tools, ...(await appendLayers(disk, image)) }
   for (const [offset, bytes] of [...writesOf(all), [0, boot.sector(payloadOffset, disk.end)] as const]) await writeAll(file, bytes, offset)
+}
+
+/** What the first disks of all machines with this kernel have in common, up to their layers. */
+export async function readDiskHead(kernel: string): Promise<Buffer> {
+  const { boot, toolsTar } = await readKernel(kernel)
+  return Buffer.concat([Buffer.alloc(SETTINGS_END), padded(boot.payload, STEP_BYTES), padded(toolsTar, STEP_BYTES)])
 }
 
 /** Writes only the layers to a raw disk, from `startBytes` on. @throws as {@link writeImageDisk} */
@@ -44,6 +49,11 @@ export async function writeLayers(path: string, image: Image, startBytes: number
   await using file = await open(path, 'w', 0o600)
   using disk = new DiskWriter(path, file, startBytes, sizeBytes)
   return await appendLayers(disk, image)
+}
+
+async function readKernel(folder: string): Promise<{ readonly boot: ReturnType<typeof prepareBoot>; readonly toolsTar: Buffer }> {
+  const read = (name: string): Promise<Buffer> => readFileLimited(join(folder, name), KERNEL_FILE)
+  return { boot: prepareBoot(await read('vmlinuz'), withInit(await read('initrd'), INIT), COMMAND_LINE), toolsTar: await read('tools.tar') }
 }
 
 async function appendLayers(disk: DiskWriter, image: Image): Promise<WrittenLayers> {

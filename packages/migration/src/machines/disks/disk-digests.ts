@@ -1,20 +1,12 @@
 // The digests of a disk that no QEMU has open. They are read without a lock, so that no start has to wait for them.
-import { spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { createReadStream } from 'node:fs'
 import { open } from 'node:fs/promises'
-import { createInterface } from 'node:readline'
-import type { CopyCheck } from '@dwcp/interface'
+import { type CopyCheck, isDwcpError } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import * as v from 'valibot'
+import { mapImage } from './image-map.js'
 
 const CHUNK_BYTES = 1 << 20
 const ZEROS = Buffer.alloc(CHUNK_BYTES)
-const Extent = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ start: v.number(), length: v.number(), depth: v.number(), zero: v.boolean(), offset: v.optional(v.number()) }),
-)
 
 /** The digest of each byte of a file. */
 export async function digestOfBytes(path: string, { pace }: CopyCheck): Promise<string> {
@@ -41,17 +33,9 @@ export async function digestOfContent(path: string, { pace }: CopyCheck): Promis
     chunk.fill(0)
     chunkIndex = index
   }
-  const map = spawn('qemu-img', ['map', '-U', '-f', 'qcow2', '--output=json', path], { stdio: ['ignore', 'pipe', 'ignore'] })
-  const closed = once(map, 'close')
-  // It is awaited only after the last line.
-  closed.catch(() => undefined)
   try {
-    for await (const line of createInterface({ input: map.stdout })) {
-      const [text] = /\{.*\}/.exec(line) ?? []
-      if (text === undefined) continue
-      const { depth, length, offset, start, zero } = v.parse(Extent, text)
-      if (zero) continue
-      if (offset === undefined || depth > 0) return undefined
+    for await (const { fileOffsetBytes: offset, lengthBytes: length, offsetBytes: start } of mapImage(path, 'qcow2')) {
+      if (offset === undefined) return undefined
       for (let at = start; at < start + length; ) {
         turnTo(Math.floor(at / CHUNK_BYTES))
         const bytes = Math.min(start + length - at, CHUNK_BYTES - (at % CHUNK_BYTES))
@@ -60,12 +44,10 @@ export async function digestOfContent(path: string, { pace }: CopyCheck): Promis
         at += bytes
       }
     }
-    turnTo(-1)
-    await closed
-    if (map.signalCode !== null) throw new Error(`qemu-img was ended by ${map.signalCode} while it read ${path}`)
-    return map.exitCode === 0 ? Buffer.from(stream.digest()).toString('hex') : null
-  } finally {
-    map.kill()
-    map.stdout.destroy()
+  } catch (error) {
+    if (isDwcpError(error) && error.code === 'ERR_MACHINE_DISKS') return null
+    throw error
   }
+  turnTo(-1)
+  return Buffer.from(stream.digest()).toString('hex')
 }

@@ -11,12 +11,12 @@ import type { MachineFiles } from '../machine-files.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { type Base, requireRecordedBases } from './base-record.js'
 import { fillBuiltInDrive } from './built-in-drives.js'
+import { reserveForCopy } from './copy-room.js'
 import { DiskRoom } from './disk-room.js'
 import { filesOfImage, type Image, ImageSchema } from './image-files.js'
 
 /** Copies an image into a disk that has just been created, and so holds only zeros. */
 const FILL_NEW_DISK = ['convert', '-n', '--target-is-zero', '-t', 'writeback', '-O', 'qcow2']
-const Measure = v.pipe(v.string(), v.parseJson(), v.object({ required: v.number() }))
 const Backed = v.object({ 'full-backing-filename': v.optional(v.string()) })
 
 /**
@@ -38,7 +38,7 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
     // A disk gets its name only when it is whole, since one that has it is never made again.
     const part = `${disk}.part`
     using room = new DiskRoom(`a copy of ${path}`, files.directory)
-    if (base === undefined && image !== undefined) await room.reserve(await roomForCopyOf(image))
+    if (base === undefined && image !== undefined) await reserveForCopy(room, image)
     try {
       const backing = base !== undefined && image !== undefined ? ['-b', base, '-F', image.format] : []
       await runTool('qemu-img', ['create', '-q', '-f', 'qcow2', ...backing, part, `${size}`])
@@ -50,11 +50,6 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
     }
   }
   await requireSameBases(files, definition, made)
-}
-
-/** The room that a disk takes which holds all that an image and its bases hold. */
-export async function roomForCopyOf({ filename, format }: Pick<Image, 'filename' | 'format'>): Promise<number> {
-  return v.parse(Measure, await runTool('qemu-img', ['measure', '-U', '--output=json', '-O', 'qcow2', '-f', format, filename])).required
 }
 
 /** Makes the disks larger whose `size` was raised. One over another base than its definition's is left as it is, to be refused. */

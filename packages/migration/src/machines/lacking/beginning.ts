@@ -6,15 +6,20 @@ import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import { protocolError } from '../../replication/messages.js'
 import { serveImage } from '../backup/image-server.js'
+import { readDiskHead } from '../containers/image-disk.js'
+import { findKernel } from '../containers/kernel.js'
 import type { MachineDefinition } from '../definition.js'
 import { ImageSchema } from '../disks/image-files.js'
 import { runTool } from '../host.js'
+import { isImageName } from '../image-definition.js'
 import type { DiskRange } from '../stream/nbd-client.js'
 
 /** An image with which a disk may have much in common at equal offsets. */
 export interface Beginning {
   readonly path: string
   readonly origin: Origin
+  /** A format of QEMU, or `kernel` for the folder from which the machine of a container image gets its own. @defaultValue QEMU finds it */
+  readonly format?: string
 }
 
 /** A part of a disk with its bytes, which are only lent. */
@@ -23,6 +28,11 @@ export type Piece = DiskRange & { readonly bytes: Uint8Array }
 export interface OpenBeginning extends AsyncDisposable {
   /** Gives `write` the blocks of these ranges that hold data here. @returns the reply for {@link lackingOf} */
   copy(ranges: readonly DiskRange[], write: (pieces: readonly Piece[]) => Promise<void>): Promise<Uint8Array>
+}
+
+interface Content extends AsyncDisposable {
+  readonly sizeBytes: number
+  read(ranges: readonly DiskRange[], target: Buffer): Promise<void>
 }
 
 type Origin = (typeof ORIGINS)[number]
@@ -39,10 +49,14 @@ const DIGEST_BYTES = 32
 const ZEROS = Buffer.alloc(BLOCK_BYTES)
 
 /** What a disk may begin from, the best first. @param oldCopies - Files of this very disk that the node has. */
-export function beginningsOf({ disks }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly Beginning[] {
+export function beginningsOf({ disks, name }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly Beginning[] {
   const { base, from } = disks[index] ?? {}
   const image = base === undefined && from !== undefined ? [{ path: from, origin: ORIGINS[1] }] : []
-  return [...oldCopies.map((path) => ({ path, origin: ORIGINS[0] })), ...image].filter(({ path }) => existsSync(path))
+  // The guest unpacks the layers to other places each time, so only the kernel lies where another node would put it.
+  const kernel = index === 0 && isImageName(name) ? [{ path: findKernel().folder, origin: ORIGINS[1], format: 'kernel' }] : []
+  return [...oldCopies.map((path) => ({ path, origin: ORIGINS[0], format: 'qcow2' })), ...image, ...kernel].filter(({ path }) =>
+    existsSync(path),
+  )
 }
 
 /** Opens the first one that can be read. */
@@ -99,18 +113,17 @@ export function joined(ranges: readonly DiskRange[]): readonly DiskRange[] {
   return all
 }
 
-async function open({ origin, path }: Beginning, signal: AbortSignal): Promise<OpenBeginning> {
-  const known = origin === 'disksFromOldCopy' ? ['-f', 'qcow2'] : []
-  const image = v.parse(ImageSchema, JSON.parse(await runTool('qemu-img', ['info', '-U', ...known, '--output=json', path])))
-  const sizeBytes = image['virtual-size']
+async function open(beginning: Beginning, signal: AbortSignal): Promise<OpenBeginning> {
+  const { format, origin, path } = beginning
   const blake3 = await loadBlake3()
-  const served = await serveImage(path, 'read', { threads: 0, signal, format: image.format })
+  const content = await (format === 'kernel' ? openKernel(path) : openImage(beginning, signal))
+  const { sizeBytes } = content
   const buffer = Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)
   let hasFailed = false
   const read = async (blocks: readonly DiskRange[]): Promise<readonly Piece[]> => {
     const inside = blocks.filter(({ lengthBytes, offsetBytes }) => offsetBytes + lengthBytes <= sizeBytes)
     // The source sends what cannot be read.
-    if (inside.length > 0 && !hasFailed) await served.client.read(joined(inside), buffer).catch(() => (hasFailed = true))
+    if (inside.length > 0 && !hasFailed) await content.read(joined(inside), buffer).catch(() => (hasFailed = true))
     return hasFailed ? [] : piecesOf(inside, buffer).filter(({ bytes }) => !ZEROS.subarray(0, bytes.length).equals(bytes))
   }
   return {
@@ -129,7 +142,28 @@ async function open({ origin, path }: Beginning, signal: AbortSignal): Promise<O
       }
       return reply.finish()
     },
-    [Symbol.asyncDispose]: () => served[Symbol.asyncDispose](),
+    [Symbol.asyncDispose]: () => content[Symbol.asyncDispose](),
+  }
+}
+
+async function openImage({ format, path }: Beginning, signal: AbortSignal): Promise<Content> {
+  const image = v.parse(
+    ImageSchema,
+    JSON.parse(await runTool('qemu-img', ['info', '-U', ...(format ? ['-f', format] : []), '--output=json', path])),
+  )
+  const served = await serveImage(path, 'read', { threads: 0, signal, format: image.format })
+  return { ...served, sizeBytes: image['virtual-size'], read: (ranges, target) => served.client.read(ranges, target) }
+}
+
+async function openKernel(folder: string): Promise<Content> {
+  const head = await readDiskHead(folder)
+  return {
+    sizeBytes: head.length,
+    async read(ranges, target) {
+      for (const { bytes, lengthBytes, offsetBytes } of piecesOf(ranges, target))
+        head.copy(bytes, 0, offsetBytes, offsetBytes + lengthBytes)
+    },
+    [Symbol.asyncDispose]: async () => undefined,
   }
 }
 

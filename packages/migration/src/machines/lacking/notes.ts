@@ -9,7 +9,7 @@ export const EXTENSION = { notes: 'notes', names: 'names', replica: 'replica' } 
 export type Word = (typeof WORDS)[number]
 export type Reused = { -readonly [Origin in keyof ReusedBytes]: number }
 
-const WORDS = ['fill', 'zeros', 'hints', 'place', 'placed'] as const
+const WORDS = ['fill', 'zeros', 'hints', 'place', 'placed', 'file', 'copy'] as const
 
 export const noneReused = (): Reused => ({
   disksFromReplica: 0,

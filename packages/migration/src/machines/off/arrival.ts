@@ -30,7 +30,7 @@ export class Arrival implements HostingTarget {
   }
 
   get replies(): HostingTarget['replies'] {
-    return this.#target === this.#running ? this.#running.replies : undefined
+    return this.#target.replies
   }
 
   async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {

@@ -1,21 +1,18 @@
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { open, stat } from 'node:fs/promises'
+import { stat } from 'node:fs/promises'
 import { Deferred } from '@dwcp/base'
 import type {
   ExportControl,
   HostedEnd,
   HostedWorkload,
-  PagePipe,
+  ReusedBytes,
   StateChunk,
   WorkloadId,
   WorkloadManifest,
   WorkloadTiming,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { fileSource } from '@dwcp/native-rdma/pipe'
-import { pageRange } from '../../engine/pages/page-lists.js'
-import { pipeAll } from '../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../definition.js'
 import { requireFormerDisks, requireSameBases } from '../disks/disk-images.js'
 import { lineageRequirements, readLineage } from '../disks/lineage.js'
@@ -23,6 +20,7 @@ import { detachedDisks } from '../disks/movable.js'
 import { machineError } from '../errors.js'
 import { type FileStamp, isSameStamp, stampOf } from '../file-content.js'
 import { withConsole } from '../guest/console-transfer.js'
+import { EXTENSION, noneReused, targetWith } from '../lacking/notes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { KIND } from '../running/machine.js'
@@ -30,18 +28,15 @@ import { mediaRequirements, requirementsOf } from '../running/requirements.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { cannotMove, findDrives, requireWholeDisk, withDisksAmong } from './carried-files.js'
+import { type CarriedFile, FileExport } from './file-export.js'
 
 /** The format of a machine that is off. A node of 3.0.0 refuses it by this number. */
 export const OFF_FORMAT_VERSION = 2
 
 interface Cargo {
   readonly definition: MachineDefinition
-  readonly files: readonly { readonly name: string; readonly path: string; readonly lengthBytes: number; readonly stamp: FileStamp }[]
+  readonly files: readonly (CarriedFile & { readonly dataBytes: number; readonly stamp: FileStamp })[]
 }
-
-const CHUNK_BYTES = 1 << 20
-/** A pipe is given so many bytes at a time, which is as much as one of its runs can take. */
-const PIPED_BYTES = 256 << 20
 
 /** The pages that a file takes in the one region of a machine that is off. */
 export const pagesOf = (lengthBytes: number): number => Math.ceil(lengthBytes / PAGE_BYTES)
@@ -58,6 +53,7 @@ export class OffMachine implements HostedWorkload {
   readonly timing: WorkloadTiming = { fixedPauseMs: 0, downtimeMs: 60_000, patience: 6 }
   readonly finished: Promise<HostedEnd>
   pendingBytes: number | undefined
+  reusedBytes: ReusedBytes | undefined
   readonly #site: MachineSite
   readonly #files: MachineFiles
   readonly #claim: Disposable
@@ -91,25 +87,24 @@ export class OffMachine implements HostedWorkload {
     await requireSameBases(this.#files, definition)
     const { carried, media } = await findDrives(this.#files, id, launch)
     const files: Cargo['files'][number][] = []
-    let roomBytes = 0
+    let pages = 0
     // A disk that was added to the definition is made at the next boot.
     for (const [name, path] of [...carried].filter(([, each]) => existsSync(each))) {
       const stamp = await stampOf(path)
       const { blocks, size } = await stat(path)
-      files.push({ name, path, lengthBytes: size, stamp })
-      roomBytes += Math.min(size, blocks * 512)
+      files.push({ index: files.length, name, path, firstPage: pages, lengthBytes: size, dataBytes: Math.min(size, blocks * 512), stamp })
+      pages += pagesOf(size)
     }
     for (const [index, { base, role }] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index, role), base, id)
     const paths = files.map(({ path }) => path)
     this.#cargo = { definition: withDisksAmong(paths, this.#files, definition), files }
-    const pages = files.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0)
     const requires = {
       definition: definition.name,
       ...(await requirementsOf(definition)),
       ...(await lineageRequirements(this.#files)),
       ...mediaRequirements(media),
       files: JSON.stringify(files.map(({ lengthBytes, name }) => [name, lengthBytes])),
-      'room whole': `${roomBytes}`,
+      'room whole': `${files.reduce((sum, { dataBytes }) => sum + dataBytes, 0)}`,
     }
     return { workload: id, kind: KIND, version: OFF_FORMAT_VERSION, regions: [{ ...regionOf(pages * PAGE_BYTES), image: false }], requires }
   }
@@ -118,15 +113,15 @@ export class OffMachine implements HostedWorkload {
     return true
   }
 
-  async *export({ pipe, signal }: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+  async *export(control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     const cargo = this.#cargo
     if (cargo === undefined) throw new Error('a machine that is off must be described before it is exported')
     const digest = createTransferDigest(await loadHash())
     try {
-      for await (const chunk of withConsole(this.#read(cargo, pipe), this.#files.directory)) {
+      for await (const chunk of withConsole(this.#read(cargo, control), this.#files.directory)) {
         digest.add(chunk)
         yield chunk
-        signal.throwIfAborted()
+        control.signal.throwIfAborted()
       }
     } finally {
       this.pendingBytes = undefined
@@ -163,36 +158,16 @@ export class OffMachine implements HostedWorkload {
     return this.close()
   }
 
-  async *#read({ files }: Cargo, pipe: PagePipe | undefined): AsyncGenerator<StateChunk, void, undefined> {
+  async *#read({ files }: Cargo, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
     yield { kind: 'opaque', bytes: Buffer.from(randomUUID()) }
-    this.pendingBytes = files.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0)
-    const buffer = Buffer.allocUnsafeSlow(CHUNK_BYTES)
-    let page = 0
-    for (const { lengthBytes, path } of files) {
-      const file = await open(path, 'r')
-      try {
-        // A pipe carries only whole pages, so a short last one goes through the session.
-        const pipedBytes = pipe === undefined ? 0 : lengthBytes - (lengthBytes % PAGE_BYTES)
-        const refusal = (reason: string): Error => machineError('ERR_MACHINE_DISKS', `${path} cannot be sent: ${reason}`)
-        const source = fileSource(file.fd, [{ firstPage: page, offsetBytes: 0 }], refusal)
-        for (let position = 0; pipe !== undefined && position < pipedBytes; position += PIPED_BYTES) {
-          for await (const chunk of pipeAll(pipe, 0, source, pageRange(page, Math.min(PIPED_BYTES, pipedBytes - position) / PAGE_BYTES))) {
-            page += chunk.pages.length
-            this.pendingBytes -= chunk.pages.length * PAGE_BYTES
-            yield chunk
-          }
-        }
-        for (let position = pipedBytes; position < lengthBytes; position += CHUNK_BYTES) {
-          const length = Math.min(CHUNK_BYTES, lengthBytes - position)
-          const { bytesRead } = await file.read(buffer, 0, length, position)
-          if (bytesRead !== length) throw machineError('ERR_MACHINE_DISKS', `${path} has changed while it was sent`)
-          const pages = Uint32Array.from({ length: pagesOf(length) }, () => page++)
-          this.pendingBytes -= length
-          yield { kind: 'pages', region: 0, pages, bytes: buffer.fill(0, length).subarray(0, pages.length * PAGE_BYTES) }
-        }
-      } finally {
-        await file.close()
-      }
+    const target = targetWith(control, EXTENSION.notes)
+    const reused = noneReused()
+    this.reusedBytes = reused
+    this.pendingBytes = files.reduce((sum, { dataBytes, lengthBytes }) => sum + (target ? dataBytes : lengthBytes), 0)
+    const onDone = (bytes: number): void => void (this.pendingBytes = Math.max(0, (this.pendingBytes ?? 0) - bytes))
+    for (const file of files) {
+      await using sending = await FileExport.open(file, { pipe: control.pipe, target, reused, onDone })
+      yield* sending.chunks()
     }
   }
 

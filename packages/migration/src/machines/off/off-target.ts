@@ -1,11 +1,10 @@
 import { randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { type FileHandle, mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
 import {
   type Digest,
-  DwcpError,
   type HostedWorkload,
   type HostingTarget,
   type PageSink,
@@ -13,9 +12,7 @@ import {
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
-import { fileRefusal } from '../../engine/pages/file-refusal.js'
 import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
 import type { MachineDefinition } from '../definition.js'
 import { requireSameBases } from '../disks/disk-images.js'
@@ -24,29 +21,20 @@ import { type Lineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { differs } from '../errors.js'
 import { consoleReceiver } from '../guest/console-transfer.js'
+import { beginningsOf } from '../lacking/beginning.js'
+import { invalid } from '../lacking/notes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { asSent } from '../recorded-settings.js'
+import { asideOf } from '../replica/linked-disks.js'
+import { hasCopyOf } from '../running/arrival-disks.js'
 import { requireSameDefinition, requireSameMedia } from '../running/requirements.js'
-import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { adoptDisk, findDrives, VARIABLES, withDisksAmong } from './carried-files.js'
-import { OffMachine, pagesOf } from './off-machine.js'
-
-interface Part {
-  /** Where the file is written, and where it belongs once all has been verified. */
-  readonly staged: string
-  readonly path: string
-  readonly file: FileHandle
-  readonly firstPage: number
-  readonly lengthBytes: number
-}
+import { OffMachine } from './off-machine.js'
+import { StagedFiles } from './staged-files.js'
 
 const Files = v.pipe(v.string(), v.parseJson(), v.array(v.tuple([v.string(), v.pipe(v.number(), v.safeInteger(), v.minValue(0))])))
-/** Runs of zeros of this length stay holes, so that a sparse file stays so. */
-const HOLE = Buffer.alloc(16 * PAGE_BYTES)
-/** Files are flushed after this much, so that no single flush keeps the source waiting for long. */
-const FLUSH_BYTES = 256 << 20
 
 /** Receives a machine that is off into a directory beside its own. An old copy stays as it is until all has arrived and is verified. */
 export class OffTarget implements HostingTarget {
@@ -56,12 +44,11 @@ export class OffTarget implements HostingTarget {
   readonly #files: MachineFiles
   readonly #staging: string
   readonly #room: DiskRoom
-  readonly #parts: Part[] = []
+  readonly #staged = new StagedFiles()
+  readonly replies: AsyncIterable<Uint8Array> = this.#staged.replies
   #definition: MachineDefinition | undefined
   #claim: Disposable | undefined
   #importing: Promise<unknown> | undefined
-  #nextPage = 0
-  #unflushedBytes = 0
   /** Whether the machine's directory holds nothing but what has arrived. */
   #isInPlace = false
 
@@ -90,18 +77,12 @@ export class OffTarget implements HostingTarget {
     return result
   }
 
-  /** A run stays within one file, and goes on where the last chunk has ended. */
   async sink(): Promise<PageSink> {
-    const firstPage = this.#nextPage
-    const part = this.#parts.find((each) => firstPage < each.firstPage + pagesOf(each.lengthBytes))
-    if (part === undefined) throw invalid('its pages are not those of its files')
-    const offsetBytes = (firstPage - part.firstPage) * PAGE_BYTES
-    return fileSink(part.file.fd, { firstPage, offsetBytes, lengthBytes: part.lengthBytes - offsetBytes, isBlank: true }, fileRefusal)
+    return this.#staged.sink()
   }
 
-  async sync(): Promise<void> {
-    this.#unflushedBytes = 0
-    await Promise.all(this.#parts.map(({ file }) => file.sync()))
+  sync(): Promise<void> {
+    return this.#staged.sync()
   }
 
   async start(): Promise<HostedWorkload> {
@@ -117,8 +98,9 @@ export class OffTarget implements HostingTarget {
     using _room = this.#room
     this.#claim = undefined
     if (claim === undefined) return
+    this.#staged.abort()
     await this.#importing
-    await Promise.all(this.#parts.splice(0).map(({ file }) => file.close()))
+    await this.#staged.close()
     await rm(this.#staging, { recursive: true, force: true })
     if (this.#isInPlace) await this.#files.remove()
   }
@@ -149,13 +131,22 @@ export class OffTarget implements HostingTarget {
     const advice = this.#files.hasDisks ? 'Its old copy there is kept until it has arrived, unless you delete that first' : undefined
     await this.#room.reserve(Number(requires['room whole']), advice)
     await mkdir(this.#staging, { mode: 0o700 })
-    let firstPage = 0
+    const copies: string[] = []
+    // A replica that is behind is newer than an old copy.
+    for (const each of [asideOf(this.#files), this.#files]) if (await hasCopyOf(each, this.#lineage)) copies.push(each.directory)
     for (const [name, lengthBytes] of listed.output) {
-      const staged = join(this.#staging, name)
-      const file = await open(staged, 'wx')
-      this.#parts.push({ staged, path: carried.get(name) ?? '', file, firstPage, lengthBytes })
-      await file.truncate(lengthBytes)
-      firstPage += pagesOf(lengthBytes)
+      const path = carried.get(name) ?? ''
+      const index = this.#files.disksOf(definition).indexOf(path)
+      const disk =
+        index < 0
+          ? []
+          : beginningsOf(
+              definition,
+              index,
+              copies.map((folder) => join(folder, name)),
+            )
+      const file = disk.filter(({ origin }) => origin === 'disksFromOldCopy').map((copy) => ({ ...copy, format: 'raw' }))
+      await this.#staged.add({ staged: join(this.#staging, name), path, lengthBytes, beginnings: { disk, file } })
     }
   }
 
@@ -166,42 +157,23 @@ export class OffTarget implements HostingTarget {
     for await (const chunk of chunks) {
       digest.add(chunk)
       takeConsole(chunk)
-      if (chunk.kind === 'pages') await this.#write(chunk)
+      await this.#staged.take(chunk)
       if (chunk.kind === 'final') theirs = chunk.digest
     }
+    this.#staged.replies.end()
+    await this.#staged.closeBeginning()
     // The engine refuses another digest, and the old copy is then untouched.
     if (theirs === digest.value()) await this.#putInPlace()
     return digest.value()
-  }
-
-  async #write({ bytes, pages, placed }: PagesChunk): Promise<void> {
-    if (pages.some((page, index) => page !== this.#nextPage + index)) throw invalid('its pages are out of order')
-    const offsetBytes = this.#nextPage * PAGE_BYTES
-    this.#nextPage += pages.length
-    for (const { file, firstPage, lengthBytes } of placed === undefined ? this.#parts : []) {
-      // The position in the file of the chunk's first byte, which may lie before or after it.
-      const shift = offsetBytes - firstPage * PAGE_BYTES
-      const end = Math.min(bytes.length, lengthBytes - shift)
-      const isHole = (at: number): boolean => HOLE.equals(bytes.subarray(at, at + HOLE.length))
-      for (let from = Math.max(0, -shift), to = from; from < end; from = to) {
-        const isSkipped = isHole(from)
-        do to = Math.min(end, to + HOLE.length)
-        while (to < end && isHole(to) === isSkipped)
-        while (!isSkipped && from < to) from += (await file.write(bytes, from, to - from, shift + from)).bytesWritten
-      }
-    }
-    this.#unflushedBytes += pages.length * PAGE_BYTES
-    if (this.#unflushedBytes >= FLUSH_BYTES) await this.sync()
   }
 
   async #putInPlace(): Promise<void> {
     const files = this.#files
     const definition = this.#definition
     const { id } = this.#lineage
-    if (definition === undefined || this.#nextPage !== this.#parts.reduce((sum, { lengthBytes }) => sum + pagesOf(lengthBytes), 0))
-      throw invalid('its pages are not those of its files')
+    if (definition === undefined || !this.#staged.isComplete) throw invalid('its pages are not those of its files')
     for (const [index, { base, role }] of definition.disks.entries()) {
-      const part = this.#parts.find(({ path }) => path === files.disk(index, role))
+      const part = this.#staged.all.find(({ path }) => path === files.disk(index, role))
       if (part !== undefined) await adoptDisk(part.staged, base, id)
     }
     await this.sync()
@@ -211,13 +183,13 @@ export class OffTarget implements HostingTarget {
     this.#isInPlace = true
     await files.create()
     const run = randomUUID()
-    const paths = this.#parts.map(({ path }) => path)
+    const paths = this.#staged.all.map(({ path }) => path)
     const record = { id, run, definition: withDisksAmong(paths, files, definition) }
     // The mark comes first, since a record without one says that its disks were lost.
     await files.writeMark({ disks: 'copy', isArriving: true, isCarried: true })
     await files.writeRecord(record)
     await writeLineage(files, this.#lineage)
-    for (const { path, staged } of this.#parts) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
+    for (const { path, staged } of this.#staged.all) await (this.#isOwn(path) ? rename(staged, path) : overwrite(path, staged))
     await requireSameBases(files, definition)
     new ConsoleHistory(files.directory).take(new ConsoleHistory(this.#staging).read(undefined, HISTORY_BYTES), true)
     await syncDirectory(files.directory)
@@ -240,8 +212,4 @@ async function overwrite(path: string, staged: string): Promise<void> {
   } finally {
     await file.close()
   }
-}
-
-function invalid(reason: string): DwcpError {
-  return new DwcpError('ERR_MIGRATION_STATE_INVALID', `the arriving machine is refused: ${reason}`)
 }

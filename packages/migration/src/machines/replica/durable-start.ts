@@ -4,7 +4,8 @@ import { stat } from 'node:fs/promises'
 import type { WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import { requireSameBases, roomForCopyOf } from '../disks/disk-images.js'
+import { reserveForCopy } from '../disks/copy-room.js'
+import { requireSameBases } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
 import { readDrives } from '../disks/open-drives.js'
 import { asDurable, hasBase, notDurable } from '../durable-definition.js'
@@ -13,6 +14,7 @@ import type { MachineFiles } from '../machine-files.js'
 import { removeCopyRecord } from '../primary/copy-record.js'
 import type { Launch } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
+import { sizeOfDisk } from '../recorded-settings.js'
 
 const FromCopy = v.object({ isFromCopy: v.literal(true) })
 
@@ -31,7 +33,7 @@ export async function prepareDurability(files: MachineFiles, definition: Machine
     if (!(await hasBase(path))) continue
     await requireSameBases(files, (await files.readRecord()).definition)
     using room = new DiskRoom(`the base of ${path}, which a durable machine holds itself`, files.directory)
-    await room.reserve((await roomForCopyOf({ filename: path, format: 'qcow2' })) - (await stat(path)).blocks * 512)
+    await reserveForCopy(room, { filename: path, format: 'qcow2', 'virtual-size': await sizeOfDisk(path) }, (await stat(path)).blocks * 512)
     await runTool('qemu-img', ['rebase', '-q', '-f', 'qcow2', '-b', '', path])
   }
 }

@@ -195,6 +195,22 @@ describe.skipIf(!canBoot || !IS_WHOLE)('a volume', () => {
     await expect.poll(() => taken().map((bytes, at) => (full[at] ?? 0) - bytes > 35e6), WAIT).toEqual([true, true])
   })
 
+  test('comes back from an old copy, and a node without one needs no kernel to be sent', LONG, async () => {
+    endGuestsAfterwards()
+    const a = await start('today', 'a', nodeWords())
+    await Promise.all(['b', 'c'].map((id) => start('today', id, nodeWords('--join', a.address))))
+    await expect.poll(() => on('a', 'fleet'), WAIT).toContain('3 of 3 alive')
+    await on('a', 'start', '--image', image('1'), '--id', 'app')
+    await logged('a', '1 has 1 and 1')
+    const kernelOnly = /\b(1[5-9]|2\d)[.\d]* MiB of the disks in their image/
+    expect(await on('a', 'migrate', 'app', '--to', 'b', '--exceed-downtime')).toMatch(kernelOnly)
+    await on('b', 'stop', 'app')
+    expect(await on('b', 'migrate', 'app', '--to', 'a')).toMatch(/MiB of the disks in an old copy/)
+    expect(await on('a', 'migrate', 'app', '--to', 'c')).toMatch(kernelOnly)
+    await on('c', 'start', '--machine', 'app')
+    await logged('c', '1 has 1 1 and 1 1')
+  })
+
   test('that is added later takes the files at its path, without which another image is refused', LONG, async () => {
     endGuestsAfterwards()
     await start('today', 'a', nodeWords())

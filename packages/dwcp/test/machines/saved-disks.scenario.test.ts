@@ -31,7 +31,8 @@ test.for([
   await expect.poll(() => keeps(a), SOON).toBe(false)
 
   // A machine that has taken over the disks of its replica has them itself.
-  if (how === 'running' && (await qemuImg('info', '-U', a.disk)).includes('precious')) return
+  if (how === 'running' && (await qemuImg('info', '-U', a.disk)).includes('precious'))
+    return expect(existsSync(`${a.directory}.saved`)).toBe(false)
   const [saved = ''] = await readdir(`${a.directory}.saved`)
   expect(await qemuImg('info', join(`${a.directory}.saved`, saved))).toContain('precious')
   expect(warn).toHaveBeenCalledWith(expect.stringContaining(saved), 'DwcpWarning')

@@ -6,7 +6,7 @@ import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DriveRole, MachineDefinition } from './definition.js'
-import { hasAdditions, saveDisk } from './disks/saved-disks.js'
+import { hasSoleAdditions, saveDisk } from './disks/saved-disks.js'
 import { durableStampOf, type FileStamp } from './file-content.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
@@ -146,7 +146,7 @@ export class MachineFiles {
 
   /** Whether a disk has snapshots or bitmaps that a durable machine may have gone on without. Any other machine is refused such a move. */
   async isIrreplaceable(path: string): Promise<boolean> {
-    if (!(await hasAdditions(path)) || (await this.readMark())?.isCarried) return false
+    if (!(await hasSoleAdditions(path)) || (await this.readMark())?.isCarried) return false
     // A machine that moves to its replica shares that copy's files.
     if ((await stat(path)).nlink > 1) return false
     return (await this.readRecord().catch(() => undefined))?.definition.durable !== undefined

@@ -7,10 +7,12 @@ import { syncDirectory } from '@dwcp/base'
 const HEADER = { magic: 'QFI\xfb', snapshots: 60, autoclear: 95, bytes: 96 } as const
 const HAS_BITMAPS = 1
 
-/** Reads only the header, so it also answers for a file that QEMU cannot open. */
-export async function hasAdditions(path: string): Promise<boolean> {
+/** Whether deleting this name would lose some. It reads only the header, so it also answers for a file that QEMU cannot open. */
+export async function hasSoleAdditions(path: string): Promise<boolean> {
   try {
     await using file = await open(path)
+    // A machine that moves to its replica gets links to that one's files.
+    if ((await file.stat()).nlink > 1) return false
     const { buffer } = await file.read(Buffer.alloc(HEADER.bytes), 0, HEADER.bytes, 0)
     const isImage = buffer.toString('latin1', 0, HEADER.magic.length) === HEADER.magic
     return isImage && (buffer.readUInt32BE(HEADER.snapshots) > 0 || (buffer.readUInt8(HEADER.autoclear) & HAS_BITMAPS) !== 0)

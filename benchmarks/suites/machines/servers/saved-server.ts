@@ -8,7 +8,7 @@ import { openWanLab } from '../../../wanlab/lab.js'
 import { joinByVxlan } from '../../ports/networks.js'
 import { movableKiB } from '../machine-folder.js'
 import { migrationReaches, type PlainQemu, PORTS_CARD, prepareMigration, QEMU, startPlainQemu } from '../plain-qemu.js'
-import { accountOf } from './account.js'
+import { ACCOUNT_SERVER } from './account.js'
 import { type Client, SHELL_PORT, startClient } from './client.js'
 import { cachedFolder, type GuestImage } from './debian-image.js'
 import type { ServerRecipe } from './server-recipes.js'
@@ -48,7 +48,7 @@ export async function savedServer(recipe: ServerRecipe): Promise<SavedServer> {
     args: ['-nodefaults', '-kernel', image.kernel, '-initrd', image.initrd, '-append', append],
   }
   // Source text stands for what the guest has done, and for the devices, which a saved state must match.
-  const sources = [recipe.prepare, accountOf, startPlainQemu].map(String)
+  const sources = [recipe.prepare, ACCOUNT_SERVER, startPlainQemu].map(String)
   const key = [recipe, definition, sources, PORTS_CARD, await toolVersion(QEMU)]
   const folder = await cachedFolder(`saved-${recipe.service}`, key, async (place) => {
     await runProgram('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', image.disk, join(place, WORKING_DISK)])

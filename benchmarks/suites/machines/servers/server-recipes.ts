@@ -1,13 +1,13 @@
 // The guests that serve a client. Their sizes are those of a small server some minutes after its boot.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
-import { fileURLToPath } from 'node:url'
 import { buildGuest } from '@dwcp/cli/guest'
 import { withScratch } from '../../../corpora/corpora-folder.js'
 import { isInstalled } from '../../../harness/machine.js'
 import { runProgram } from '../../../harness/program.js'
 import { BENCHMARKS } from '../../../harness/results.js'
 import { debianDisk } from '../debian-files.js'
+import { ACCOUNT_SERVER, ACCOUNTS_PORT } from './account.js'
 import type { Client } from './client.js'
 import { DEBOOTSTRAP, debianImage, type GuestImage } from './debian-image.js'
 import { PGBENCH_SCALE, type ServiceName } from './services.js'
@@ -53,10 +53,9 @@ export const APPLICATION_HOST: ServerRecipe = {
       await client.shell('cd /srv; head -c $CONTENT_LENGTH >bundle; git clone -q bundle repository; rm bundle', { inputFile })
     })
     await client.shell(`grep -rlF password ${SEARCHED} >/dev/null`)
-    for (const file of ['account.js', 'account-server.js'])
-      await client.shell(`head -c $CONTENT_LENGTH >/srv/${file}`, { inputFile: fileURLToPath(new URL(file, import.meta.url)) })
-    await client.shell(`echo '{ "type": "module" }' >/srv/package.json; systemd-run -q node /srv/account-server.js
-      until ss -Hltn sport = 8080 | grep -q .; do sleep 2; done`)
+    await client.shell(`cd /srv; echo ${Buffer.from(ACCOUNT_SERVER).toString('base64')} | base64 -d >server.js
+      systemd-run -q -d -u accounts node server.js
+      until ss -Hltn sport = ${ACCOUNTS_PORT} | grep -q .; do systemctl is-active accounts; sleep 5; done`)
   },
   fingerprint: `cksum /usr/bin/git /usr/lib/x86_64-linux-gnu/libnode.so.*; find /usr/lib/modules -name '*.ko' | sort | xargs cat | cksum
     ${DROP_CACHES}; cksum /srv/repository/.git/objects/pack/*.pack /usr/bin/perl`,
@@ -70,7 +69,7 @@ export const DATABASE: ServerRecipe = {
   image: debianImage,
   install: `cd /etc/postgresql/15/main; echo 'host all all all trust' >pg_hba.conf; echo "listen_addresses = '*'" >conf.d/listen.conf
     echo 'local all all peer' >>pg_hba.conf; systemctl restart postgresql@15-main
-    pgbench -h 127.0.0.1 -U postgres -q -i -I dtGvp -s ${PGBENCH_SCALE}; systemctl stop postgresql@15-main`,
+    pgbench -h 127.0.0.1 -U postgres -q -i -I dtGvp -s ${PGBENCH_SCALE} postgres; systemctl stop postgresql@15-main`,
   prepare: (client) =>
     client.shell(`until pg_isready -q; do sleep 2; done; ${PSQL} -c 'SELECT sum(abalance) FROM pgbench_accounts' -c CHECKPOINT`),
   fingerprint: `sample() { ${PSQL} -c "SELECT count(*), sum(aid), sum(bid) FROM pgbench_accounts WHERE aid BETWEEN $1 AND $1 + 99999"; }

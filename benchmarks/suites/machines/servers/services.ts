@@ -5,7 +5,7 @@ import { connect } from 'node:net'
 import { createInterface } from 'node:readline'
 import type { Readable, Writable } from 'node:stream'
 import { text } from 'node:stream/consumers'
-import { ACCOUNTS, accountOf } from './account.js'
+import { ACCOUNTS, ACCOUNTS_PORT, accountOf } from './account.js'
 
 /** One connection to a service. It is never opened again, so a move that breaks it fails the run. */
 export interface Connection {
@@ -29,7 +29,7 @@ const ACCOUNTS_OF_BRANCH = 100_000
 const TELLERS_OF_BRANCH = 10
 
 const accounts: Service = {
-  port: 8080,
+  port: ACCOUNTS_PORT,
   records: ACCOUNTS,
   expected: (record, count) => JSON.stringify(accountOf(record, count)),
   connect(host, port) {

@@ -145,7 +145,10 @@ export function writesOf(settings: ImageSettings, formerSlot?: number): readonly
 /** Reads the settings from a machine's disk, also while its QEMU runs. @throws `ERR_MACHINE_DISKS` if it is not the disk of an image */
 export async function readSettings(files: MachineFiles): Promise<StoredSettings> {
   const bytes = await readDisk(files, 0, SETTINGS_END)
-  const [slot = 0, length = 0] = bytes.toString('latin1', POINTER_OFFSET, POINTER_OFFSET + SECTOR_BYTES).split(' ', 2).map(Number)
+  const [slot = 0, length = 0] = bytes
+    .toString('latin1', POINTER_OFFSET, POINTER_OFFSET + SECTOR_BYTES)
+    .split(' ', 2)
+    .map(Number)
   const givesBackRoom = bytes.subarray(slot, slot + length).includes(GIVE_BACK_ROOM)
   const parsed = v.safeParse(Stored, SLOTS.some((each) => each === slot) && bytes.toString('utf8', slot + 1, bytes.indexOf('\n', slot)))
   if (parsed.success) return { settings: parsed.output, slot, isOutdated: parsed.output.root !== undefined && !givesBackRoom }

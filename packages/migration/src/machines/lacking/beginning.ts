@@ -52,7 +52,7 @@ const ZEROS = Buffer.alloc(BLOCK_BYTES)
 export function beginningsOf({ disks, name }: MachineDefinition, index: number, oldCopies: readonly string[]): readonly Beginning[] {
   const { base, from } = disks[index] ?? {}
   const image = base === undefined && from !== undefined ? [{ path: from, origin: ORIGINS[1] }] : []
-  // The guest unpacks the layers to other places each time, so only the kernel lies where another node would put it.
+  // Only a guest can unpack the layers into a disk, so the kernel is all that a node has of such a machine.
   const kernel = index === 0 && isImageName(name) ? [{ path: findKernel().folder, origin: ORIGINS[1], format: 'kernel' }] : []
   return [...oldCopies.map((path) => ({ path, origin: ORIGINS[0], format: 'qcow2' })), ...image, ...kernel].filter(({ path }) =>
     existsSync(path),

@@ -21,6 +21,7 @@ let writes = 0
 let raising: number | undefined
 const openSinceMs = new Map<unknown, number>()
 let longestMs = 0
+let answers = 0
 let isOver = false
 let working: Promise<unknown> = Promise.resolve()
 
@@ -62,6 +63,7 @@ answerParent({
     longestMs = 0
     return waitMs
   },
+  answers: () => answers,
   async finish(readsBack: boolean) {
     isOver = true
     await working
@@ -78,6 +80,7 @@ async function repeat(step: () => Promise<void>, perSecond: number): Promise<voi
     openSinceMs.set(step, beganMs)
     await step()
     openSinceMs.delete(step)
+    answers++
     longestMs = Math.max(longestMs, performance.now() - beganMs)
   }
 }

@@ -2,7 +2,7 @@ import { startPeer } from '../../../harness/process.js'
 import type { WanLab } from '../../../wanlab/lab.js'
 import type { ServiceName } from './services.js'
 
-/** A small service under an ordinary mix. An emulated processor answers this with time to spare. */
+/** A small service under an ordinary mix. */
 export const READS_PER_SECOND = 50
 export const WRITES_PER_SECOND = 10
 /** The guest's web server on this port runs scripts. */
@@ -21,6 +21,8 @@ export interface Client extends AsyncDisposable {
   begin(): Promise<void>
   /** Resolves to the longest time that a request has waited for its answer since the last call. */
   takeLongestWaitMs(): Promise<number>
+  /** Resolves to the number of answers since `begin`. */
+  answers(): Promise<number>
   /** Ends the work, and may read each of its writes back. @throws an error if an answer was wrong, or a connection has ended. */
   finish(readsBack: boolean): Promise<void>
 }
@@ -35,6 +37,7 @@ export async function startClient(wan: WanLab, host: string): Promise<Client> {
     warm: (untilWrites) => ask('warm', untilWrites),
     begin: () => ask('begin'),
     takeLongestWaitMs: () => ask('takeLongestWaitMs'),
+    answers: () => ask('answers'),
     finish: (readsBack) => ask('finish', readsBack),
     [Symbol.asyncDispose]: async () => peer[Symbol.asyncDispose](),
   }

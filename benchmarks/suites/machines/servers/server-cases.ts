@@ -30,12 +30,14 @@ interface Run extends ServerPlan {
   readonly short: boolean
 }
 
-const METRICS: readonly Metric[] = Object.entries({
+const LOWER: readonly Metric[] = Object.entries({
   bytes: 'MiB',
   time: 'ms',
   'time until all copies are current': 'ms',
   'longest wait': 'ms',
 }).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
+/** The answers show whether the guest has kept up with its client, and so whether all movers had the same work. */
+const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }]
 /** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
 /** While a run is set up and checked, only the round trip time of the link applies. */
@@ -88,9 +90,10 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   await client.connect(recipe.service, recipe.warmWrites)
   await client.begin()
   await delay(short ? WATCH_MS.short : WATCH_MS.before)
-  console.error(`  set up in ${((performance.now() - beganMs) / 1000).toFixed(0)} s`)
+  const setUp = secondsSince(beganMs)
   const measurement = await late.during(wan, () => measureMove(moving, client, wan, short))
 
+  const movedMs = performance.now()
   await wan.set({ ...UNLIMITED, rttMs: 0 })
   await client.finish(true)
   const [fingerprint] = await Promise.all([client.shell(recipe.fingerprint), moving.verifyCopies?.('b')])
@@ -99,21 +102,28 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
     const random = `driver=qcow2,force-share=on,file.filename=${await randomImage(extraBytes)}`
     await runProgram('qemu-img', ['compare', '-U', '--image-opts', random, extraPartOf(moving.disksOn('b')[0] ?? '', run)])
   }
+  console.error(`  set up in ${setUp} s, checked in ${secondsSince(movedMs)} s`)
   return measurement
+}
+
+function secondsSince(ms: number): string {
+  return ((performance.now() - ms) / 1000).toFixed(0)
 }
 
 async function measureMove(moving: MovableMachine, client: Client, wan: WanLab, short: boolean): Promise<Measurement> {
   await client.takeLongestWaitMs()
   const beforeMiB = await linkMiB(wan)
+  const answersBefore = await client.answers()
   const beganMs = performance.now()
   await moving.move('a', 'b')
   const time = performance.now() - beganMs
+  const answers = (1000 * ((await client.answers()) - answersBefore)) / time
   const watched = delay(short ? WATCH_MS.short : WATCH_MS.after)
   await moving.replicated?.('b')
   const currentMs = performance.now() - beganMs
   await watched
   const bytes = (await linkMiB(wan)) - beforeMiB
-  return { bytes, time, 'time until all copies are current': currentMs, 'longest wait': await client.takeLongestWaitMs() }
+  return { bytes, time, answers, 'time until all copies are current': currentMs, 'longest wait': await client.takeLongestWaitMs() }
 }
 
 function stageOf(run: Run, { directory, folder }: MachineFolder, wan: WanLab): Stage {

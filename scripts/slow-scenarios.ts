@@ -47,6 +47,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/definitions.scenario.test.ts',
   'packages/dwcp/test/machines/drives.scenario.test.ts',
   'packages/dwcp/test/machines/durable.scenario.test.ts',
+  'packages/dwcp/test/machines/lacking.scenario.test.ts',
   'packages/dwcp/test/machines/off-copies.scenario.test.ts',
   'packages/dwcp/test/machines/off-crashes.scenario.test.ts',
   'packages/dwcp/test/machines/off-drives.scenario.test.ts',

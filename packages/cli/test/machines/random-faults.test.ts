@@ -1,4 +1,7 @@
 // `npm run test:machines` runs 200 of these rounds. DWCP_MACHINE_FAULTS sets their number, and DWCP_SEED draws the same ones again.
+import { randomBytes } from 'node:crypto'
+import { open, readdir } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
@@ -24,6 +27,14 @@ const FAULTS: Readonly<Record<string, (nodes: TwoNodes, share: number) => Promis
   'kill the source': ({ owner }) => owner.kill(),
   'kill the target': ({ other }) => other.kill(),
   'kill both': ({ owner, other }) => Promise.all([owner.kill(), other.kill()]),
+  async "rot the target's baseline and hints"({ other }, share) {
+    const stock = join(dirname(other.folder), '.stock')
+    for (const name of await readdir(stock).catch(() => [])) {
+      await using file = await open(join(stock, name), 'r+').catch(() => undefined)
+      const size = (await file?.stat())?.size ?? 0
+      await file?.write(randomBytes(Math.floor(size / 4)), 0, undefined, Math.floor(share * size * 0.75))
+    }
+  },
   cancel: ({ owner }) => owner.call('cancel'),
   async cut({ owner, other }, share) {
     for (const node of [owner, other]) node.cut()

@@ -1,0 +1,62 @@
+import { randomBytes } from 'node:crypto'
+import { afterEach, expect, test, vi } from 'vitest'
+import { BoundedImage } from '../running/bounded-image.ts'
+import { LookingBudget } from './looking-budget.ts'
+import { encodeHints, WantedPages } from './wanted-pages.ts'
+
+const MIB_PAGES = 256
+const noteOf = (pages: number[], hints: Uint8Array[], after: number) =>
+  Buffer.concat(encodeHints(Uint32Array.from(pages), Buffer.concat(hints), after))
+
+afterEach(() => vi.useRealTimers())
+
+test('each wanted page is found once, at the first place that has its hint and lies in the file', () => {
+  const [one, two, three] = [randomBytes(6), randomBytes(6), randomBytes(6)]
+  const wanted = new WantedPages([noteOf([4, 9], [one, two], 0), noteOf([70_000, 70_001], [one, three], 9)])
+  const found: number[][] = []
+  wanted.match(
+    Buffer.concat([two, randomBytes(6), one, two, one]),
+    (index) => (index === 0 ? undefined : index * 4096),
+    (...place) => found.push(place),
+  )
+  expect(found).toEqual([
+    [70_000, 8192],
+    [4, 8192],
+    [9, 12_288],
+  ])
+  expect(() => new WantedPages([Buffer.alloc(11)])).toThrow('cut off')
+})
+
+test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {
+  vi.useFakeTimers({ toFake: ['performance'] })
+  const lookAt = (linkMibPerSecond: number, diskMibPerSecond: number): number => {
+    const budget = new LookingBudget(linkMibPerSecond * 2 ** 20)
+    let mib = 0
+    for (; mib < 4096 && budget.isLeft; mib++) {
+      vi.advanceTimersByTime(1000 / diskMibPerSecond)
+      budget.read(MIB_PAGES)
+      budget.save(MIB_PAGES)
+    }
+    return mib
+  }
+  expect([lookAt(100, 200), lookAt(1000, 200)]).toEqual([4096, 128])
+})
+
+test("the encoder's image takes a small guest whole, of a large one only small rounds, and never more than 384 MiB", () => {
+  const keptMib = (image: BoundedImage, firstMib: number, roundMib: number): number => {
+    image.expect(roundMib * 2 ** 20)
+    const chunks = Array.from({ length: roundMib }, (_, mib) =>
+      new Uint32Array(MIB_PAGES).map((__, page) => (firstMib + mib) * MIB_PAGES + page),
+    )
+    return chunks.filter((pages) => !image.passes(pages)).length
+  }
+  const [small, large] = [new BoundedImage(1 << 20), new BoundedImage(1 << 20)]
+  expect([keptMib(small, 0, 300), keptMib(small, 0, 300), small.isWhole]).toEqual([300, 300, true])
+  expect([keptMib(large, 0, 2000), keptMib(large, 0, 500), keptMib(large, 600, 60), keptMib(large, 700, 60), large.isWhole]).toEqual([
+    0,
+    320,
+    60,
+    4,
+    false,
+  ])
+})

@@ -1,0 +1,70 @@
+import { randomBytes } from 'node:crypto'
+import { mkdtemp, open, rm, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { loadBlake3 } from '../hash.ts'
+import { copyRuns, namingSource, openPlacedPages, pipeBackend } from '../pipe.ts'
+
+const PAGE = 4096
+const key = randomBytes(16)
+const content = randomBytes(200 * PAGE)
+const pageAt = (index: number): Buffer => content.subarray(index * PAGE, (index + 1) * PAGE)
+
+async function namesOf(indexes: readonly number[], usedKey = key): Promise<Buffer> {
+  const folder = await mkdtemp(join(tmpdir(), 'dwcp-names-'))
+  onTestFinished(() => rm(folder, { recursive: true }))
+  await writeFile(join(folder, 'file'), content)
+  await using file = await open(join(folder, 'file'))
+  const source = namingSource(
+    file.fd,
+    Float64Array.from(indexes, (index) => index * PAGE),
+    usedKey,
+  )
+  const names: Uint8Array[] = []
+  for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(indexes.keys()).reverse() })) names.push(run.hashes)
+  return Buffer.concat(names)
+}
+
+describe.skipIf(pipeBackend().kind !== 'native')('the names of pages', () => {
+  test('are the keyed BLAKE3 that another implementation gives, and what lies past the file counts as zeros', async () => {
+    const blake3 = await loadBlake3({ backend: 'js' })
+    const nameOf = (page: Uint8Array) => blake3.digest(Buffer.concat([key, blake3.digest(page)])).subarray(0, 16)
+    const indexes = [...Array.from({ length: 131 }, (_, index) => (index % 7 === 0 ? 199 - index : index)), 199, 200, 5000]
+    const expected = indexes.map((index) => nameOf(index < 200 ? pageAt(index) : Buffer.alloc(PAGE)))
+    expect((await namesOf(indexes)).toString('hex')).toBe(Buffer.concat(expected).toString('hex'))
+  })
+
+  test('leave a page out only while the target still has what it has placed', async () => {
+    using placed = openPlacedPages(10, key)
+    placed.add(Uint32Array.of(1, 2, 10), await namesOf([11, 12, 13]), 0)
+    placed.add(Uint32Array.of(3), await namesOf([14]), 1)
+    placed.add(Uint32Array.of(4), await namesOf([15], randomBytes(16)), 1)
+    const keep = async (pages: number[], indexes: number[]) => {
+      const bytes = Buffer.concat(indexes.map(pageAt))
+      const kept = [...(await placed.keepLacking(Uint32Array.from(pages), bytes))]
+      return kept.map((page, at) => [page, content.indexOf(bytes.subarray(at * PAGE, (at + 1) * PAGE)) / PAGE])
+    }
+    expect(await keep([0, 1, 2, 3, 4, 10], [11, 11, 99, 14, 15, 13])).toEqual([
+      [0, 11],
+      [2, 99],
+      [4, 15],
+      [10, 13],
+    ])
+    expect(await keep([1, 2, 3, 3], [11, 12, 98, 14])).toEqual([
+      [2, 12],
+      [3, 98],
+      [3, 14],
+    ])
+    expect([...placed.counts()]).toEqual([1, 1])
+  })
+
+  test('refuse lengths that do not fit', async () => {
+    using placed = openPlacedPages(10, key)
+    expect(() => placed.add(Uint32Array.of(1), new Uint8Array(15), 0)).toThrow('names must have 16 bytes')
+    await expect(placed.keepLacking(Uint32Array.of(1), new Uint8Array(1))).rejects.toThrow('bytes must have 4096 bytes')
+    await expect(copyRuns(namingSource(0, new Float64Array(1), key), undefined, { pages: Uint32Array.of(1, 2) }).next()).rejects.toThrow(
+      'each page needs an offset',
+    )
+  })
+})

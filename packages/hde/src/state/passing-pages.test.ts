@@ -6,10 +6,12 @@ import { createCodec } from './codec.ts'
 const regions = [{ pageBytes: 4096, lengthBytes: 65536, maxLengthBytes: 65536 }]
 
 test('pages that pass the image arrive, leave later differences right, and leave no baseline', async () => {
-  const [source, target] = [createCodec(), createCodec()]
+  const source = createCodec()
+  const target = createCodec()
   const encoder = source.encoder({ workload: 'w', regions })
   const decoder = target.decoder({ workload: 'w', regions })
-  const [first, second] = [randomBytes(4096), randomBytes(4096)]
+  const first = randomBytes(4096)
+  const second = randomBytes(4096)
   const carry = async (bytes: Uint8Array, isPassing: boolean): Promise<number> => {
     const frames = await encoder.encode({ kind: 'pages', region: 0, pages: Uint32Array.of(3), bytes, isPassing })
     const chunks: StateChunk[] = []

@@ -22,7 +22,7 @@ async function namesOf(indexes: readonly number[], usedKey = key): Promise<Buffe
     usedKey,
   )
   const names: Uint8Array[] = []
-  for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(indexes.keys()).reverse() })) names.push(run.hashes)
+  for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(indexes.keys()).toReversed() })) names.push(run.hashes)
   return Buffer.concat(names)
 }
 

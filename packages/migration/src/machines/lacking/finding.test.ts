@@ -11,7 +11,9 @@ const noteOf = (pages: number[], hints: Uint8Array[], after: number) =>
 afterEach(() => vi.useRealTimers())
 
 test('each wanted page is found once, at the first place that has its hint and lies in the file', () => {
-  const [one, two, three] = [randomBytes(6), randomBytes(6), randomBytes(6)]
+  const one = randomBytes(6)
+  const two = randomBytes(6)
+  const three = randomBytes(6)
   const wanted = new WantedPages([noteOf([4, 9], [one, two], 0), noteOf([70_000, 70_001], [one, three], 9)])
   const found: number[][] = []
   wanted.match(
@@ -50,7 +52,8 @@ test("the encoder's image takes a small guest whole, of a large one only small r
     )
     return chunks.filter((pages) => !image.passes(pages)).length
   }
-  const [small, large] = [new BoundedImage(1 << 20), new BoundedImage(1 << 20)]
+  const small = new BoundedImage(1 << 20)
+  const large = new BoundedImage(1 << 20)
   expect([keptMib(small, 0, 300), keptMib(small, 0, 300), small.isWhole]).toEqual([300, 300, true])
   expect([keptMib(large, 0, 2000), keptMib(large, 0, 500), keptMib(large, 600, 60), keptMib(large, 700, 60), large.isWhole]).toEqual([
     0,

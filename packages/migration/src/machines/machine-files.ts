@@ -6,8 +6,8 @@ import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { DriveRole, MachineDefinition } from './definition.js'
-import { hasSoleAdditions, saveDisk } from './disks/saved-disks.js'
 import { durableStampOf, type FileStamp } from './file-content.js'
+import { hasSoleAdditions, saveDisk } from './saved-disks.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
 const DISK = /^(disk-(0|[1-9]\d*)|firmware|cloud-init)\.qcow2$/

@@ -14,8 +14,6 @@ interface ReadOptions {
   readonly sockets?: readonly Socket[] | undefined
 }
 
-/** The context that says in which image of a chain a part lies, counted from 1. */
-export const DEPTH = 'qemu:allocation-depth'
 /** qcow2 takes room in clusters, so shorter runs of zeros are not worth telling apart. */
 const ZEROS = Buffer.alloc(64 << 10)
 

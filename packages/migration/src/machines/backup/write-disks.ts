@@ -2,11 +2,11 @@ import type { ArchiveRestoreOptions } from '@dwcp/interface'
 import { hasFileHashes, nbdSink } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import type { DiskRoom } from '../disks/disk-room.js'
+import { type ServedImage, serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import { type DiskRange, hasData, type NbdClient } from '../stream/nbd-client.js'
 import { ARCHIVE_THREADS, copyPieces, type PipedPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchiveHead, type ArchiveReader, PIECE_BYTES, type Piece } from './archive-format.js'
-import { type ServedImage, serveImage } from './image-server.js'
 
 /** Writes the disks of an archive and flushes them. A trial reads each piece back. */
 export async function writeDisks(

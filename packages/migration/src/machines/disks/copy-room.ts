@@ -1,15 +1,15 @@
 import * as v from 'valibot'
-import { splitAtZeros } from '../backup/disk-pieces.js'
-import { serveImage } from '../backup/image-server.js'
 import { runTool } from '../host.js'
 import { hasData } from '../stream/nbd-client.js'
 import type { DiskRoom } from './disk-room.js'
 import type { Image } from './image-files.js'
+import { serveImage } from './image-server.js'
 
 type Source = Pick<Image, 'filename' | 'format' | 'virtual-size'>
 
 const Measure = v.pipe(v.string(), v.parseJson(), v.object({ required: v.number() }))
 const CHUNK_BYTES = 1 << 20
+const ZERO_CLUSTER = Buffer.alloc(64 << 10)
 
 /**
  * Reserves the room for a disk that holds all that an image and its bases hold.
@@ -31,8 +31,9 @@ async function countData({ filename, format, 'virtual-size': lengthBytes }: Sour
   for await (const part of image.allocation.parts({ offsetBytes: 0, lengthBytes })) {
     for (let at = 0; at < part.lengthBytes && hasData(part.flags); at += CHUNK_BYTES) {
       const range = { offsetBytes: part.offsetBytes + at, lengthBytes: Math.min(CHUNK_BYTES, part.lengthBytes - at) }
-      await image.client.read([range], buffer)
-      for (const { bytes } of splitAtZeros(0, buffer.subarray(0, range.lengthBytes))) dataBytes += bytes?.length ?? 0
+      await image.client.read([range], buffer.fill(0, range.lengthBytes))
+      for (let from = 0; from < range.lengthBytes; from += ZERO_CLUSTER.length)
+        if (!ZERO_CLUSTER.equals(buffer.subarray(from, from + ZERO_CLUSTER.length))) dataBytes += ZERO_CLUSTER.length
     }
   }
   return dataBytes

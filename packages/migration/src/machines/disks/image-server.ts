@@ -9,7 +9,6 @@ import { onAbort } from '@dwcp/base'
 import { machineError } from '../errors.js'
 import { NbdClient } from '../stream/nbd-client.js'
 import { reusedBuffers } from '../stream/socket-reader.js'
-import { DEPTH } from './disk-pieces.js'
 
 /** A connection to an image that no QEMU has open. Disposal waits until the image is closed. */
 export interface ServedImage extends AsyncDisposable {
@@ -20,6 +19,8 @@ export interface ServedImage extends AsyncDisposable {
   readonly sockets: readonly Socket[] | undefined
 }
 
+/** The context that says in which image of a chain a part lies, counted from 1. */
+export const DEPTH = 'qemu:allocation-depth'
 const POLL_MS = 4
 
 /**

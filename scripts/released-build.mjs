@@ -7,7 +7,8 @@ import { capture, readJson, root } from './workspace.mjs'
 export const FIRST_RELEASE = '4e39338'
 export const SECOND_RELEASE = '0cf2094'
 export const THIRD_RELEASE = '443ea252'
-export const LAST_RELEASE = 'f9060e00'
+export const FOURTH_RELEASE = 'f9060e00'
+export const LAST_RELEASE = 'abbbe3a3'
 
 const ADDON = join('packages', 'native-rdma', 'build', 'Release')
 

@@ -1,6 +1,6 @@
 /**
  * The scenarios for which the check of each commit has no time. Each takes more than 40 s beside others on a Xeon at 2.0 GHz. As slow, but
- * not listed, are those of the released formats, the moves of machines, and the oracles of durable machines and of gray faults.
+ * not listed, are those of 3.0.0's and 3.1.0's files, the moves of machines, and the oracles of durable machines and of gray faults.
  */
 export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/access.scenario.test.ts',
@@ -18,6 +18,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/machines/demo.scenario.test.ts',
   'packages/cli/test/machines/images.scenario.test.ts',
   'packages/cli/test/recovery.scenario.test.ts',
+  'packages/cli/test/released-abbbe3a3.scenario.test.ts',
   'packages/cli/test/revert.scenario.test.ts',
   'packages/cli/test/socket-oracle.scenario.test.ts',
   'packages/cli/test/statuses.scenario.test.ts',

@@ -8,10 +8,14 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Build, testMovesBetweenBuilds, twoBuilds } from './two-builds.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
-/** The long form also takes the two releases before the last. */
+/** The long form also takes the three releases before the last. */
 const RELEASES = {
   'the last release': RELEASED,
-  ...(IS_WHOLE && { '443ea252': process.env['DWCP_THIRD_RELEASE'] ?? '', '0cf2094': process.env['DWCP_SECOND_RELEASE'] ?? '' }),
+  ...(IS_WHOLE && {
+    f9060e00: process.env['DWCP_FOURTH_RELEASE'] ?? '',
+    '443ea252': process.env['DWCP_THIRD_RELEASE'] ?? '',
+    '0cf2094': process.env['DWCP_SECOND_RELEASE'] ?? '',
+  }),
 }
 const PATIENCE = { timeout: 60_000, interval: 200 }
 

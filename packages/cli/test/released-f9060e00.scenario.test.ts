@@ -1,14 +1,11 @@
 // Everything that commit f9060e00 has stored must open without loss. released/make-f9060e00.mjs has written the data with that build.
-import { execFileSync } from 'node:child_process'
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
-import { join } from 'node:path'
-import { brotliDecompressSync } from 'node:zlib'
 import { connectClient } from '@dwcp/core'
 import { inspectHost } from '@dwcp/core/machines'
 import type { Feed } from '@dwcp/program'
-import { beforeEach, describe, expect, onTestFinished, test } from 'vitest'
-import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
-import { processesIn } from './qemu-processes.ts'
+import { describe, expect, onTestFinished, test } from 'vitest'
+import { LONG, WAIT } from './durable-nodes.ts'
+import { openArchive } from './released/open-archive.ts'
 
 interface Cart {
   readonly added: Feed<string>
@@ -16,32 +13,10 @@ interface Cart {
   describe(): unknown
 }
 
-const ARCHIVE = brotliDecompressSync(readFileSync(join(import.meta.dirname, 'released', 'data-f9060e00.tar.br')))
 const NUMBERS = Array.from({ length: 40 }, (_, number) => number)
 const { problem } = await inspectHost()
 
-let stored: string
-beforeEach(async () => {
-  const home = await openHome()
-  stored = home
-  execFileSync('tar', ['-x', '-C', home], { input: ARCHIVE })
-  // A node deletes the logs that nobody has written to for a week.
-  execFileSync('find', [home, '-path', '*/logs/*', '-exec', 'touch', '{}', '+'])
-  onTestFinished(() => {
-    for (const pid of processesIn(home)) process.kill(pid, 'SIGKILL')
-  })
-})
-
-async function start(id: string, ...more: readonly string[]) {
-  const node = await startIn(stored, 'node', '--node-id', id, '--dir', join(stored, id), '--listen', '127.0.0.1:0', ...more)
-  /** Returns the output of a command that must succeed. */
-  const output = async (...words: readonly string[]): Promise<string> => {
-    const { status, stderr, stdout } = await node.dwcp(...words)
-    expect(status, stderr).toBe(0)
-    return stdout
-  }
-  return { ...node, output }
-}
+const { pathOf, start } = openArchive('f9060e00')
 
 describe('classes', () => {
   async function startLeader(id: string) {
@@ -69,9 +44,9 @@ describe('classes', () => {
       fields: { items: { 'item-39': new Date(1e12).toISOString() }, added: { next: 1, events: ['item-39'] } },
     })
 
-    const source = join(stored, 'cart.ts')
+    const source = pathOf('cart.ts')
     writeFileSync(source, readFileSync(source, 'utf8').replace('first build', 'second build'))
-    await output('apply', join(stored, 'cart.yaml'), '--wait')
+    await output('apply', pathOf('cart.yaml'), '--wait')
     await expectCarts(['second', 'third'], 'south', 'second build')
     expect(await cart(0).add('fourth')).toBe(4)
     const events: unknown[] = []
@@ -104,20 +79,20 @@ describe('classes', () => {
       [lab, 'open-sesame'],
       [await start('solo'), 'only-here'],
     ] as const) {
-      await output('start', join(stored, 'cart.ts'))
+      await output('start', pathOf('cart.ts'))
       expect(await output('call', 'cart', 'describe')).toContain(secret)
     }
   })
 
   test('a backup that builds on an earlier one is restored into an empty cluster, with the key of its secrets', LONG, async () => {
     const { expectCarts, output } = await startLeader('empty')
-    await output('backup', 'restore', '--from', join(stored, 'backups'), '--passphrase-file', join(stored, 'passphrase'), '--yes')
+    await output('backup', 'restore', '--from', pathOf('backups'), '--passphrase-file', pathOf('passphrase'), '--yes')
     await expectCarts(['second'], 'south')
     expect(await output('kv', 'get', 'colour')).toBe('red\n')
     expect(await output('history', 'cart')).toMatch(/^1 .*\n2 \(current\)/m)
     await output('control', 'pause')
     await output('end', 'cart')
-    await output('start', join(stored, 'cart.ts'))
+    await output('start', pathOf('cart.ts'))
     expect(await output('call', 'cart', 'describe')).toContain('open-sesame')
   })
 })
@@ -126,7 +101,7 @@ describe('classes', () => {
 describe.runIf(problem === undefined)('machines', () => {
   type Node = Awaited<ReturnType<typeof start>>
   const startHost = (id: string, ...more: readonly string[]): Promise<Node> =>
-    start(id, '--group', 'a,b,c', '--machines', join(stored, 'definitions'), ...more)
+    start(id, '--group', 'a,b,c', '--machines', pathOf('definitions'), ...more)
   const expectConsole = ({ output }: Node, machine: string, text: string): Promise<void> =>
     expect.poll(() => output('console', machine, '--history'), WAIT).toBe(text)
 
@@ -162,10 +137,10 @@ describe.runIf(problem === undefined)('machines', () => {
   })
 
   test('a backup of the changes since an earlier one brings both machines into an empty cluster', LONG, async () => {
-    mkdirSync(join(stored, 'no-definitions'))
-    const node = await start('empty', '--group', 'empty', '--machines', join(stored, 'no-definitions'))
+    mkdirSync(pathOf('no-definitions'))
+    const node = await start('empty', '--group', 'empty', '--machines', pathOf('no-definitions'))
     await node.prints('leads the group')
-    await node.output('backup', 'restore', '--from', join(stored, 'machine-backups'), '--yes')
+    await node.output('backup', 'restore', '--from', pathOf('machine-backups'), '--yes')
     await expectConsole(node, 'db', 'one\ntwo\n')
     await node.output('start', '--machine', 'app')
     await expectConsole(node, 'app', 'here\nthere\n')

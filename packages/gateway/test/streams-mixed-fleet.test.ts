@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of the last release, whose classes, nodes and gateways know only whole bodies.
+// DWCP_FOURTH_RELEASE names a build of 3.1.0, whose classes, nodes and gateways know only whole bodies.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -8,7 +8,7 @@ import { serveProgram } from '../src/index.ts'
 import { buildStreamer, errorOf, optionsOf, startOrigin } from './stream-stage.ts'
 import type Streamer from './streamer.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const entryOf = (name: string): string => join(RELEASED, 'packages', name, 'dist/index.js')
 const released = (name: string) => import(pathToFileURL(entryOf(name)).href)
 const mixed = test.skipIf(RELEASED === '' || !existsSync(entryOf('gateway'))).each([false, true])

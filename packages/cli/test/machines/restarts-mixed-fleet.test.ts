@@ -6,7 +6,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { twoBuilds } from '../two-builds.ts'
 import { canBoot, writeScriptImage } from './script-image.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (id: string, ...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf(id))
 

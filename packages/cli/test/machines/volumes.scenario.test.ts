@@ -12,7 +12,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { twoBuilds } from '../two-builds.ts'
 import { file, folder, symlink, writeLayout } from './containers/layer-tar.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const kernel = findKernel()
 const canBoot = kernel.isPresent && (await inspectHost()).problem === undefined
 const LONG = { timeout: 1_500_000 }

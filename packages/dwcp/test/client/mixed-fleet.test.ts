@@ -1,5 +1,5 @@
-// DWCP_RELEASED, DWCP_THIRD_RELEASE and DWCP_SECOND_RELEASE name builds of the last release, of 443ea252 and of 0cf2094, whose clients and
-// nodes run in this process beside today's. Only `npm run test:long` builds 0cf2094.
+// The variables below name builds of the last release, of f9060e00, of 443ea252 and of 0cf2094, whose clients and nodes run in this process
+// beside today's. Only `npm run test:long` builds 0cf2094.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { reservePort } from '@dwcp/sim'
@@ -13,6 +13,7 @@ import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const FOURTH_RELEASE = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const THIRD_RELEASE = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const SECOND_RELEASE = process.env['DWCP_SECOND_RELEASE'] ?? ''
 const loadReleased = (folder = RELEASED): Promise<Build> => import(pathToFileURL(join(folder, 'packages/dwcp/dist/index.js')).href)
@@ -96,11 +97,12 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 })
 
-const FEATURES: readonly Feature[] = ['forwarded-orders', 'holds', 'levels', 'awaited-shards']
+const FEATURES: readonly Feature[] = ['forwarded-orders', 'holds', 'levels', 'awaited-shards', 'copy-checks', 'ordered-upgrades']
 
 for (const [release, folder, supported] of [
   ['0cf2094', SECOND_RELEASE, []],
   ['443ea252', THIRD_RELEASE, ['forwarded-orders', 'holds']],
+  ['f9060e00', FOURTH_RELEASE, ['forwarded-orders', 'holds', 'levels', 'awaited-shards']],
   ['the last release', RELEASED, FEATURES],
 ] as const)
   test.runIf(folder)(`a node says what a node of ${release} supports`, { timeout: 180_000 }, async () => {

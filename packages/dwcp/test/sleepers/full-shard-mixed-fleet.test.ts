@@ -1,4 +1,4 @@
-// DWCP_RELEASED names a build of 3.1.0, whose shards have other rules at their limit.
+// DWCP_FOURTH_RELEASE names a build of 3.1.0, whose shards have other rules at their limit.
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
@@ -6,7 +6,7 @@ import { expect, test } from 'vitest'
 import { formatAddress } from '../../src/index.ts'
 import { openStage } from '../client/stage.ts'
 
-const RELEASED = join(process.env['DWCP_RELEASED'] ?? 'none', 'packages/dwcp/dist/index.js')
+const RELEASED = join(process.env['DWCP_FOURTH_RELEASE'] ?? 'none', 'packages/dwcp/dist/index.js')
 const LONG = { timeout: 300_000 }
 const WAIT = { timeout: 60_000 }
 

@@ -1,13 +1,13 @@
 import { existsSync, readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
-import type { CopiesReport, MigrationReport, NodeOptions } from '@dwcp/core'
+import type { MigrationReport, NodeOptions } from '@dwcp/core'
 import { machineDirectory } from '@dwcp/core/machines'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { WanSide } from '../../wanlab/place.js'
 import { lastRelease } from '../fleet/builds.js'
 import { certificatesFor } from '../transport/certificates.js'
-import { aroundFor, hostOf, type MovableMachine, type Mover, type Stage } from './mover.js'
+import { aroundFor, hostOf, type Mover, type Stage } from './mover.js'
 import { stageFigures } from './pipe-stages.js'
 import { mainThreadMs, processMs, reapedChildrenMs } from './processor-time.js'
 import { disksIn } from './saved-machine.js'
@@ -60,8 +60,12 @@ export function dwcpMover(name: string, { hasTls = false, isReleased = false, ..
       const qemuPidOn = (side: WanSide): number => Number(readFileSync(join(folderOn(side), 'pid'), 'utf8'))
       // A source's QEMU may outlive its move, so each one is counted until its node has reaped it.
       const qemuPids = [qemuPidOn('a')]
+      const replicaOn = async (side: WanSide): Promise<readonly string[]> => {
+        await nodes[side === 'a' ? 'b' : 'a'].ask({ method: 'replicatedOn', argument: side })
+        return disksIn(`${folderOn(side)}.kept`, machine.diskBytes)
+      }
       return {
-        ...(isDurable && copiesOn(nodes)),
+        ...(isDurable && { replicaOn }),
         nodePids,
         qemuPid: () => qemuPids.at(-1) ?? 0,
         async processorTime() {
@@ -84,17 +88,6 @@ export function dwcpMover(name: string, { hasTls = false, isReleased = false, ..
           await Promise.allSettled([nodes.a, nodes.b, voter].flatMap((node) => node?.ask({ method: 'exit' }) ?? []))
         },
       }
-    },
-  }
-}
-
-function copiesOn(nodes: Readonly<Record<WanSide, Peer>>): Pick<MovableMachine, 'replicated' | 'verifyCopies'> {
-  return {
-    replicated: (owner) => nodes[owner].ask({ method: 'replicatedOn', argument: owner === 'a' ? 'b' : 'a' }),
-    async verifyCopies(owner) {
-      const report = await nodes[owner].ask<CopiesReport>({ method: 'verifyCopies', argument: NAME })
-      const current = report.copies.filter(({ role, state }) => ['owner', 'replica'].includes(role) && state === 'healthy')
-      if (current.length !== 2 || report.findings?.length !== 0) throw new Error(`the copies are not equal: ${JSON.stringify(report)}`)
     },
   }
 }

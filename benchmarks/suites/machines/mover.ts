@@ -23,10 +23,8 @@ export interface MovableMachine extends AsyncDisposable {
   move(from: WanSide, to: WanSide): Promise<Measurement>
   /** The figures of `STAGE_METRICS` for the last move. QEMU alone has none. */
   stages?(from: WanSide, to: WanSide): Promise<Measurement>
-  /** Resolves when the machine on that side has a current replica on the other one. Only a durable machine has this. */
-  replicated?(owner: WanSide): Promise<void>
-  /** Has the nodes compare the disks of a durable machine with its replica. @throws an error unless they are equal. */
-  verifyCopies?(owner: WanSide): Promise<void>
+  /** Resolves to the replica's disks when that side has a current one. Only a durable machine has this. */
+  replicaOn?(side: WanSide): Promise<readonly string[]>
   disksOn(side: WanSide): readonly string[]
   /** The processes of the nodes. QEMU alone has none. */
   readonly nodePids: readonly number[]

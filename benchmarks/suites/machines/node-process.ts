@@ -35,7 +35,6 @@ answerParent({
       durable?.condition === 'running' && durable.keepers.includes(replica)
     while (!node.workloads().some(isCurrent)) await delay(POLL_MS)
   },
-  verifyCopies: (workload: string) => node.operations.call('copies.verify', { workload }),
   move: ({ workload, to }: { readonly workload: string; readonly to: string }) => node.migrate(workload, to),
   pipe: () => pipe,
   cpuUsage: () => process.cpuUsage(),

@@ -2,9 +2,9 @@ import { startPeer } from '../../../harness/process.js'
 import type { WanLab } from '../../../wanlab/lab.js'
 import type { ServiceName } from './services.js'
 
-/** A small service under an ordinary mix. */
-export const READS_PER_SECOND = 50
-export const WRITES_PER_SECOND = 10
+/** An ordinary mix, at about half of what the slower guest can answer on an emulated processor. */
+export const READS_PER_SECOND = 15
+export const WRITES_PER_SECOND = 3
 /** The guest's web server on this port runs scripts. */
 export const SHELL_PORT = 80
 const SCRIPT_TIMEOUT_MS = 1_800_000

@@ -81,7 +81,7 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   await joinByVxlan(wan)
   using temporary = await openMachineFolder()
   await using moving = await mover.start(stageOf(run, temporary, wan))
-  await moving.replicated?.('a')
+  await moving.replicaOn?.('b')
   // The copies of the disk must not be written out during the move.
   await runProgram('sync', ['--file-system', temporary.directory])
   await wan.set(link)
@@ -96,8 +96,13 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   const movedMs = performance.now()
   await wan.set({ ...UNLIMITED, rttMs: 0 })
   await client.finish(true)
-  const [fingerprint] = await Promise.all([client.shell(recipe.fingerprint), moving.verifyCopies?.('b')])
+  const fingerprint = await client.shell(recipe.fingerprint)
   if (fingerprint !== server.fingerprint) throw new Error(`the guest has read ${fingerprint}, and not ${server.fingerprint}`)
+  if (moving.replicaOn !== undefined) {
+    // The guest writes no more, and its answer leaves only when the replica has all its writes.
+    await client.shell("busybox fsfreeze --freeze $(grep '^/dev/vda ' /proc/mounts | cut -d ' ' -f 2)")
+    await runProgram('qemu-img', ['compare', '-U', ...(await moving.replicaOn('a')), ...moving.disksOn('b')])
+  }
   if (extraBytes > 0) {
     const random = `driver=qcow2,force-share=on,file.filename=${await randomImage(extraBytes)}`
     await runProgram('qemu-img', ['compare', '-U', '--image-opts', random, extraPartOf(moving.disksOn('b')[0] ?? '', run)])
@@ -119,7 +124,7 @@ async function measureMove(moving: MovableMachine, client: Client, wan: WanLab, 
   const time = performance.now() - beganMs
   const answers = (1000 * ((await client.answers()) - answersBefore)) / time
   const watched = delay(short ? WATCH_MS.short : WATCH_MS.after)
-  await moving.replicated?.('b')
+  await moving.replicaOn?.('a')
   const currentMs = performance.now() - beganMs
   await watched
   const bytes = (await linkMiB(wan)) - beforeMiB

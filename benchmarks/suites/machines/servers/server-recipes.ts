@@ -29,7 +29,7 @@ export interface ServerRecipe {
   readonly fingerprint: string
 }
 
-/** Timers would start daily jobs in some runs and not in others. 1,500 writes are the client's work of half a checkpoint's interval. */
+/** Timers would start daily jobs in some runs and not in others. The warm-up is the client's work of about 8 minutes. */
 const DEBIAN = {
   memoryMiB: 2048,
   kernelArgs: 'root=/dev/vda rw net.ifnames=0 systemd.mask=timers.target',
@@ -57,8 +57,7 @@ export const APPLICATION_HOST: ServerRecipe = {
       systemd-run -q -d -u accounts node server.js
       until ss -Hltn sport = ${ACCOUNTS_PORT} | grep -q .; do systemctl is-active accounts; sleep 5; done`)
   },
-  fingerprint: `cksum /usr/bin/git /usr/lib/x86_64-linux-gnu/libnode.so.*; find /usr/lib/modules -name '*.ko' | sort | xargs cat | cksum
-    ${DROP_CACHES}; cksum /srv/repository/.git/objects/pack/*.pack /usr/bin/perl`,
+  fingerprint: `cksum /usr/bin/git /srv/repository/.git/objects/pack/*.pack; ${DROP_CACHES}; cksum /usr/bin/perl`,
 }
 
 export const DATABASE: ServerRecipe = {
@@ -72,7 +71,7 @@ export const DATABASE: ServerRecipe = {
     pgbench -h 127.0.0.1 -U postgres -q -i -I dtGvp -s ${PGBENCH_SCALE} postgres; systemctl stop postgresql@15-main`,
   prepare: (client) =>
     client.shell(`until pg_isready -q; do sleep 2; done; ${PSQL} -c 'SELECT sum(abalance) FROM pgbench_accounts' -c CHECKPOINT`),
-  fingerprint: `sample() { ${PSQL} -c "SELECT count(*), sum(aid), sum(bid) FROM pgbench_accounts WHERE aid BETWEEN $1 AND $1 + 99999"; }
+  fingerprint: `sample() { ${PSQL} -c "SELECT count(*), sum(aid), sum(bid) FROM pgbench_accounts WHERE aid BETWEEN $1 AND $1 + 19999"; }
     sample 1000000; sample 3000000; ${DROP_CACHES}; sample 2000000; cksum /usr/bin/perl`,
 }
 

@@ -8,7 +8,7 @@ import { openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import type { Case, Contender, Measurement } from '../../harness/suite.js'
 import { makeIdentities } from '../crowd/identities.js'
 import { Stage } from '../programs/stage.js'
-import { lastRelease } from './builds.js'
+import { fourthRelease } from './builds.js'
 import { SEED, THIS_BUILD } from './whole-fleet.js'
 
 interface Weighed extends AsyncDisposable {
@@ -37,7 +37,7 @@ export const idleCase = (restMs: number, besideRelease: boolean): Case => ({
     })
     return {
       data: { kind: `nodes with TLS, each alone in its process, ${restMs / 1000} s after they have joined`, bytes: 0 },
-      contenders: [contender('dwcp', THIS_BUILD), ...(besideRelease ? [contender('3.1.0', await lastRelease())] : [])],
+      contenders: [contender('dwcp', THIS_BUILD), ...(besideRelease ? [contender('3.1.0', await fourthRelease())] : [])],
       [Symbol.asyncDispose]: async () => undefined,
     }
   },

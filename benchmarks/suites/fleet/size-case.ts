@@ -5,7 +5,7 @@ import type { Case, Contender, Measurement, Metric } from '../../harness/suite.j
 import { goProgram } from '../consensus/go-program.js'
 import { admit, makeIdentities } from '../crowd/identities.js'
 import { Stage } from '../programs/stage.js'
-import { lastRelease } from './builds.js'
+import { fourthRelease } from './builds.js'
 import { measureMemberlist } from './memberlist.js'
 import { type FleetHost, memberNames, SEED, THIS_BUILD, type Usage, VOTERS, WholeFleet } from './whole-fleet.js'
 
@@ -61,7 +61,7 @@ export const sizeCase = (name: string, size: FleetSize): Case => ({
       data: { kind: `${size.nodes} whole nodes with TLS, up to ${size.nodesInProcess} in a process, of which five are voters`, bytes: 0 },
       contenders: [
         contender('dwcp', THIS_BUILD),
-        ...(size.besideRelease ? [contender('3.1.0', await lastRelease())] : []),
+        ...(size.besideRelease ? [contender('3.1.0', await fourthRelease())] : []),
         ...(memberlist ? [{ name: 'memberlist', ours: false, timeoutMs: WAIT_MS, run: () => measureMemberlist(memberlist, size) }] : []),
       ],
       [Symbol.asyncDispose]: () => stage[Symbol.asyncDispose](),

@@ -62,7 +62,8 @@ export function dwcpMover(name: string, { hasTls = false, isReleased = false, ..
       const qemuPids = [qemuPidOn('a')]
       const replicaOn = async (side: WanSide): Promise<readonly string[]> => {
         await nodes[side === 'a' ? 'b' : 'a'].ask({ method: 'replicatedOn', argument: side })
-        return disksIn(`${folderOn(side)}.kept`, machine.diskBytes)
+        // A replica's file lacks what its server has not flushed yet.
+        return [`nbd+unix:///?socket=${folderOn(side)}.kept/kept0.sock`]
       }
       return {
         ...(isDurable && { replicaOn }),
@@ -99,8 +100,9 @@ export function startNodeProcess(stage: Pick<Stage, 'wan'>, side: WanSide): Peer
   return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
 }
 
-export function describe({ rounds, pause }: MigrationReport): string {
+export function describe({ rounds, pause, reusedBytes }: MigrationReport): string {
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
-  return `rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
+  const had = Object.entries(reusedBytes ?? {}).flatMap(([origin, bytes]) => (bytes > 0 ? [`${origin} ${mib(bytes)} MiB; `] : []))
+  return `${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
 }

@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { existsSync, readFileSync } from 'node:fs'
 import { appendFile, readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { corpusFile } from '../../corpora/corpora-folder.js'
@@ -74,11 +74,15 @@ export function largeMemoryCase(
 async function thereAndBack(machine: BareMachine, wan: WanLab, usedBytes: number, short: boolean): Promise<Measurement> {
   const move = async (name: string, from: WanSide, to: WanSide): Promise<Measurement> => {
     const beforeMiB = await linkMiB(wan)
+    const sourcePid = machine.qemuPid()
     const beganMs = performance.now()
     await machine.move(from, to)
     const time = performance.now() - beganMs
     await delay(short ? 0 : STAY_MS.least)
+    // The source's QEMU stays while its node keeps a baseline. The harness limits how long that may take.
+    while (existsSync(`/proc/${sourcePid}`)) await delay(SAMPLE_MS)
     await whenQuiet(() => machine.processorTime(), short ? STAY_MS.short : STAY_MS.quiet)
+    console.error(`  quiet after ${((performance.now() - beganMs - time) / 1000).toFixed(0)} s`)
     return { [`${name}: bytes`]: (await linkMiB(wan)) - beforeMiB, [`${name}: time`]: time }
   }
   let peaksMiB = machine.nodePids.map(anonymousMiB)

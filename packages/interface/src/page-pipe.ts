@@ -38,9 +38,13 @@ export interface PagePipe {
    * Sends the pages of one run, which takes about 250 ms at most. The export must yield the result before it does anything else.
    *
    * @param options - `pages` must ascend, and the result has as many of the first ones as there was time for. A source that is a stream
-   * names its pages itself, and `until` ends its run early.
+   * names its pages itself, and `until` ends its run early. `packsWell` puts fewer bytes before less work.
    */
-  send(region: number, source: PageSource, options: { readonly pages: Uint32Array } | { readonly until: AbortSignal }): Promise<PipedPages>
+  send(
+    region: number,
+    source: PageSource,
+    options: { readonly pages: Uint32Array } | { readonly until: AbortSignal; readonly packsWell?: boolean },
+  ): Promise<PipedPages>
 }
 
 /** Region 0 of a workload that is leaving. It can be read until this is disposed of, which then frees what `release` has left of it. */

@@ -51,10 +51,10 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       return target.replies
     },
     ...withoutUndefined({ borrowsPages: target.borrowsPages }),
-    async prepare(manifest) {
+    async prepare(manifest, onLikely) {
       try {
         requireSource()
-        await target.prepare(manifest)
+        await target.prepare(manifest, onLikely)
       } catch (error) {
         await discard()
         throw error

@@ -93,7 +93,11 @@ export class PagesEncoder {
     const headOf = (method: number): PagesHead => ({ region, pages, outcomes, references, method, sources: NO_PAGES })
     // The final head may differ from this one, and still fits: `pack` leaves more room for sources, and a head for raw pages is no longer.
     const spareBytes = (method: number): number => headBytes(headOf(method), kind, sequence).length + HASH_BYTES
-    const packed = await this.#choice.pack(profile, { batch, pageBytes, count: changed, hasImage, hasFormer, sharedMs }, spareBytes)
+    const packed = await this.#choice.pack(
+      profile,
+      { batch, pageBytes, count: changed, hasImage, hasFormer, isPassing, sharedMs },
+      spareBytes,
+    )
     const { method, sources, bytes, payloadOffset, payloadBytes } = packed
     const final = method === PAGE_DELTA ? { ...headOf(method), sources } : withoutDeltas(headOf(method))
     const written = headBytes(final, kind, sequence)

@@ -17,8 +17,9 @@ const SAMPLE_PAUSE = 7
 /**
  * At these rates, pages without former content get one level of zstd. It keeps up with the link, and higher ones save 3 % for twice the
  * time. A choice by cost would follow the noise of a busy host and of a link that is just starting, and lose both bytes and time.
+ * Pages that pass the image get a lower one, since their host also runs a large guest and compares its pages.
  */
-const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3 } as const
+const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3, passingLevel: 1 } as const
 
 /**
  * At these rates, pages with former content always become compressed page deltas. Raw ones take hardly less time there, and ten times the
@@ -38,6 +39,8 @@ export interface ChangedPages {
   readonly hasImage: boolean
   /** Whether that is more than pieces of other pages of the same pass. Those save about as much as a higher level does, and cost more. */
   readonly hasFormer: boolean
+  /** Whether they pass the image, as the bulk of a large memory does. */
+  readonly isPassing?: boolean | undefined
   /** The time that the batch has taken so far. */
   readonly sharedMs: number
 }
@@ -57,6 +60,9 @@ export class PayloadChoice {
     const { batch, count, pageBytes, hasFormer, sharedMs } = changed
     const packWith = (options: Packing): Promise<PackedPages> => batch.pack({ ...options, spareBytes: spareBytes(options.method) })
     const bytesPerSecond = this.#costChoice?.bytesPerSecond() ?? 0
+    const isModerate = bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= LAN.toBytesPerSecond
+    const isBulk = changed.isPassing && (isModerate || (bytesPerSecond === 0 && profile.codec !== 'lz4-if-worth-it'))
+    if (isBulk && count > 0 && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.passingLevel })
     // The profile `v1` must do what version 1 did, so it never chooses by cost.
     if (this.#costChoice === undefined || !(bytesPerSecond > 0) || profile.name === 'v1' || count === 0) {
       // A datacenter link without a known rate was never filled by what was sent, so it is faster than the codec.

@@ -18,6 +18,7 @@ import type { MigrationTurns } from './migration-turns.js'
 import { OutgoingLanes } from './outgoing-lanes.js'
 import { PipeSender } from './pipe-sender.js'
 import { askHeldStates, cancelTarget, type HeldStates, prepareTarget } from './prepare-target.js'
+import { REPLY_EXTENSION } from './replies.js'
 import { isRefusal } from './request-client.js'
 import { watchForStall } from './stall-watch.js'
 import { type SentState, StateSender, type StateSenderOptions } from './state-sender.js'
@@ -170,7 +171,7 @@ export class OutgoingMigration {
     }
   }
 
-  /** Lets the export begin while the target still prepares, so that pages fill the lanes meanwhile. Otherwise it gives `prepared`. */
+  /** Lets the export begin while the target still prepares, so that it fills the lanes or makes its hints meanwhile. Otherwise it gives `prepared`. */
   async #preview(
     lanes: OutgoingLanes,
     {
@@ -181,11 +182,12 @@ export class OutgoingMigration {
     signal: AbortSignal,
   ): Promise<PreparedTarget> {
     const { workload } = this.#parts
-    if (isDurable(manifest) || workload.timing === undefined) return prepared
+    if (workload.timing === undefined) return prepared
     const asked = { workload, question: { question: 'preview', migration }, signal }
     // Older versions do not know the question.
     const [held, hasLanes] = await Promise.all([askHeldStates(this.#context, this.to, asked).catch(() => undefined), lanes.opensEarly])
-    return held && hasLanes ? { ...held, migration, regions: manifest.regions, isDurable: false, prepared } : prepared
+    const canBegin = held !== undefined && (hasLanes || held.extensions.includes(REPLY_EXTENSION))
+    return canBegin ? { ...held, migration, regions: manifest.regions, isDurable: isDurable(manifest), prepared } : prepared
   }
 
   async #attempt(grant: Grant, target: PreparedTarget, pipe: PipeSender | undefined, signal: AbortSignal): Promise<CompletedTransfer> {

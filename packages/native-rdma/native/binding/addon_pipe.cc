@@ -108,8 +108,9 @@ void ExportRuns(Exports& exports) {
   exports.Call("pipeAddLane", AddLane);
   exports.Call("pipeInterrupt", [](const HeldPipe& pipe) { pipe->Interrupt(); });
   exports.Call("pipeClose", [](HeldPipe* pipe) { std::exchange(*pipe, nullptr)->Stop(); });
-  exports.Call("pipeSend", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, uint64_t known_end_page, int duration_ms) {
-    return StartRun(env, pipe, [=, source = std::move(*source)] { return pipe->Send(*source, known_end_page, duration_ms); });
+  exports.Call("pipeSend", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, uint64_t known_end_page, bool packs_well,
+                              int duration_ms) {
+    return StartRun(env, pipe, [=, source = std::move(*source)] { return pipe->Send(*source, known_end_page, packs_well, duration_ms); });
   });
   exports.Call("pipeReceive", [](Napi::Env env, const HeldPipe& pipe, HeldSink* sink, bool uses_baseline, const HeldImage& image) {
     return StartRun(env, pipe, [=, sink = std::move(*sink)] { return pipe->Receive(*sink, uses_baseline, image.get()); });
@@ -141,9 +142,10 @@ void ExportEnds(Exports& exports) {
   exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });
   exports.Call("nbdSink", [](Napi::Env env, std::span<int32_t> fds, uint64_t end_page) { return HoldEnd(env, NbdSink(fds, end_page)); });
   exports.Call("qemuSource", [](Napi::Env env, int fd, const HeldReader& reader) { return HoldEnd(env, QemuSource(fd, reader)); });
+  exports.Call("mayWriteProcess", MayWrite);
   exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages, size_t block, int pid,
-                              uint64_t address) {
-    const auto mapped = block < pages.size() ? std::optional<MappedBlock>({block, pid, address}) : std::nullopt;
+                              uint64_t address, bool is_allowed) {
+    const auto mapped = block < pages.size() ? std::optional<MappedBlock>({block, pid, address, is_allowed}) : std::nullopt;
     return HoldEnd(env, QemuSink(fd, LayoutOf(section_id, names, pages), mapped));
   });
 }

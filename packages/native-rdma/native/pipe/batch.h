@@ -31,6 +31,8 @@ struct Batch {
   std::vector<PageHash> known;
   // How many pages its run has taken before it.
   size_t place = 0;
+  // How long Fill has waited for a disk, if it can tell.
+  uint64_t waited_ns = 0;
 
   size_t size() const { return numbers.size(); }
   const uint8_t* ContentOf(size_t index) const { return contents[index] != nullptr ? contents[index] : kZeroPage; }

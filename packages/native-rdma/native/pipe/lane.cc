@@ -86,7 +86,7 @@ Lane::Lane(int fd, std::unique_ptr<Seal> sealing, std::unique_ptr<Seal> opening,
   if (may_pack) socket_.Deepen();
 }
 
-Outcome Lane::Send(const Batch& batch, uint32_t sequence, Tally& tally) {
+Outcome Lane::Send(const Batch& batch, uint32_t sequence, bool packs_well, Tally& tally) {
   uint8_t list[kBatchPages * kListedBytes];
   uint8_t* const outcomes = list + batch.size() * kNumberBytes;
   std::vector<iovec> payload;
@@ -100,7 +100,7 @@ Outcome Lane::Send(const Batch& batch, uint32_t sequence, Tally& tally) {
     tally.Add(count, 1);
     if (outcome == PageOutcome::kFull) Append(payload, batch.contents[index], kPipePageBytes);
   }
-  Packing packing = payload.empty() ? Packing{} : ChoosePacking();
+  Packing packing = payload.empty() ? Packing{} : packs_well && may_pack_ ? Packing{PackMethod::kZstd} : ChoosePacking();
   Buffer packed;
   if (Outcome outcome = Pack(payload, packing, packed); outcome.failed()) return outcome;
   const PackMethod method = packing.method;

@@ -37,7 +37,7 @@ class Lane {
   Lane(int fd, std::unique_ptr<Seal> sealing, std::unique_ptr<Seal> opening, bool may_pack, const Bell& stop);
 
   // Sends a batch that has its hashes. An empty one ends the run on this lane.
-  Outcome Send(const Batch& batch, uint32_t sequence, Tally& tally);
+  Outcome Send(const Batch& batch, uint32_t sequence, bool packs_well, Tally& tally);
   // Fills an empty batch with the next frame, which is verified. It stays empty at the end of a run.
   Outcome Receive(Batch& batch, uint32_t& sequence, ShrinkingBaseline& baseline, Tally& tally);
 

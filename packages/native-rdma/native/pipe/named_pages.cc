@@ -1,5 +1,6 @@
 #include "named_pages.h"
 
+#include <sys/uio.h>
 #include <unistd.h>
 
 #include <cstring>
@@ -36,7 +37,7 @@ class FromOffsets final : public ListedSource {
       for (end = first + 1; end < batch.size() && offsets[end] == offsets[end - 1] + kPipePageBytes;) ++end;
       uint8_t* const to = batch.buffer + first * kPipePageBytes;
       const size_t length = (end - first) * kPipePageBytes;
-      const size_t count = std::max<ssize_t>(0, pread(file_.fd(), to, length, static_cast<off_t>(offsets[first])));
+      const size_t count = Read({to, length}, static_cast<off_t>(offsets[first]), batch);
       std::memset(to + count, 0, length - count);
     }
     return {};
@@ -45,6 +46,17 @@ class FromOffsets final : public ListedSource {
   void Hash(Batch& batch) override { batch.hashes = NamesOf(batch.contents, key_); }
 
  private:
+  // A read from the page cache is not timed, since a busy host would make it look like a slow disk.
+  size_t Read(iovec to, off_t offset, Batch& batch) const {
+#ifdef RWF_NOWAIT
+    if (preadv2(file_.fd(), &to, 1, offset, RWF_NOWAIT) == static_cast<ssize_t>(to.iov_len)) return to.iov_len;
+#endif
+    const auto began = std::chrono::steady_clock::now();
+    const ssize_t count = pread(file_.fd(), to.iov_base, to.iov_len, offset);
+    batch.waited_ns += std::chrono::nanoseconds(std::chrono::steady_clock::now() - began).count();
+    return std::max<ssize_t>(0, count);
+  }
+
   const Descriptor file_;
   const std::vector<double> offsets_;
   const PageHash key_;

@@ -52,6 +52,7 @@ class Run {
     }
     if (Outcome filled = source.Fill(batch, stop_); filled.failed()) return filled;
     tally.Spent(kEndNs);
+    tally.Add(kWaitedNs, std::exchange(batch.waited_ns, 0));
     source.Hash(batch);
     const std::lock_guard lock(mutex_);
     hashes_.resize(std::max(hashes_.size(), place + batch.size()));
@@ -147,7 +148,7 @@ std::chrono::steady_clock::time_point After(int duration_ms) {
 
 }  // namespace
 
-Outcome Pipe::Send(PageSource& source, uint64_t known_end_page, int duration_ms) {
+Outcome Pipe::Send(PageSource& source, uint64_t known_end_page, bool packs_well, int duration_ms) {
   Run run(lanes_.size(), sequence_, stop_);
   if (known_end_page > 0 && !std::exchange(has_offer_, true)) {
     Tally tally;
@@ -158,7 +159,7 @@ Outcome Pipe::Send(PageSource& source, uint64_t known_end_page, int duration_ms)
   return run.Spread([&](Batch& batch, Tally& tally) {
     uint32_t sequence;
     if (Outcome taken = run.Take(source, end, known_end_page > 0 ? &known_ : nullptr, batch, sequence, tally); taken.failed()) return taken;
-    return lanes_[batch.thread].Send(batch, sequence, tally);
+    return lanes_[batch.thread].Send(batch, sequence, packs_well, tally);
   });
 }
 

@@ -22,7 +22,7 @@ class Pipe {
   }
 
   // With `known_end_page` above 0, the receiver's baseline is used up to that page. The first such run begins with its offer.
-  Outcome Send(PageSource& source, uint64_t known_end_page, int duration_ms);
+  Outcome Send(PageSource& source, uint64_t known_end_page, bool packs_well, int duration_ms);
   // `uses_baseline` must say what the sender has chosen. `image` is the baseline, which may be null, and is the same in all runs. It
   // loses each page that arrives.
   Outcome Receive(PageSink& sink, bool uses_baseline, PageImage* image);

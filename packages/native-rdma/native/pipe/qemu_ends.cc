@@ -101,13 +101,6 @@ class IntoQemu final : public PageSink {
   IntoQemu(int fd, const RamLayout& layout, MappedBlock mapped)
       : stream_(fd, layout), socket_(fd), block_(layout.blocks[mapped.index]), mapped_(mapped), is_written_(block_.pages) {}
 
-  // Yama or a filter of system calls may forbid it.
-  static bool IsAllowed(MappedBlock mapped) {
-    uint8_t byte;
-    const iovec here = {&byte, 1}, there = {reinterpret_cast<void*>(mapped.address), 1};
-    return process_vm_readv(mapped.pid, &here, 1, &there, 1, 0) == 1 && process_vm_writev(mapped.pid, &here, 1, &there, 1, 0) == 1;
-  }
-
   Outcome Admit(const Batch& batch, const Bell& stop) override {
     Batch others;
     bool is_repeated = false;
@@ -271,13 +264,24 @@ void QemuReader::ParseFooter(const uint8_t*& at, const uint8_t* end) {
   if (goes_on) at += 2 * kMarkBytes;
 }
 
+bool MayWrite([[maybe_unused]] int pid, [[maybe_unused]] uint64_t address) {
+#ifdef __linux__
+  uint8_t byte;
+  const iovec here = {&byte, 1}, there = {reinterpret_cast<void*>(address), 1};
+  return process_vm_readv(pid, &here, 1, &there, 1, 0) == 1 && process_vm_writev(pid, &here, 1, &there, 1, 0) == 1;
+#else
+  return false;
+#endif
+}
+
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader) {
   return std::make_unique<FromQemu>(fd, std::move(reader));
 }
 
 std::unique_ptr<PageSink> QemuSink(int fd, RamLayout layout, [[maybe_unused]] std::optional<MappedBlock> mapped) {
 #ifdef __linux__
-  if (mapped && !IntoQemu::HasEnded(fd) && IntoQemu::IsAllowed(*mapped)) return std::make_unique<IntoQemu>(fd, layout, *mapped);
+  const bool is_direct = mapped && (mapped->is_allowed || (!IntoQemu::HasEnded(fd) && MayWrite(mapped->pid, mapped->address)));
+  if (is_direct) return std::make_unique<IntoQemu>(fd, layout, *mapped);
 #endif
   return std::make_unique<ToQemu>(fd, std::move(layout));
 }

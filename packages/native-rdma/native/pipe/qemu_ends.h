@@ -62,7 +62,12 @@ struct MappedBlock {
   size_t index;
   int pid;
   uint64_t address;
+  // Whether the caller has found that the system allows it. A write that is refused then fails, and never goes through the stream.
+  bool is_allowed = false;
 };
+
+// Whether this process may write to the memory of another. Yama or a filter of system calls may forbid it.
+bool MayWrite(int pid, uint64_t address);
 
 // Writes each batch as one section. The pages of `mapped` go straight into the process instead, if the system allows that: this saves two
 // copies, and the threads share the page faults, which QEMU would take alone.

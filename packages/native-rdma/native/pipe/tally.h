@@ -24,6 +24,8 @@ enum Count : size_t {
   kPackNs,
   kSealNs,
   kLaneNs,
+  // Unlike those, this is time on the clock.
+  kWaitedNs,
   kCounts,
 };
 

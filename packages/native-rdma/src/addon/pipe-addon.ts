@@ -17,7 +17,7 @@ export interface PipeAddon {
   pipeInterrupt(pipe: Pipe): void
   /** Makes a run fail that is under way. Nothing may use the handle afterwards. */
   pipeClose(pipe: Pipe): void
-  pipeSend(pipe: Pipe, source: SourceHandle, knownEndPage: number, durationMs: number): Promise<Uint8Array>
+  pipeSend(pipe: Pipe, source: SourceHandle, knownEndPage: number, packsWell: boolean, durationMs: number): Promise<Uint8Array>
   pipeReceive(pipe: Pipe, sink: SinkHandle, usesBaseline: boolean, image: Image | undefined): Promise<Uint8Array>
   pipeCopy(
     pipe: Pipe,
@@ -63,7 +63,9 @@ export interface PipeAddon {
     block: number,
     pid: number,
     address: number,
+    isAllowed: boolean,
   ): SinkHandle
+  mayWriteProcess(pid: number, address: number): boolean
   namingSource(descriptor: number, pages: Uint32Array, offsets: Float64Array, key: Uint8Array): SourceHandle
   placedCreate(endPage: number, key: Uint8Array): Placed
   placedAdd(placed: Placed, pages: Uint32Array, names: Uint8Array, origin: number): void

@@ -44,7 +44,7 @@ export function namingSource(descriptor: number, offsets: Float64Array, key: Uin
   return new NativeSource(open, undefined, (pages) => void (copied += pages.length))
 }
 
-/** @param key - The one that the target's {@link namingSource} has. @throws `ERR_NATIVE_UNAVAILABLE` @public */
+/** Opens an empty list. @param key - The one that the target's {@link namingSource} has. @throws `ERR_NATIVE_UNAVAILABLE` @public */
 export function openPlacedPages(endPage: number, key: Uint8Array): PlacedPages {
   checkInteger('endPage', endPage, 0, 2 ** 32)
   checkLength('key', key, NAME_BYTES)

@@ -23,11 +23,12 @@ export interface Pipe extends Disposable {
    * Sends pages for about 250 ms, and at most 256 MiB. The peer must call `receive` once for it.
    *
    * @param options - `pages` are those to send, ascending, unless the source is a stream. `until` ends the run early. With
-   * `baselinePages`, pages below that number are left out if the receiver's baseline has them.
+   * `baselinePages`, pages below that number are left out if the receiver's baseline has them. `packsWell` packs with zstd even while the
+   * link is not what the lanes wait for.
    */
   send(
     source: PageSource,
-    options?: { readonly pages?: Uint32Array; readonly until?: AbortSignal; readonly baselinePages?: number },
+    options?: { readonly pages?: Uint32Array; readonly until?: AbortSignal; readonly baselinePages?: number; readonly packsWell?: boolean },
   ): Promise<RunResult>
   /**
    * Receives one run. The sink gets each batch only after it is verified.
@@ -123,11 +124,12 @@ class NativePipe implements Pipe {
     return this.#addon.pipeAddLane(this.#require(), descriptor, secrets, REKEY_BYTES, mayPack)
   }
 
-  async send(source: PageSource, { pages = NO_PAGES, until, baselinePages = 0 }: Parameters<Pipe['send']>[1] = {}): Promise<RunResult> {
+  async send(source: PageSource, options: Parameters<Pipe['send']>[1] = {}): Promise<RunResult> {
+    const { pages = NO_PAGES, until, baselinePages = 0, packsWell = false } = options
     checkInteger('baselinePages', baselinePages, 0, 2 ** 32)
     const { open, refusal } = ownSource(source)
     const addon = this.#addon
-    const running = this.#run(refusal, (held) => addon.pipeSend(held, open(addon, firstRunOf(pages)), baselinePages, RUN_MS))
+    const running = this.#run(refusal, (held) => addon.pipeSend(held, open(addon, firstRunOf(pages)), baselinePages, packsWell, RUN_MS))
     using _interrupt = onAbort(until, () => this.#held && addon.pipeInterrupt(this.#held))
     return await running
   }

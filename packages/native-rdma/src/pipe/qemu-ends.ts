@@ -63,6 +63,15 @@ export interface MappedBlock {
   readonly name: string
   readonly pid: number
   readonly address: number
+  /** Set by {@link whenAllowed}. A write that the system refuses then fails, and never goes through the stream. */
+  readonly isAllowed?: boolean
+}
+
+/** Returns the block if this process may write to it. It tries that with one byte, so its guest must not run. @public */
+export function whenAllowed(mapped: MappedBlock): MappedBlock | undefined {
+  checkInteger('pid', mapped.pid, 1, 2 ** 31 - 1)
+  checkInteger('address', mapped.address, 0, Number.MAX_SAFE_INTEGER)
+  return requirePipes().mayWriteProcess(mapped.pid, mapped.address) ? { ...mapped, isAllowed: true } : undefined
 }
 
 /**
@@ -78,7 +87,7 @@ export function qemuSink(socket: Socket, layout: QemuLayout, mapped?: MappedBloc
   checkInteger('pid', pid, 1, 2 ** 31 - 1)
   checkInteger('address', address, 0, Number.MAX_SAFE_INTEGER)
   const block = [...layout.blocks, { name }].findIndex((each) => each.name === name)
-  return new NativeSink((addon) => addon.qemuSink(connected(socket), ...blocks, block, pid, address))
+  return new NativeSink((addon) => addon.qemuSink(connected(socket), ...blocks, block, pid, address, mapped?.isAllowed === true))
 }
 
 function argumentsOf({ blocks, sectionId }: QemuLayout): [sectionId: number, names: Uint8Array, pages: Uint32Array] {

@@ -21,10 +21,12 @@ export interface RunResult {
   readonly wireBytes: number
   /** The processor time of each stage, summed over all threads. */
   readonly stageMs: Readonly<Record<Stage, number>>
+  /** How long the threads of a `namingSource` have waited for its disk, summed alike. */
+  readonly waitedMs?: number
 }
 
 /** `kCounts` of native/pipe/tally.h. */
-const COUNTS = 13
+const COUNTS = 14
 const COUNT_BYTES = 8
 const NUMBER_BYTES = 4
 
@@ -42,5 +44,6 @@ export function readRunResult({ buffer, byteOffset, length }: Uint8Array): RunRe
     payloadBytes: { raw: count(3), lz4: count(4), zstd: count(5) },
     wireBytes: count(6),
     stageMs: { serialEnd: ms(7), end: ms(8), hash: ms(9), pack: ms(10), seal: ms(11), lane: ms(12) },
+    waitedMs: ms(13),
   }
 }

@@ -14,7 +14,7 @@ export interface GrowingBaseline extends AsyncDisposable {
   write(chunk: PagesChunk): Promise<void>
 }
 
-export const DEFAULT_BASELINE_SPACE_BYTES: number = 16 * 2 ** 30
+const DEFAULT_BASELINE_SPACE_BYTES = 16 * 2 ** 30
 const ENDING = '.memory'
 
 /** The baselines of a node's machines, within a budget of disk space. Nothing trusts them, so they are never synced. */

@@ -1,5 +1,5 @@
 import { randomBytes } from 'node:crypto'
-import { afterEach, expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { BoundedImage } from '../running/bounded-image.ts'
 import { LookingBudget } from './looking-budget.ts'
 import { encodeHints, WantedPages } from './wanted-pages.ts'
@@ -7,8 +7,6 @@ import { encodeHints, WantedPages } from './wanted-pages.ts'
 const MIB_PAGES = 256
 const noteOf = (pages: number[], hints: Uint8Array[], after: number) =>
   Buffer.concat(encodeHints(Uint32Array.from(pages), Buffer.concat(hints), after))
-
-afterEach(() => vi.useRealTimers())
 
 test('each wanted page is found once, at the first place that has its hint and lies in the file', () => {
   const one = randomBytes(6)
@@ -19,7 +17,7 @@ test('each wanted page is found once, at the first place that has its hint and l
   wanted.match(
     Buffer.concat([two, randomBytes(6), one, two, one]),
     (index) => (index === 0 ? undefined : index * 4096),
-    (...place) => found.push(place),
+    (index, offset) => found.push([wanted.pages[index] as number, offset]),
   )
   expect(found).toEqual([
     [70_000, 8192],
@@ -30,13 +28,11 @@ test('each wanted page is found once, at the first place that has its hint and l
 })
 
 test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {
-  vi.useFakeTimers({ toFake: ['performance'] })
   const lookAt = (linkMibPerSecond: number, diskMibPerSecond: number): number => {
     const budget = new LookingBudget(linkMibPerSecond * 2 ** 20)
     let mib = 0
     for (; mib < 4096 && budget.isLeft; mib++) {
-      vi.advanceTimersByTime(1000 / diskMibPerSecond)
-      budget.read(MIB_PAGES)
+      budget.spend(MIB_PAGES, 1000 / diskMibPerSecond)
       budget.save(MIB_PAGES)
     }
     return mib
@@ -46,20 +42,15 @@ test('looking ends when the link would have been quicker, but not before it has 
 
 test("the encoder's image takes a small guest whole, of a large one only small rounds, and never more than 384 MiB", () => {
   const keptMib = (image: BoundedImage, firstMib: number, roundMib: number): number => {
-    image.expect(roundMib * 2 ** 20)
+    if (firstMib > 0) image.expect(roundMib * 2 ** 20)
     const chunks = Array.from({ length: roundMib }, (_, mib) =>
       new Uint32Array(MIB_PAGES).map((__, page) => (firstMib + mib) * MIB_PAGES + page),
     )
     return chunks.filter((pages) => !image.passes(pages)).length
   }
-  const small = new BoundedImage(1 << 20)
-  const large = new BoundedImage(1 << 20)
-  expect([keptMib(small, 0, 300), keptMib(small, 0, 300), small.isWhole]).toEqual([300, 300, true])
-  expect([keptMib(large, 0, 2000), keptMib(large, 0, 500), keptMib(large, 600, 60), keptMib(large, 700, 60), large.isWhole]).toEqual([
-    0,
-    320,
-    60,
-    4,
-    false,
-  ])
+  const small = new BoundedImage(1 << 20, 600 * 2 ** 20)
+  const large = new BoundedImage(1 << 20, 2 ** 31)
+  expect([keptMib(small, 0, 300), keptMib(small, 1, 200), small.isWhole]).toEqual([300, 200, true])
+  expect([keptMib(small, 300, 100), keptMib(small, 400, 60), keptMib(small, 500, 60), small.isWhole]).toEqual([20, 60, 4, false])
+  expect([keptMib(large, 0, 2000), keptMib(large, 1, 500), keptMib(large, 600, 60), large.isWhole]).toEqual([0, 0, 60, false])
 })

@@ -1,15 +1,17 @@
 // The source's side of naming memory. It gives the target a hint for each page, and learns which pages the target has put in place.
+
 import { randomBytes } from 'node:crypto'
 import { open } from 'node:fs/promises'
 import { ByteWriter } from '@dwcp/base'
 import type { ExportTarget, StateChunk } from '@dwcp/interface'
-import { loadHash } from '@dwcp/native-rdma/hash'
+import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processSource } from '@dwcp/native-rdma/pipe'
 import { protocolError } from '../../replication/messages.js'
 import { PAGE_BYTES, type RamBlock } from '../stream/stream-format.js'
 import { hintsOf } from './hints.js'
-import { LookingBudget } from './looking-budget.js'
+import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
 import { noteOf, numbersOf, type Reused } from './notes.js'
+import { REPLY } from './place-memory.js'
 import { encodeHints } from './wanted-pages.js'
 
 /** A link that has not been measured is taken for one on which packing no longer pays. */
@@ -30,35 +32,51 @@ export class NamedMemory implements Disposable {
   readonly #key = randomBytes(KEY_BYTES)
   readonly #block: RamBlock
   readonly #mapped: MappedBlock
+  readonly #target: ExportTarget
+  readonly #replies: ReturnType<Hash['stream']>
+  #reachedPage = -1
 
-  constructor(block: RamBlock, mapped: MappedBlock) {
+  constructor(target: ExportTarget, { block, mapped }: { readonly block: RamBlock; readonly mapped: MappedBlock }, hash: Hash) {
+    this.#target = target
+    this.#replies = hash.stream()
     this.#block = block
     this.#mapped = mapped
     this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
   }
 
-  /** Yields the notes of the whole exchange. @param onPlaced - Is told of the pages that no longer hold zeros on the target. */
-  async *exchange(target: ExportTarget, onPlaced: (pages: Uint32Array) => void, signal: AbortSignal): AsyncGenerator<StateChunk> {
-    const linkRate = target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
+  /** Yields the hints, and has the target begin. @param onHinted - Is told of the pages that may no longer hold zeros on the target. */
+  async *begin(onHinted: (pages: Uint32Array) => void, signal: AbortSignal): AsyncGenerator<StateChunk> {
+    const linkRate = this.#target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
     const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
     let after = 0
     for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
+      onHinted(pages)
       yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), after))
       after = pages.at(-1) ?? after
     }
     yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
-    const digest = (await loadHash()).stream()
-    for (let reply = await target.reply(); reply.length > 1; reply = await target.reply()) {
+  }
+
+  /** Resolves when the target has placed all that it will up to this page, which may then be sent. */
+  async reach(page: number): Promise<void> {
+    while (this.#reachedPage < page) {
+      const reply = await this.#target.reply()
+      const [kind = REPLY.end] = reply
       const count = (reply.length - 1) / REPLIED_BYTES
-      if (!Number.isInteger(count) || (reply[0] ?? 0) > 1) throw protocolError('a reply with the names of pages is malformed')
-      const pages = numbersOf(reply.subarray(1, 1 + 4 * count))
-      this.placed.add(pages, reply.subarray(1 + 4 * count), reply[0] ?? 0)
-      this.placedPages += count
-      onPlaced(pages)
-      digest.update(reply)
+      if (kind === REPLY.end) return void (this.#reachedPage = Number.POSITIVE_INFINITY)
+      this.#replies.update(reply)
+      if (kind === REPLY.reached && reply.length === 5) this.#reachedPage = numbersOf(reply.subarray(1))[0] ?? 0
+      else if (kind <= REPLY.baseline && Number.isInteger(count)) {
+        this.placed.add(numbersOf(reply.subarray(1, 1 + 4 * count)), reply.subarray(1 + 4 * count), kind)
+        this.placedPages += count
+      } else throw protocolError('a reply with the names of pages is malformed')
     }
-    // A page that was placed without the source knowing would stay where the guest has zeros.
-    yield noteOf('placed', digest.digest())
+  }
+
+  /** Waits for the last reply, and gives the note that confirms them. A page that was placed without this side knowing would stay. */
+  async confirm(): Promise<StateChunk> {
+    await this.reach(Number.POSITIVE_INFINITY)
+    return noteOf('placed', this.#replies.digest())
   }
 
   /** Adds the pages that have been left out. */
@@ -91,7 +109,7 @@ export class NamedMemory implements Disposable {
         for (let index = 0; 8 * index < bytesRead; index++)
           if ((entries[8 * index + 7] ?? 0) & HAS_CONTENT) present.push(firstPage + first + index)
         for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(present), isUrgent: true, signal })) {
-          budget.read(run.pages.length)
+          budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
           budget.risk(run.pages.length)
           yield withoutZeros(run.pages, numbersOf(run.hashes), zeros)
         }

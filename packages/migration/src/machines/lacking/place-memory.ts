@@ -1,11 +1,13 @@
 // The target's side of naming memory. It writes the pages that it seems to have into its QEMU, and tells the source what it has written.
 // So nothing that happens to its files afterwards matters.
 
-import { open } from 'node:fs/promises'
+import { type FileHandle, open } from 'node:fs/promises'
 import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
+import { pageRange } from '../../engine/pages/page-lists.js'
+import { PAGE_BYTES } from '../stream/stream-format.js'
 import { HINT_BYTES } from './hints.js'
-import { LookingBudget } from './looking-budget.js'
+import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
 import { bytesOf } from './notes.js'
 import { rowsOf, type Shelf } from './shelves.js'
 import type { WantedPages } from './wanted-pages.js'
@@ -20,41 +22,75 @@ export interface PlacingParts {
   readonly signal: AbortSignal
 }
 
-/** In the order of their numbers in a reply. */
-export const SHELF_KINDS: readonly Shelf['kind'][] = ['disk', 'baseline']
-const REPLY_PAGES = 1 << 14
+type OpenShelf = Shelf & { readonly file: FileHandle }
 
-/** Yields a reply for each run of pages that it has placed, for as long as that is quicker than the link. */
+/** Where the wanted pages seem to lie: for each, the index of its shelf counted from 1, and its page in that file. */
+interface Finds {
+  readonly shelves: Uint8Array
+  readonly places: Uint32Array
+}
+
+/** The first byte of a reply. Those with names have the kind of their shelf. */
+export const REPLY = { disk: 0, baseline: 1, reached: 0xfe, end: 0xff } as const
+/** So many of the wanted pages are placed at a time, each shelf's in the order of its file. */
+const WINDOW_PAGES = 1 << 13
+const MAX_SHELVES = 255
+
+/**
+ * Yields the replies for the pages that it places, for as long as that is quicker than the link. It goes up through the memory as QEMU's
+ * first pass does, so that the source can send the other pages behind it.
+ */
 export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Array> {
-  const { bytesPerSecond, key, shelves, signal, sink, wanted } = parts
-  const budget = new LookingBudget(bytesPerSecond)
-  budget.risk(wanted.count)
-  let leftPages = wanted.count
-  const pays = (): boolean => leftPages > 0 && budget.isLeft
-  for (const shelf of shelves) {
-    await using file = pays() ? await open(shelf.path).catch(() => undefined) : undefined
-    if (file === undefined) continue
-    for await (const { hints, offsetOf } of untilFailure(rowsOf(file, shelf, signal))) {
-      const found: { readonly pages: number[]; readonly offsets: number[] } = { pages: [], offsets: [] }
-      wanted.match(hints, offsetOf, (page, offsetBytes) => {
-        found.pages.push(page)
-        found.offsets.push(offsetBytes)
-      })
-      for (let first = 0; first < found.pages.length; first += REPLY_PAGES) {
-        const source = namingSource(file.fd, Float64Array.from(found.offsets.slice(first, first + REPLY_PAGES)), key)
-        const pages = Uint32Array.from(found.pages.slice(first, first + REPLY_PAGES))
-        for await (const run of copyRuns(source, sink, { pages, isUrgent: true, signal })) {
-          leftPages -= run.pages.length
-          budget.read(run.pages.length)
-          budget.save(run.pages.length)
-          yield Buffer.concat([Uint8Array.of(SHELF_KINDS.indexOf(shelf.kind)), bytesOf(run.pages), run.hashes])
-          if (!pays()) return
-        }
+  const { key, signal, sink } = parts
+  const { pages } = parts.wanted
+  const shelves: OpenShelf[] = []
+  await using _files = { [Symbol.asyncDispose]: async () => void (await Promise.all(shelves.map(({ file }) => file.close()))) }
+  for (const shelf of parts.shelves.slice(0, MAX_SHELVES)) {
+    const file = await open(shelf.path).catch(() => undefined)
+    if (file !== undefined) shelves.push({ ...shelf, file })
+  }
+  const finds = await find(parts, shelves)
+  const budget = new LookingBudget(parts.bytesPerSecond)
+  for (let first = 0; first < pages.length && budget.isLeft; first += WINDOW_PAGES) {
+    const window = pageRange(first, Math.min(WINDOW_PAGES, pages.length - first))
+    for (const [index, { file, kind }] of shelves.entries()) {
+      const placeOf = (wanted: number): number => finds.places[wanted] ?? 0
+      const found = window.filter((wanted) => finds.shelves[wanted] === index + 1).sort((one, other) => placeOf(one) - placeOf(other))
+      const source = namingSource(
+        file.fd,
+        Float64Array.from(found, (wanted) => placeOf(wanted) * PAGE_BYTES),
+        key,
+      )
+      for await (const run of copyRuns(source, sink, { pages: found.map((wanted) => pages[wanted] ?? 0), isUrgent: true, signal })) {
+        budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
+        budget.save(run.pages.length)
+        yield Buffer.concat([Uint8Array.of(REPLY[kind]), bytesOf(run.pages), run.hashes])
       }
-      budget.read(hints.length / HINT_BYTES)
-      if (!pays()) return
+    }
+    yield Buffer.concat([Uint8Array.of(REPLY.reached), bytesOf(Uint32Array.of(pages[first + window.length - 1] ?? 0))])
+  }
+}
+
+async function find({ bytesPerSecond, signal, wanted }: PlacingParts, shelves: readonly OpenShelf[]): Promise<Finds> {
+  let leftPages = wanted.pages.length
+  const finds = { shelves: new Uint8Array(leftPages), places: new Uint32Array(leftPages) }
+  const budget = new LookingBudget(bytesPerSecond)
+  budget.risk(leftPages)
+  for (const [index, shelf] of shelves.entries()) {
+    let beganMs = performance.now()
+    for await (const { hints, offsetOf } of untilFailure(rowsOf(shelf.file, shelf, signal))) {
+      wanted.match(hints, offsetOf, (page, offsetBytes) => {
+        finds.shelves[page] = index + 1
+        finds.places[page] = offsetBytes / PAGE_BYTES
+        leftPages--
+        budget.risk(1)
+      })
+      budget.spend(hints.length / HINT_BYTES, performance.now() - beganMs)
+      beganMs = performance.now()
+      if (leftPages === 0 || !budget.isLeft) return finds
     }
   }
+  return finds
 }
 
 /** The source sends the pages of a file that cannot be read. */

@@ -8,8 +8,8 @@ export function encodeHints(pages: Uint32Array, hints: Uint8Array, after: number
 
 /** The pages of an arriving memory, by their hints. It takes 20 bytes for each. */
 export class WantedPages {
-  readonly count: number
-  readonly #pages: Uint32Array
+  /** They ascend. */
+  readonly pages: Uint32Array
   readonly #hints: DataView
   /** Each slot has the index of a page counted from 1, or 0. It is negative once that page has been found. */
   readonly #slots: Int32Array
@@ -24,13 +24,13 @@ export class WantedPages {
       Buffer.concat(notes.map((note, at) => (isHints ? note.subarray(4 * (counts[at] ?? 0)) : note.subarray(0, 4 * (counts[at] ?? 0)))))
     const pages = numbersOf(partsOf(false))
     const hints = partsOf(true)
-    this.count = pages.length
-    this.#pages = pages
+    this.pages = pages
     this.#hints = new DataView(hints.buffer, hints.byteOffset, hints.length)
     this.#slots = new Int32Array(Math.ceil(1.5 * pages.length) + 1)
     this.#next = new Int32Array(pages.length)
     for (let index = 0; index < pages.length; index++) {
       pages[index] = (pages[index] ?? 0) + (pages[index - 1] ?? 0)
+      if ((pages[index] ?? 0) <= (pages[index - 1] ?? -1)) throw invalid('its hints are out of order')
       const slot = this.#slotOf(this.#hints, index * HINT_BYTES)
       if (slot < 0) continue
       this.#next[index] = this.#slots[slot] ?? 0
@@ -42,8 +42,9 @@ export class WantedPages {
    * Looks for the wanted pages among these hints. Each is found only once.
    *
    * @param offsetOf - Where the page with the hint of this index lies in its file, if it lies anywhere.
+   * @param onFound - Gets an index of `pages`.
    */
-  match(hints: Uint8Array, offsetOf: (index: number) => number | undefined, onFound: (page: number, offsetBytes: number) => void): void {
+  match(hints: Uint8Array, offsetOf: (index: number) => number | undefined, onFound: (wanted: number, offsetBytes: number) => void): void {
     const view = new DataView(hints.buffer, hints.byteOffset, hints.length)
     for (let at = 0; at + HINT_BYTES <= hints.length; at += HINT_BYTES) {
       const slot = this.#slotOf(view, at)
@@ -51,7 +52,7 @@ export class WantedPages {
       const offsetBytes = first > 0 ? offsetOf(at / HINT_BYTES) : undefined
       if (offsetBytes === undefined) continue
       this.#slots[slot] = -first
-      for (let each = first; each > 0; each = this.#next[each - 1] ?? 0) onFound(this.#pages[each - 1] ?? 0, offsetBytes)
+      for (let each = first; each > 0; each = this.#next[each - 1] ?? 0) onFound(each - 1, offsetBytes)
     }
   }
 

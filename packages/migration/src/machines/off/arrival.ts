@@ -2,7 +2,7 @@ import type { Digest, Grant, HostedWorkload, HostingTarget, PageSink, StateChunk
 import { arrivingLineage, readLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import type { MachineSite } from '../machine-site.js'
-import type { ReplicaDisks } from '../replica/linked-disks.js'
+import type { ReplicaDisks } from '../primary/linked-disks.js'
 import { MachineTarget } from '../running/machine-target.js'
 import { OFF_FORMAT_VERSION } from './off-machine.js'
 import { OffTarget } from './off-target.js'

@@ -3,14 +3,7 @@ import { createReadStream } from 'node:fs'
 import { mkdir, open, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
-import {
-  type Digest,
-  type HostedWorkload,
-  type HostingTarget,
-  type PageSink,
-  type StateChunk,
-  type WorkloadManifest,
-} from '@dwcp/interface'
+import type { Digest, HostedWorkload, HostingTarget, PageSink, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import { ConsoleHistory, HISTORY_BYTES } from '../console-history.js'
@@ -25,8 +18,8 @@ import { beginningsOf } from '../lacking/beginning.js'
 import { invalid } from '../lacking/notes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
+import { asideOf } from '../primary/linked-disks.js'
 import { asSent } from '../recorded-settings.js'
-import { asideOf } from '../replica/linked-disks.js'
 import { hasCopyOf } from '../running/arrival-disks.js'
 import { requireSameDefinition, requireSameMedia } from '../running/requirements.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'

@@ -22,12 +22,12 @@ import { MAX_BATCH_BYTES } from '../primary/changes.js'
 import { type CopyRecord, readCopyRecord, removeCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
 import type { BlockHashes, BlocksQuestion } from '../primary/disk-blocks.js'
 import { isInputOutputError } from '../primary/disk-check.js'
+import { asideOf, linkName, type ReplicaDisks } from '../primary/linked-disks.js'
 import { livingPid } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { requirementsOf, requireSameDefinition } from '../running/requirements.js'
 import { remove, replace, roomOf } from './copy-directories.js'
 import { KeptCheck } from './kept-check.js'
-import { asideOf, linkName, type ReplicaDisks } from './linked-disks.js'
 import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
 
 const Head = v.pipe(

@@ -6,7 +6,7 @@ import { createDisks } from '../disks/disk-images.js'
 import { type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { type Beginning, beginningsOf } from '../lacking/beginning.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import { asideOf } from '../replica/linked-disks.js'
+import { asideOf } from '../primary/linked-disks.js'
 
 /** Where an old copy lies while disks begin from it. A node that starts deletes this directory. */
 const formerOf = ({ directory }: MachineFiles): string => `${directory}.arriving`

@@ -1,12 +1,12 @@
 import { randomUUID } from 'node:crypto'
 import type { ExportControl, Region, StateChunk } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { DiskExport } from '../disks/disk-export.js'
 import type { GuestPause } from '../guest/guest-pause.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { GOODBYE } from '../stream/stream-format.js'
 import { StreamReader } from '../stream/stream-reader.js'
 import { allowSwitchover, holdSwitchover } from '../switchover-hold.js'
+import type { DiskExport } from './disk-export.js'
 import type { MemoryExport } from './memory-export.js'
 
 export interface ExportParts {
@@ -33,7 +33,7 @@ const Progress = v.object({ ram: v.optional(v.object({ remaining: v.number() }),
  * each pass ends a round. It is held for as long as the guest runs. One that cannot be held stops an idle guest by itself.
  */
 export async function* exportMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
-  for await (const chunk of readMachine(parts, control)) yield await parts.pages.pass(chunk)
+  for await (const chunk of readMachine(parts, control)) yield* parts.pages.pass(chunk)
 }
 
 async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
@@ -120,7 +120,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
     if (control.pipe === undefined) yield* reader.section()
     else {
       attention = new AbortController()
-      yield await reader.run(control.pipe, attention.signal)
+      yield await reader.run(control.pipe, { until: attention.signal, packsWell: parts.pages.packsWell })
     }
   }
   yield* reader.flush()

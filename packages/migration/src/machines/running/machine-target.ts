@@ -17,7 +17,6 @@ import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
 import { filesOfBase } from '../disks/disk-images.js'
-import { DiskImport } from '../disks/disk-import.js'
 import { DiskRoom, mib } from '../disks/disk-room.js'
 import { arrivingLineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
@@ -25,7 +24,6 @@ import { describeMedia, readDrives } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../guest/guest-pause.js'
-import { ArrivalNotes } from '../lacking/arrival-notes.js'
 import { Hints, sweepHints } from '../lacking/hints.js'
 import { EXTENSION, invalid } from '../lacking/notes.js'
 import type { Shelf } from '../lacking/shelves.js'
@@ -34,13 +32,15 @@ import type { MachineSite } from '../machine-site.js'
 import type { Cable } from '../network/cable.js'
 import { activateDisks } from '../own-server.js'
 import { writeCopyRecord } from '../primary/copy-record.js'
+import type { ReplicaDisks } from '../primary/linked-disks.js'
 import { type Launch, QemuProcess } from '../qemu-process.js'
-import type { ReplicaDisks } from '../replica/linked-disks.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { StreamWriter, type TargetMemory } from '../stream/stream-writer.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
 import { beginningsFor, createForArrival, hasCopyOf, removeOldCopy, setOldCopyAside } from './arrival-disks.js'
+import { ArrivalNotes } from './arrival-notes.js'
 import { MEMORY_STEP_BYTES } from './describe-machine.js'
+import { DiskImport } from './disk-import.js'
 import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
 import { hugePageBytesFor } from './huge-pages.js'
 import { FORMAT_VERSION, Machine } from './machine.js'
@@ -127,10 +127,10 @@ export class MachineTarget implements HostingTarget {
     this.#requireOpen()
     if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
     if (region > 0) return this.#require().disks.sink(region, run)
-    if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
+    const writer = this.#requireWriter()
     // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
-    if (run.isUnpacked) this.#writer.useOnlyStream()
-    return this.#writer.sink()
+    if (run.isUnpacked) writer.useOnlyStream()
+    return writer.sink()
   }
 
   async sync(): Promise<void> {
@@ -169,7 +169,7 @@ export class MachineTarget implements HostingTarget {
     this.#files = undefined
     try {
       await qemu?.end()
-      await this.#importing?.catch(() => undefined)
+      await Promise.all([this.#importing?.catch(() => undefined), this.#notes.idle()])
       await files?.abandonArrival(this.former)
       if (files) await Promise.all([removeOldCopy(files), sweepHints(this.#site.directory)])
     } finally {
@@ -290,8 +290,14 @@ export class MachineTarget implements HostingTarget {
   /** Checks the first chunk, which names the state that the source builds on, acts on the notes, and yields the others. */
   async *#afterOpening(chunks: AsyncIterable<StateChunk>, onChunk?: (chunk: StateChunk) => void): AsyncGenerator<StateChunk> {
     const { disks, memory } = this.#require()
-    const sink = (): Promise<PageSink> => this.sink(0, { lengthBytes: memory.region.lengthBytes, threads: 0 })
-    const parts = { disks, memoryBytes: memory.region.lengthBytes, shelves: () => this.#shelves(), sink, signal: this.#connections.signal }
+    const writer = (): StreamWriter => this.#requireWriter()
+    const parts = {
+      disks,
+      memoryBytes: memory.region.lengthBytes,
+      shelves: () => this.#shelves(),
+      writer,
+      signal: this.#connections.signal,
+    }
     for await (const chunk of chunks) {
       onChunk?.(chunk)
       if (this.#isBaseChecked) {
@@ -340,6 +346,11 @@ export class MachineTarget implements HostingTarget {
         error,
       )
     }
+  }
+
+  #requireWriter(): StreamWriter {
+    if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
+    return this.#writer
   }
 
   #requireOpen(): void {

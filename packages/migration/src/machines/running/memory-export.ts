@@ -1,5 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExportControl, LeftMemory, StateChunk } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
 import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
 import type { BaselineFiles } from '../lacking/baseline-files.js'
 import { NamedMemory } from '../lacking/name-memory.js'
@@ -13,6 +14,8 @@ import { findMainMemory, freeMemoryBytes } from './guest-memory.js'
 
 /** The guest's answers wait until this node has caught up as a replica, and a baseline would compete with that. */
 const REPLICA_FIRST_MS = 1_000
+/** The zstd of one lane keeps up with this rate. */
+const PACKED_BYTES_PER_SECOND = 200e6
 
 /** What one export does with a guest's memory beside reading it: it leaves out what the target has, and keeps what the way back needs. */
 export class MemoryExport implements Disposable {
@@ -21,6 +24,7 @@ export class MemoryExport implements Disposable {
   readonly #control: ExportControl
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
+  #unconfirmed: NamedMemory | undefined
   /** Absent with a pipe, and for a target of an earlier version, whose image has all pages. */
   #image: BoundedImage | undefined
 
@@ -36,31 +40,39 @@ export class MemoryExport implements Disposable {
     this.#reader = reader
     const target = control.prefetchAs === undefined && pipeBackend().kind === 'native' ? targetWith(control, EXTENSION.names) : undefined
     const main = target && (await this.#findMain(reader))
-    let leftBytes = Math.min(this.#record.definition.memory, this.#qemu.residentBytes)
     if (target && main) {
-      const named = new NamedMemory(main.block, main.mapped)
+      const named = new NamedMemory(target, main, await loadHash())
       this.#named = named
+      this.#unconfirmed = named
       reader.placed = named.placed
-      yield* named.exchange(target, (pages) => control.pipe === undefined && reader.notePlaced(pages), signal)
-      leftBytes -= named.placedPages * PAGE_BYTES
+      yield* named.begin((pages) => control.pipe === undefined && reader.notePlaced(pages), signal)
+      // The threads of a pipe cannot wait for replies.
+      if (control.pipe !== undefined) yield* this.#confirm()
     }
     if (control.pipe !== undefined || targetWith(control, EXTENSION.notes) === undefined) return
-    this.#image = new BoundedImage(reader.head.pages)
-    this.#image.expect(leftBytes)
-    if (this.#named?.placedPages) this.#image.noteGap()
+    this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
   }
 
-  /** Takes each chunk of the export on its way to the engine. The bytes of pages are valid for only two further chunks, so each gives one. */
-  async pass(chunk: StateChunk): Promise<StateChunk> {
+  /** Takes each chunk of the export on its way to the engine. The bytes of pages are valid for only two further chunks, so none is dropped. */
+  async *pass(chunk: StateChunk): AsyncGenerator<StateChunk> {
+    if (chunk.kind === 'round' || chunk.kind === 'stopped') yield* this.#confirm()
     if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
-    if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return chunk
-    const pages = this.#named?.placedPages ? await this.#named.placed.keepLacking(chunk.pages, chunk.bytes) : chunk.pages
-    return { ...chunk, pages, bytes: chunk.bytes.subarray(0, pages.length * PAGE_BYTES), isPassing: this.#image?.passes(pages) ?? false }
+    if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
+    const named = this.#named
+    await named?.reach(chunk.pages.at(-1) ?? 0)
+    const pages = named?.placedPages ? await named.placed.keepLacking(chunk.pages, chunk.bytes) : chunk.pages
+    if (pages.length < chunk.pages.length) this.#image?.noteGap()
+    yield { ...chunk, pages, bytes: chunk.bytes.subarray(0, pages.length * PAGE_BYTES), isPassing: this.#image?.passes(pages) ?? false }
   }
 
   /** How many bytes the target has placed by itself. */
   get placedBytes(): number {
     return (this.#named?.placedPages ?? 0) * PAGE_BYTES
+  }
+
+  /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
+  get packsWell(): boolean {
+    return this.placedBytes > 0 && (this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY) <= PACKED_BYTES_PER_SECOND
   }
 
   /** Adds what has been left out. */
@@ -89,6 +101,12 @@ export class MemoryExport implements Disposable {
 
   [Symbol.dispose](): void {
     this.#named?.[Symbol.dispose]()
+  }
+
+  async *#confirm(): AsyncGenerator<StateChunk> {
+    const named = this.#unconfirmed
+    this.#unconfirmed = undefined
+    if (named) yield await named.confirm()
   }
 
   async #findMain({ head }: StreamReader) {

@@ -93,7 +93,7 @@ async function byRuns(stream: Buffer, pieceBytes: number): ReturnType<typeof byS
     }
     // Each second run is told to end at once, so that runs also end in the middle of a record.
     for (let runs = 0; !reader.isAtDevices; runs++)
-      await reader.run({ threads: 2, send }, runs % 2 === 0 ? AbortSignal.abort() : new AbortController().signal)
+      await reader.run({ threads: 2, send }, { until: runs % 2 === 0 ? AbortSignal.abort() : new AbortController().signal })
     await writer.end(await reader.devices())
     const { fills } = await bySections(await written, 1 << 20)
     expect([...reader.pagesWithContent()]).toEqual([...fills.keys()].filter((page) => fills[page] !== 0))

@@ -73,13 +73,13 @@ export class StreamReader {
   }
 
   /** Sends the next pages through a pipe, which goes from section to section until its run is over. */
-  async run(pipe: PagePipe, until: AbortSignal): Promise<PagesChunk> {
+  async run(pipe: PagePipe, options: { readonly until: AbortSignal; readonly packsWell?: boolean }): Promise<PagesChunk> {
     const source = (this.#source ??= qemuSource(this.#socket, layoutOf(this.head), unknownInStream, this.placed))
     if (this.#pipedSection === undefined) {
       this.#pipedSection = await this.#enterSection()
       source.enter(this.#input.handOver(), this.#pipedSection === SECTION.end)
     }
-    const chunk = await pipe.send(0, source, { until })
+    const chunk = await pipe.send(0, source, options)
     this.#readPages += chunk.pages.length
     const unused = source.leave()
     if (unused === undefined) return chunk

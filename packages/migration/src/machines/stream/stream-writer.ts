@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { DwcpError, type PageSink, type Region } from '@dwcp/interface'
-import { type MappedBlock, qemuSink } from '@dwcp/native-rdma/pipe'
+import { type MappedBlock, pipeBackend, qemuSink, whenAllowed } from '@dwcp/native-rdma/pipe'
 import { layoutOf, PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
 
 /** Pages are written in sections of up to this size. One holds a whole batch, so that QEMU loads it while the next is decoded. */
@@ -47,7 +47,7 @@ export class StreamWriter {
     const writer = new StreamWriter(socket, head)
     // The source names the size, and QEMU may not have compared it with its own yet.
     const fits = head.blocks.every(({ name, pages }) => name !== MAIN_BLOCK || pages * PAGE_BYTES === main?.lengthBytes)
-    if (isNew && main?.name === MAIN_BLOCK && fits) writer.#main = main
+    if (isNew && main?.name === MAIN_BLOCK && fits && pipeBackend().kind === 'native') writer.#main = whenAllowed(main)
     await writer.#write(head.bytes)
     for (const block of head.blocks) if (!isNew || block.name !== MAIN_BLOCK) await writer.#clear(block)
     return writer
@@ -82,6 +82,15 @@ export class StreamWriter {
   async sink(): Promise<PageSink> {
     await this.#written
     return qemuSink(this.#socket, layoutOf(this.#head), this.#main)
+  }
+
+  /**
+   * Returns where the pages of the main memory that the stream has not carried yet can be written, if that is possible beside the stream.
+   * Call this before the first page.
+   */
+  besideStream(): { readonly sink: PageSink; readonly block: RamBlock } | undefined {
+    const block = this.#head.blocks.find(({ name }) => name === this.#main?.name)
+    return block && { sink: qemuSink(this.#socket, layoutOf(this.#head), this.#main), block }
   }
 
   /** Resolves when the socket has taken all pages so far. */

@@ -3,6 +3,7 @@ import type { Digest, ExportControl, ExportTarget, PagePipe, StateChunk } from '
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { pipeAll } from '../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../definition.js'
+import { addBitmap, BITMAP, type DiskStatus, readDisks } from '../disks/disk-bitmaps.js'
 import { FILL_BYTES, lackingOf, piecesOf } from '../lacking/beginning.js'
 import { Hints } from '../lacking/hints.js'
 import { EXTENSION, encodeRanges, noteOf, type Reused, targetWith } from '../lacking/notes.js'
@@ -11,7 +12,6 @@ import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { type DiskRange, diskRefusal, hasData, type NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
-import { addBitmap, BITMAP, type DiskStatus, readDisks } from './disk-bitmaps.js'
 
 interface DiskParts {
   readonly qemu: QemuProcess

@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import { MachineFiles } from '../machine-files.js'
-import { readCopyRecord } from '../primary/copy-record.js'
+import { readCopyRecord } from './copy-record.js'
 
 /** The copy of a replica, as a machine that arrives uses it. */
 export interface ReplicaDisks {

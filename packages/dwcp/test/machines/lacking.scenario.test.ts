@@ -52,7 +52,13 @@ async function* acting(chunks: AsyncIterable<StateChunk>, word: string, act: () 
 const stockOf = ({ directory }: Site): string => join(dirname(directory), '.stock')
 const baselineOf = async (site: Site): Promise<string | undefined> =>
   (await readdir(stockOf(site)).catch(() => [])).filter((name) => name.endsWith('.memory')).map((name) => join(stockOf(site), name))[0]
-const roomOf = async (path: string): Promise<number> => (await stat(path)).blocks * 512
+
+async function roomOf(path: string): Promise<number> {
+  await using file = await open(path)
+  // Blocks that are being written out may count twice.
+  await file.sync()
+  return (await file.stat()).blocks * 512
+}
 
 async function overwrite(path: string, offsetBytes: number, bytes: Uint8Array): Promise<void> {
   await using file = await open(path, 'r+')
@@ -159,7 +165,7 @@ describe.skipIf(host.problem !== undefined)('the space for baselines', { timeout
     await a.run()
     await moveChecked(a, b)
     await expect.poll(async () => roomOf((await baselineOf(a)) ?? a.definitions), SOON).toBeGreaterThan(7 * MIB)
-    expect(await roomOf((await baselineOf(a)) as string)).toBeLessThan(11 * MIB)
+    expect(await roomOf((await baselineOf(a)) as string)).toBeLessThan(9 * MIB)
     const { reusedBytes } = await moveChecked(b, a)
     expect(reusedBytes?.memoryFromBaseline).toBeGreaterThan(3 * MIB)
     expect(reusedBytes?.memoryFromBaseline).toBeLessThanOrEqual(8 * MIB)

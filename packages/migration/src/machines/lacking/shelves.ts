@@ -3,8 +3,8 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import { copyRuns, fileSource } from '@dwcp/native-rdma/pipe'
 import { pageRange } from '../../engine/pages/page-lists.js'
+import { HINT_BYTES, type Hints, hintsOf } from '../hints.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
-import { HINT_BYTES, type Hints, hintsOf } from './hints.js'
 
 export interface Shelf {
   readonly path: string

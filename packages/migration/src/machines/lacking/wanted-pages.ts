@@ -1,4 +1,4 @@
-import { HINT_BYTES } from './hints.js'
+import { HINT_BYTES } from '../hints.js'
 import { bytesOf, invalid, numbersOf } from './notes.js'
 
 /** Encodes the body of a note with hints. The numbers are written as steps, which pack well. @param after - The last page before these. */

@@ -1,7 +1,7 @@
 import { AsyncQueue } from '@dwcp/base'
 import type { StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import { HINT_BYTES, writeHints } from '../lacking/hints.js'
+import { HINT_BYTES, writeHints } from '../hints.js'
 import { invalid, readNote } from '../lacking/notes.js'
 import { placeMemory, REPLY } from '../lacking/place-memory.js'
 import type { Shelf } from '../lacking/shelves.js'

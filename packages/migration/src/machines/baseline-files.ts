@@ -5,9 +5,9 @@ import { basename, join } from 'node:path'
 import { SerialQueue } from '@dwcp/base'
 import type { LeftMemory, WorkloadId } from '@dwcp/interface'
 import { copyRuns, fileSink } from '@dwcp/native-rdma/pipe'
-import { machineDirectory } from '../machine-files.js'
-import { PAGE_BYTES, type PagesChunk } from '../stream/stream-format.js'
 import { Hints, stockOf, sweepHints, writeHints } from './hints.js'
+import { machineDirectory } from './machine-files.js'
+import { PAGE_BYTES, type PagesChunk } from './stream/stream-format.js'
 
 /** A baseline while a prefetch writes it. */
 export interface GrowingBaseline extends AsyncDisposable {

@@ -4,8 +4,8 @@ import { constants, existsSync } from 'node:fs'
 import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
 import { loadHash } from '@dwcp/native-rdma/hash'
-import type { MachineFiles } from '../machine-files.js'
-import { PAGE_BYTES } from '../stream/stream-format.js'
+import type { MachineFiles } from './machine-files.js'
+import { PAGE_BYTES } from './stream/stream-format.js'
 
 /** A hint is the beginning of a page's XXH3-128. */
 export const HINT_BYTES = 6

@@ -23,7 +23,7 @@ const LIMITED_BY = {
   'a process of our own, whose answer it is': [
     'cli/control/child.ts',
     'cli/guest/guest-shell.ts',
-    'migration/machines/disks/disk-digests.ts',
+    'migration/machines/disks/image-map.ts',
     'migration/machines/qmp.ts',
   ],
 }

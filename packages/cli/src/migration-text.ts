@@ -55,7 +55,7 @@ export function migrationLines(
 }
 
 /** What the target of a machine had already, and where. There is no line if that was nothing. */
-function reusedLines({ reusedBytes: reused }: Pick<MigrationReport, 'reusedBytes'>): readonly string[] {
+export function reusedLines({ reusedBytes: reused }: Pick<MigrationReport, 'reusedBytes'>): readonly string[] {
   if (reused === undefined) return []
   const parts = (
     [

@@ -9,6 +9,9 @@ import { pathToFileURL } from 'node:url'
 import { promisify } from 'node:util'
 import { afterEach, beforeEach, expect, test } from 'vitest'
 
+/** This only ends what hangs. A command may boot an emulated guest on a busy host. */
+const COMMAND_MS = 240_000
+
 export type Build = 'released' | 'today'
 
 interface Started {
@@ -57,7 +60,14 @@ export function twoBuilds(released: string): TwoBuilds {
   const environment = (): NodeJS.ProcessEnv => ({ ...process.env, NO_COLOR: '1', XDG_STATE_HOME: home })
   const runFile = promisify(execFile)
   const dwcp = async (build: Build, ...words: readonly string[]): Promise<string> =>
-    (await runFile(process.execPath, [mainOf(build), ...words], { env: environment(), timeout: 60_000 })).stdout
+    runFile(process.execPath, [mainOf(build), ...words], { env: environment(), timeout: COMMAND_MS }).then(
+      ({ stdout }) => stdout,
+      (error) => {
+        // The summary of a run shows only the beginning of a message.
+        error.message = `${error.killed ? `no end in ${COMMAND_MS} ms` : error.stderr.trim()}\n${error.message}`
+        throw error
+      },
+    )
 
   async function start(build: Build, id: string, command: readonly string[], port = 0): Promise<Started> {
     const where = ['--node-id', id, '--dir', directoryOf(id), '--listen', `127.0.0.1:${port}`, '--plaintext', '--json']

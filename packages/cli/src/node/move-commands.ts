@@ -9,7 +9,7 @@ import { isFleetView, reachFleet } from '../control/reach-fleet.js'
 import { callMigrate, findOrderTaker, statusOf } from '../control/running-node.js'
 import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
-import { migrationLines, roundLines, throttleLines } from '../migration-text.js'
+import { migrationLines, reusedLines, roundLines, throttleLines } from '../migration-text.js'
 import type { Output } from '../output.js'
 import { createProgressDisplay } from '../progress-display.js'
 import { formatBytes, formatDuration, parseDuration } from '../units.js'
@@ -172,6 +172,6 @@ function printRemote(report: FleetMigrationReport, output: Output): void {
   output.line(
     `  it came from ${from} in ${formatDuration(totalMs)}${report.isOff ? '' : `, and stood still for ${formatDuration(pausedMs)}`}`,
   )
-  output.lines(throttleLines(report), '  ')
+  output.lines([...reusedLines(report), ...throttleLines(report)], '  ')
   output.tell(`  ${formatBytes(rawBytes)} of state as ${formatBytes(wireBytes)} on the wire`, { event: 'migrated', ...report })
 }

@@ -331,6 +331,15 @@ export const ReportSchema: v.GenericSchema<FleetMigrationReport> = v.object({
   throttled: v.exactOptional(v.object({ stops: Amount, totalMs: Amount })),
   rawBytes: Amount,
   wireBytes: Amount,
+  reusedBytes: v.exactOptional(
+    v.object({
+      disksFromReplica: Amount,
+      disksFromOldCopy: Amount,
+      disksFromImage: Amount,
+      memoryFromDisks: Amount,
+      memoryFromBaseline: Amount,
+    }),
+  ),
   isOff: v.exactOptional(v.boolean()),
   condition: v.exactOptional(v.string()),
   placement: v.exactOptional(v.object({ node: Name, reason: v.string(), refused: v.record(Name, v.string()) })),

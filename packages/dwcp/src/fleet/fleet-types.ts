@@ -163,6 +163,7 @@ export type FleetMigrationReport = Pick<
   | 'throttled'
   | 'rawBytes'
   | 'wireBytes'
+  | 'reusedBytes'
   | 'placement'
   | 'isOff'
   | 'condition'

@@ -217,7 +217,8 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
   test('moves to its replica while it is paused, and gets a replica there', async () => {
     const { a, replica } = await openKept()
     await a.monitor('stop')
-    expect((await a.node.migrate('vm', replica.node.id)).reusedBytes?.disksFromReplica).toBeGreaterThan(0)
+    const report = await a.node.operations.call('fleet-migrate', { workload: 'vm', to: replica.node.id })
+    expect(report).toMatchObject({ reusedBytes: { disksFromReplica: expect.toSatisfy((bytes) => bytes > 0) } })
     expect(await whole(replica)).toEqual(['a'])
     expect(await replica.status()).toBe('paused')
   })

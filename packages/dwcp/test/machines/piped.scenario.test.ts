@@ -14,7 +14,7 @@ afterAll(() => void vi.resetModules())
 vi.mock('@dwcp/native-rdma/pipe', async (original) => (await import('../counted-pipes.ts')).counted(await original()))
 
 describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('a pipe', { timeout: 90_000 }, () => {
-  test('carries the files of a machine that is off, with their holes and their short last pages', async () => {
+  test('carries the files of a machine that is off, without their holes, and with their short last pages', async () => {
     const [a, b] = await twoSites({ definition: { disks: [{ size: '8MiB' }, { size: '8MiB' }] } })
     await runAndWrite(a, 1)
     await stop(a)
@@ -24,7 +24,8 @@ describe.skipIf(host.problem !== undefined || pipeBackend().kind !== 'native')('
       await appendFile(disk, randomBytes(5000))
     }
     await a.node.migrate('vm', 'b')
-    expect(pipes.receivedBytes).toBe(2 * ((32 << 20) + 4096))
+    expect(pipes.receivedBytes).toBeGreaterThan(1 << 20)
+    expect(pipes.receivedBytes).toBeLessThan(2 << 20)
     for (const [index, disk] of disks[1].entries()) {
       expect((await readFile(disk)).equals(await readFile(disks[0][index] as string))).toBe(true)
       expect((await stat(disk)).blocks * 512).toBeLessThan(2 << 20)

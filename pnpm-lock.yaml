@@ -1016,6 +1016,9 @@ importers:
       '@dwcp/interface':
         specifier: workspace:^
         version: link:../interface
+      esbuild:
+        specifier: 0.27.7
+        version: 0.27.7
       tinyqueue:
         specifier: 3.0.0
         version: 3.0.0

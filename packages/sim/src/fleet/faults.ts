@@ -1,0 +1,171 @@
+// The kinds of faults. A new entry here is all that storms need to draw it.
+import type { Host } from '../system/host.js'
+import type { Impairment } from '../system/network.js'
+import type { NodeHost } from './node-host.js'
+import type { Scene } from './run-state.js'
+
+/** Begins a fault, and returns what ends it. */
+type Begin = (scene: Scene) => () => unknown
+
+export interface Fault {
+  readonly begin: Begin
+  /** Whether workloads with a replica must go on answering while one host has it. */
+  readonly isSurvivable?: boolean
+  /** Set if it may destroy a copy, so that only a healthy fleet is sure to survive it. */
+  readonly isDestructive?: boolean
+  /** Set if the last release is known not to survive it, so that its nodes are spared. */
+  readonly sparesReleased?: boolean
+}
+
+function set<Target, Key extends keyof Target>(target: Target, key: Key, value: Target[Key]): () => void {
+  const former = target[key]
+  target[key] = value
+  return () => void (target[key] = former)
+}
+
+/** Impairs the ways between two lists of hosts. With `both`, also the ways back. */
+function impair(
+  { fleet }: Scene,
+  from: readonly NodeHost[],
+  to: readonly NodeHost[],
+  how: Partial<Impairment> & { both?: boolean },
+): () => void {
+  const hostsOf = (nodes: readonly NodeHost[]): readonly Host[] => nodes.map(({ host }) => host)
+  const ways = how.both
+    ? [
+        [from, to],
+        [to, from],
+      ]
+    : [[from, to]]
+  const ends = ways.map(([near = [], far = []]) => fleet.network.impair({ ...how, from: hostsOf(near), to: hostsOf(far) }))
+  return () => ends.forEach((end) => end())
+}
+
+const CUT = { lossRatio: 1 }
+const othersOf = ({ fleet, on }: Scene): readonly NodeHost[] => fleet.nodes.filter((node) => node !== on)
+const worldOf = (scene: Scene): readonly NodeHost[] => [...othersOf(scene), ...scene.fleet.applications]
+
+function hang({ on: { host } }: Scene, what: 'syncs' | 'writes'): () => void {
+  host.disk.hangs = what
+  return () => host.disk.resume()
+}
+
+export const FAULTS: Readonly<Record<string, Fault>> = {
+  kill: { isSurvivable: true, begin: ({ on }) => on.stop('SIGKILL') },
+  'shut down': {
+    isSurvivable: true,
+    begin({ fleet, on }) {
+      const { process } = on
+      // As `TimeoutStopSec` of the unit does.
+      fleet.simulation.later(90_000, () => process?.signal('SIGKILL'))
+      return on.stop('SIGTERM')
+    },
+  },
+  'power cut': { isSurvivable: true, begin: ({ on }) => on.cutPower() },
+  'power cut in a sync': {
+    isSurvivable: true,
+    begin({ between, fleet, on }) {
+      let left = Math.round(between(1, 40))
+      let switchOn: (() => unknown) | undefined
+      const end = set(on.host.disk, 'beforeSync', () => {
+        if (--left !== 0) return
+        fleet.story.tell(`${on.name} loses power`)
+        switchOn = on.cutPower()
+      })
+      return () => (end(), switchOn?.())
+    },
+  },
+  blackout: {
+    begin({ fleet }) {
+      const ends = fleet.nodes.map((node) => node.cutPower())
+      return () => Promise.all(ends.map((switchOn) => fleet.simulation.sleep(3000 * fleet.random.unit()).then(switchOn)))
+    },
+  },
+  freeze: { isSurvivable: true, begin: ({ on: { host } }) => ((host.isFrozen = true), () => host.thaw()) },
+  overload: { begin: ({ between, on }) => set(on.host, 'hogs', between(4, 400)) },
+  'clock jump': {
+    begin: ({ between, fleet, on }) => set(on.host, 'skewMs', between(1000, 3_600_000) * (fleet.random.chance(0.5) ? 1 : -1)),
+  },
+  'hung guest': {
+    isSurvivable: true,
+    begin({ on }) {
+      const ends = [...on.hypervisor.guests.values()].map((guest) => set(guest, 'isHung', true))
+      return () => ends.forEach((end) => end())
+    },
+  },
+
+  'broken hypervisor': {
+    begin({ fleet, on, run }) {
+      const end = set(on.hypervisor, 'isBroken', true)
+      // A machine that has failed to start waits for its operator.
+      const attempt = async (): Promise<boolean> => {
+        const failed = [...run.workloads.values()].filter((workload) => workload.views()[on.name]?.status === 'failed')
+        const outcomes = await Promise.all(failed.map(({ id }) => fleet.anyMember().dwcp(`revive ${id}`)))
+        return outcomes.every(({ code }) => code === 0)
+      }
+      return () => (end(), run.chores.push({ what: `reviving the machines of ${on.name}`, attempt }))
+    },
+  },
+  'full store': {
+    begin({ fleet, run }) {
+      const limit = async (size: string): Promise<boolean> => (await fleet.anyMember().dwcp(`kv settings --store-bytes ${size}`)).code === 0
+      const filled = limit('1B')
+      // The first command may have failed, and still take effect.
+      return () => (
+        run.chores.unshift({ what: 'making room in the store', attempt: () => limit('1GiB') }), filled.then(() => limit('1GiB'))
+      )
+    },
+  },
+
+  'hung syncs': { isSurvivable: true, begin: (scene) => hang(scene, 'syncs') },
+  'hung writes': { isSurvivable: true, begin: (scene) => hang(scene, 'writes') },
+  'slow disk': { begin: ({ between, on }) => set(on.host.disk, 'syncMs', between(20, 900)) },
+  'full disk': {
+    sparesReleased: true,
+    isSurvivable: true,
+    begin({ between, on: { host } }) {
+      const { capacityPages } = host.disk
+      const freePages = between(0.1, 10)
+      host.disk.fill(Math.floor(freePages))
+      host.disk.needsRoomForDirectories = freePages < 0.2
+      return () => void (host.disk.capacityPages = capacityPages)
+    },
+  },
+  'failed sync': {
+    sparesReleased: true,
+    isSurvivable: true,
+    begin({ between, on, step }) {
+      on.host.disk.failingFiles = step.files === undefined ? undefined : new RegExp(step.files)
+      const end = set(on.host.disk, 'failingSyncs', Math.round(between(1, 1000)))
+      // A member does not use its log again after a failed sync.
+      return () => (end(), on.stop('SIGKILL')())
+    },
+  },
+  rot: {
+    isDestructive: true,
+    begin({ fleet, on, step: { files = '/(consensus|durable)/(?!lock)' } }) {
+      fleet.story.tell(`a bit flips in ${on.host.disk.rot(new RegExp(files)) ?? 'no file'}`)
+      return () => undefined
+    },
+  },
+
+  isolate: { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], worldOf(scene), { ...CUT, both: true }) },
+  mute: { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], othersOf(scene), CUT) },
+  deafen: { isSurvivable: true, begin: (scene) => impair(scene, othersOf(scene), [scene.on], CUT) },
+  'cut one way': { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], [scene.to], CUT) },
+  cut: { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], [scene.to], { ...CUT, both: true }) },
+  split: {
+    begin(scene) {
+      const { applications, nodes, random } = scene.fleet
+      const side = [scene.on, ...nodes.filter((node) => node !== scene.to && random.chance(0.3)), ...applications.slice(1)]
+      const others = [...nodes, ...applications].filter((node) => !side.includes(node))
+      scene.fleet.story.tell(`one side is ${[...new Set(side)].map(({ name }) => name).join(', ')}`)
+      return impair(scene, side, others, { ...CUT, both: true })
+    },
+  },
+  'lossy link': { begin: (scene) => impair(scene, [scene.on], worldOf(scene), { lossRatio: scene.between(0.01, 0.5), both: true }) },
+  'slow link': {
+    begin: (scene) =>
+      impair(scene, [scene.on], worldOf(scene), { delayMs: scene.between(10, 800), bytesPerSecond: scene.between(1e7, 5e4), both: true }),
+  },
+}

@@ -1,0 +1,148 @@
+import type { Product } from '../bundle/load-product.js'
+import type { SeededRandom } from '../seeded-random.js'
+import { Network } from '../system/network.js'
+import type { Simulation } from '../system/simulation.js'
+import { type HostParts, NodeHost, type Outcome } from './node-host.js'
+import type { FleetOptions, Schedule } from './schedule.js'
+import type { Story } from './story.js'
+
+export interface Products {
+  readonly today: Product
+  /** Needed only by a schedule that has nodes of the last release. */
+  readonly released?: Product | undefined
+}
+
+const IDENTITY = '--identity identity'
+const POLL_MS = 500
+/** Two applications, so that a partition can lie between them. */
+const APPLICATIONS = ['app1', 'app2']
+
+/** The hosts of a run, set up as the manual says. */
+export class Fleet {
+  readonly simulation: Simulation
+  readonly network: Network
+  readonly story: Story
+  readonly options: FleetOptions
+  readonly products: Products
+  readonly random: SeededRandom
+  /** The hosts whose nodes belong to the fleet. One that was given up is no longer among them. */
+  readonly nodes: NodeHost[] = []
+  /** The hosts on which clients run. */
+  readonly applications: readonly NodeHost[]
+  readonly #parts: HostParts
+  #named = 0
+
+  constructor(simulation: Simulation, story: Story, { fleet: options, steps }: Schedule, products: Products) {
+    this.simulation = simulation
+    this.network = new Network(simulation)
+    this.story = story
+    this.options = options
+    this.products = products
+    this.random = simulation.random.stream('fleet')
+    this.#parts = { network: this.network, story, options, hasMachines: steps.some(({ as }) => as?.kind === 'machine') }
+    while (this.nodes.length < options.nodes) this.newHost().isMember = this.nodes.length <= (options.members ?? options.nodes)
+    this.applications = APPLICATIONS.map((name) => new NodeHost(this.#parts, name, products.today))
+  }
+
+  get members(): readonly NodeHost[] {
+    return this.nodes.filter(({ isMember }) => isMember)
+  }
+
+  /** The first host, which holds the authority. */
+  get first(): NodeHost {
+    return this.named('n0')
+  }
+
+  named(name: string): NodeHost {
+    const found = this.nodes.find((one) => one.name === name)
+    if (found === undefined) throw this.simulation.fail('schedule', `the fleet has no node ${name}`)
+    return found
+  }
+
+  /** A member on which a command can be typed now, if there is one. */
+  anyMember(): NodeHost {
+    return this.random.pick(this.members.filter(({ isUp }) => isUp)) ?? this.random.pick(this.members) ?? this.first
+  }
+
+  /** Starts all nodes. */
+  async form(): Promise<void> {
+    const { first, members, nodes } = this
+    if (!this.options.identities) {
+      const peers = members.map(({ address, name }) => `--peer ${name}=${address}`)
+      const group = `--group ${members.map(({ name }) => name).join()} ${peers.join(' ')}`
+      for (const node of nodes) this.#start(node, node.isMember ? group : `--join ${first.address}`)
+      return
+    }
+    await this.must(first, `trust init --cluster lab --group --node-id ${first.name} ${IDENTITY}`)
+    this.#start(first, '')
+    await this.until('the first node has started', 30_000, () => !first.isUp && 'it has not')
+    const join = async (node: NodeHost): Promise<void> => {
+      await this.#enrol(node, node.isMember ? '--group' : '--domain trusted')
+      this.#start(node, `--join ${first.address}`)
+    }
+    await Promise.all(nodes.slice(1).map(join))
+    await Promise.all(this.applications.map((application) => this.#enrol(application, '--domain trusted')))
+  }
+
+  newHost(): NodeHost {
+    const name = `n${this.#named++}`
+    const product = this.options.released?.includes(name) ? this.products.released : this.products.today
+    if (product === undefined) throw new Error(`${name} runs the last release, and the run was given no checkout of that`)
+    const node = new NodeHost(this.#parts, name, product)
+    this.nodes.push(node)
+    return node
+  }
+
+  /** Starts a node on a new host, which waits until the group adds it. */
+  async addSpare(): Promise<NodeHost> {
+    const contact = this.options.identities ? this.first : this.anyMember()
+    const spare = this.newHost()
+    if (this.options.identities) {
+      await this.#enrol(spare, '--domain trusted')
+      // A client does not learn of a new member by itself.
+      const { stdout: input } = await this.must(this.first, `trust export ${IDENTITY}`)
+      await Promise.all(this.applications.map((application) => this.must(application, `trust add - ${IDENTITY}`, input)))
+    }
+    this.#start(spare, `--group - --join ${contact.address}`)
+    await this.until(`${spare.name} has started`, 30_000, () => !spare.isUp && 'it has not')
+    return spare
+  }
+
+  /** Takes a host out of the fleet, and leaves it off. */
+  giveUp(node: NodeHost): void {
+    this.story.tell(`${node.name} is switched off for good`)
+    node.cutPower()
+    this.nodes.splice(this.nodes.indexOf(node), 1)
+  }
+
+  /** Types a command that has no reason to fail. */
+  async must(on: NodeHost, line: string, input?: string): Promise<Outcome> {
+    const outcome = await on.dwcp(line, input === undefined ? {} : { input })
+    const command = line.split(' ').slice(0, 2).join(' ')
+    if (outcome.code !== 0) throw this.simulation.fail(`dwcp ${command}`, `"dwcp ${command}" fails on ${on.name}: ${outcome.text.trim()}`)
+    return outcome
+  }
+
+  /** Waits until `whyNot` names no reason, and fails the run with that reason if it takes longer than `limitMs`. */
+  async until(what: string, limitMs: number, whyNot: () => string | false | undefined | Promise<string | undefined>): Promise<void> {
+    const { simulation } = this
+    const startMs = simulation.nowMs
+    for (let why = await whyNot(); why; why = await whyNot()) {
+      if (simulation.nowMs - startMs >= limitMs)
+        throw simulation.fail(what, `it is not true after ${limitMs / 1000} s that ${what}: ${why}`)
+      await simulation.sleep(POLL_MS)
+    }
+    this.story.tell(`${what} after ${((simulation.nowMs - startMs) / 1000).toFixed(1)} s`)
+  }
+
+  async #enrol(node: NodeHost, flags: string): Promise<void> {
+    const { stdout: token } = await this.must(this.first, `trust invite --node-id ${node.name} ${flags} ${IDENTITY}`)
+    await this.must(node, `trust join ${token.trim()} ${this.first.address} --node-id ${node.name} ${IDENTITY}`)
+  }
+
+  #start(node: NodeHost, flags: string): void {
+    const security = this.options.identities ? IDENTITY : `--node-id ${node.name} --plaintext trusted-network`
+    node.flags = [security, this.options.flags ?? '--mode datacenter', flags].filter((part) => part !== '').join(' ')
+    node.start()
+  }
+}

@@ -1,0 +1,180 @@
+import type { HostingDriver } from '@dwcp/interface'
+import type { Product } from '../bundle/load-product.js'
+import { HOME } from '../system/file-table.js'
+import type { Host } from '../system/host.js'
+import type { Network } from '../system/network.js'
+import { type Inside, Process } from '../system/process.js'
+import { type Hypervisor, machineDriver } from './machine-driver.js'
+import type { FleetOptions } from './schedule.js'
+import type { Story } from './story.js'
+
+/** What the simulator reads of a `DwcpNode`. It cannot import that type, since core's tests depend on this package. */
+export interface NodeView {
+  workloads(): readonly WorkloadView[]
+  run(what: object, options: object): Promise<unknown>
+  readonly group: { status(): { readonly role: string; readonly leader?: string; readonly term: number } }
+  readonly kv: Promise<{ put(key: string, value: string): Promise<unknown>; get(key: string): Promise<unknown> }>
+  readonly operations: { call(name: string): Promise<{ readonly problems: readonly { readonly message: string }[] }> }
+}
+
+export interface WorkloadView {
+  readonly id: string
+  readonly status: string
+  readonly state: string
+  readonly epoch: number
+  readonly durable?: { readonly condition: string; readonly keepers: readonly string[]; readonly wanted: number }
+}
+
+/** How a command has ended. `code` is undefined if its process was killed. */
+export interface Outcome {
+  readonly code: number | undefined
+  readonly stdout: string
+  /** Both of its streams, in their order. */
+  readonly text: string
+}
+
+export interface HostParts {
+  readonly network: Network
+  readonly story: Story
+  readonly options: FleetOptions
+  readonly hasMachines: boolean
+}
+
+export const NODE_PORT = 7400
+/** As in the unit that `dwcp service` writes. */
+const RESTART_MS = 2000
+
+/** A host with DWCP installed, on which an operator can type commands, and whose node is kept running as systemd would keep it. */
+export class NodeHost {
+  readonly host: Host
+  readonly name: string
+  readonly hypervisor: Hypervisor = { guests: new Map(), isBroken: false }
+  product: Product
+  /** The flags of its `dwcp node`. Without them it runs none. */
+  flags: string | undefined
+  isMember = false
+  /** The process of its node, and once that has started the node itself. */
+  process: Process | undefined
+  node: NodeView | undefined
+  readonly #parts: HostParts
+  #holds = 0
+  #powerCuts = 0
+
+  constructor(parts: HostParts, name: string, product: Product) {
+    this.#parts = parts
+    this.name = name
+    this.product = product
+    this.host = parts.network.addHost(name)
+    this.host.disk.install(`${HOME}/machines`)
+  }
+
+  get address(): string {
+    return `${this.host.address}:${NODE_PORT}`
+  }
+
+  /** Whether its node has started, and is not frozen. */
+  get isUp(): boolean {
+    return this.node !== undefined && !this.host.isFrozen
+  }
+
+  /** Reads from its node without taking any time. Undefined if none runs. */
+  peek<Result>(read: (node: NodeView) => Result): Result | undefined {
+    const { node } = this
+    return node && this.process?.peek(() => read(node))
+  }
+
+  /** Calls its node as an application in that process would. It rejects if none runs, or if it ends. */
+  async call<Result>(task: (node: NodeView) => Promise<Result>): Promise<Result> {
+    const { node, process } = this
+    if (node === undefined || process === undefined) throw new Error(`no node runs on ${this.name}`)
+    return process.call(() => task(node))
+  }
+
+  /** Types a command, whose words are separated by blanks. `onStart` gets its process, to which it can send signals. */
+  async dwcp(line: string, { input, onStart }: { input?: string; onStart?: (process: Process) => void } = {}): Promise<Outcome> {
+    const { network, story } = this.#parts
+    const printed = { stdout: '', text: '' }
+    story.tell(`$ dwcp ${shortened(line)}`, this.name)
+    if (!this.host.isOn) return this.host.simulation.sleep().then(() => ({ code: undefined, ...printed }))
+    const onOutput = (text: string, stream: string): void => {
+      if (stream === 'stdout') printed.stdout += text
+      printed.text += text
+    }
+    const process = new Process(network, this.host, { program: this.product, words: line.split(' '), input, onOutput, main: runCommand })
+    onStart?.(process)
+    const { code, signal } = await process.exited
+    story.tell(`${shortened(printed.text)}${code === 0 ? '' : `[dwcp ${line.split(' ')[0]} ends with ${code ?? signal}]`}`, this.name)
+    return { code, ...printed }
+  }
+
+  /** Starts its node, unless that runs or something keeps it down. */
+  start(): void {
+    const { network, options, story, hasMachines } = this.#parts
+    if (this.flags === undefined || this.process !== undefined || this.#holds > 0) return
+    const { segmentBytes = 256 << 10, sleepAfterMs } = options
+    let drivers: readonly HostingDriver[] = []
+    const hooks = {
+      openWal: (open: (directory: string, options: object) => unknown, directory: string) => open(directory, { segmentBytes }),
+      startNode: async (start: (options: object) => Promise<NodeView>, given: object) => {
+        // A restore tries its backup on a second node in the same process.
+        if (this.node !== undefined) return start(given)
+        const node = await start({ ...given, ...(hasMachines && { drivers }), ...(sleepAfterMs && { wasm: { sleepAfterMs } }) })
+        this.node = node
+        return node
+      },
+    }
+    const process = new Process(network, this.host, {
+      program: this.product,
+      words: ['node', '--listen', this.address, ...this.flags.split(' ')],
+      hooks,
+      onOutput: (text) => story.tell(text, this.name),
+      main: (inside) => {
+        drivers = [machineDriver(inside, this.hypervisor)]
+        return runCommand(inside)
+      },
+      onEnd: () => {
+        this.process = undefined
+        this.node = undefined
+      },
+    })
+    this.process = process
+    void process.exited.then(async ({ code }) => {
+      if (code === undefined) return
+      story.tell(`[the node ends with ${code}]`, this.name)
+      await this.host.simulation.sleep(RESTART_MS)
+      if (code !== 0) this.start()
+    })
+  }
+
+  /** Sends its node a signal, and keeps it down. @returns the function that starts it again, when it has ended */
+  stop(signal: string): () => Promise<void> {
+    const { process } = this
+    this.#holds++
+    process?.signal(signal)
+    return async () => {
+      await process?.exited
+      this.#holds--
+      this.start()
+    }
+  }
+
+  /** @returns the function that switches it on again. */
+  cutPower(): () => Promise<void> {
+    this.#powerCuts++
+    this.host.cutPower()
+    this.hypervisor.guests.clear()
+    const start = this.stop('SIGKILL')
+    return () => {
+      this.host.isOn = --this.#powerCuts === 0
+      return start()
+    }
+  }
+
+  /** Gives the operator a file in the working directory. */
+  put(name: string, content: string | Uint8Array): void {
+    this.host.disk.install(`${HOME}/${name}`, Buffer.from(content))
+  }
+}
+
+const shortened = (text: string): string => text.replace(/(\S{30})\S{60,}/g, '$1…')
+const runCommand = (inside: Inside): Promise<unknown> => inside.load('dwcp')

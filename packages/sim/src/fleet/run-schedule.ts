@@ -1,0 +1,94 @@
+import { type Failure, Simulation, type SimulationOptions } from '../system/simulation.js'
+import { Application } from './application.js'
+import { CHECKS, settle, stayCalm, watchStatus } from './checks.js'
+import { FAULTS } from './faults.js'
+import { Fleet, type Products } from './fleet.js'
+import { OPERATIONS } from './operations.js'
+import { type Run, type Scene, sceneOf } from './run-state.js'
+import type { Schedule, Step } from './schedule.js'
+import { Story } from './story.js'
+
+export interface RunOptions extends SimulationOptions {
+  readonly products: Products
+  /** @defaultValue 1 */
+  readonly seed?: number
+  /** Gets each line of the story as it happens. */
+  readonly print?: ((line: string) => void) | undefined
+}
+
+export interface RunReport {
+  readonly failure: Failure | undefined
+  readonly story: readonly string[]
+  /** Equal for two runs with the same messages, writes and syncs at the same times. */
+  readonly digest: string
+  readonly virtualMs: number
+  readonly events: number
+  readonly answers: number
+}
+
+/** No schedule takes so long, unless the simulator waits for something without a limit. */
+const RUN_MS_MAX = 1_800_000
+
+/** Forms a fleet, takes the steps, and then demands that all becomes healthy and stays so. */
+export async function runSchedule(schedule: Schedule, { print, products, seed = 1, ...options }: RunOptions): Promise<RunReport> {
+  const simulation = new Simulation(seed, options)
+  const story = new Story(simulation, print)
+  const fleet = new Fleet(simulation, story, schedule, products)
+  const run: Run = { fleet, workloads: new Map(), callers: [], faults: new Map(), underWay: new Map(), chores: [], keys: [] }
+  simulation.after(RUN_MS_MAX, () => simulation.fail('simulator', 'the run does not end'))
+  const failure = await simulation.run(async () => {
+    await fleet.form()
+    const applications = fleet.applications.map((host) => new Application(fleet, host))
+    void watchStatus(run)
+    for (const step of schedule.steps) {
+      await simulation.sleep(step.afterMs)
+      const taken = take(run, step)
+      for (const workload of run.workloads.values())
+        if (!run.callers.some((caller) => caller.workload === workload)) run.callers.push(...applications.map((one) => one.call(workload)))
+      await taken
+    }
+    await settle(run)
+    await stayCalm(run)
+  })
+  if (failure) story.tell(`FAILED: ${failure.message}`)
+  for (const host of fleet.network.hosts) for (const process of host.processes.values()) process.end('SIGKILL')
+  const answers = run.callers.reduce((sum, caller) => sum + caller.answers, 0)
+  return { failure, story: story.lines, digest: simulation.digest, virtualMs: simulation.nowMs, events: simulation.events, answers }
+}
+
+async function take(run: Run, step: Step): Promise<void> {
+  const scene = sceneOf(run, step)
+  const check = CHECKS[step.do]
+  const operation = OPERATIONS[step.do]
+  if (check === undefined && operation === undefined) return beginFault(scene)
+  run.fleet.story.tell(step.do.toUpperCase())
+  if (check) return check(scene)
+  const done = track(run, `${step.do} has not ended`, operation?.perform(scene))
+  if (!step.inBackground) await done
+}
+
+/** A host has at most one fault of each kind. */
+function beginFault(scene: Scene): void {
+  const { fleet, on, run, step } = scene
+  const fault = FAULTS[step.do]
+  const name = `${step.do} on ${on.name}${step.do.startsWith('cut') ? ` to ${scene.to.name}` : ''}`
+  if (fault === undefined) throw fleet.simulation.fail('schedule', `there is no fault, operation or check "${step.do}"`)
+  if (run.faults.has(name) || (fault.sparesReleased && on.product !== fleet.products.today)) return
+  fleet.story.tell(`FAULT ${name}${step.forMs === undefined ? '' : ` for ${step.forMs / 1000} s`}`)
+  const undo = fault.begin(scene)
+  const end = (): void => {
+    if (run.faults.get(name) !== end) return
+    run.faults.delete(name)
+    fleet.story.tell(`END of ${name}`)
+    void track(run, `${on.name} has not ended`, undo())
+  }
+  run.faults.set(name, end)
+  if (step.forMs !== undefined) fleet.simulation.later(step.forMs, end)
+}
+
+async function track({ underWay }: Run, what: string, work: unknown): Promise<void> {
+  const done = Promise.resolve(work)
+  underWay.set(done, what)
+  await done
+  underWay.delete(done)
+}

@@ -1,0 +1,57 @@
+import type { Caller } from './application.js'
+import type { Fleet } from './fleet.js'
+import type { NodeHost } from './node-host.js'
+import type { Step } from './schedule.js'
+import type { Workload } from './workload.js'
+
+/** What the steps of one run share. */
+export interface Run {
+  readonly fleet: Fleet
+  readonly workloads: Map<string, Workload>
+  readonly callers: Caller[]
+  /** The faults that last, each with the function that ends it. */
+  readonly faults: Map<string, () => void>
+  /** The operations that have not ended, and the ends of faults that take time. */
+  readonly underWay: Map<Promise<unknown>, string>
+  /** What the operator has left to do when the faults are over. Each is repeated until it returns true. */
+  readonly chores: { readonly what: string; readonly attempt: () => Promise<boolean> }[]
+  /** The keys whose write the group has confirmed. */
+  readonly keys: string[]
+  /** The last backup: where it lies, and how many entries each workload had acknowledged before it began. */
+  backup?: { readonly on: NodeHost; readonly counts: ReadonlyMap<string, number> }
+}
+
+/** A step with its roles filled. */
+export interface Scene {
+  readonly run: Run
+  readonly fleet: Fleet
+  readonly step: Step
+  readonly on: NodeHost
+  readonly to: NodeHost
+  /** Undefined before the first start. */
+  readonly workload: Workload | undefined
+  /** A value between these two, as far up as the step's strength says, on a logarithmic scale. */
+  readonly between: (least: number, most: number) => number
+}
+
+export function sceneOf(run: Run, step: Step): Scene {
+  const { fleet } = run
+  const workload = step.workload === undefined ? [...run.workloads.values()][0] : run.workloads.get(step.workload)
+  const [owner] = workload?.owners() ?? []
+  const keeps = ({ name }: NodeHost): boolean => owner?.durable?.keepers.includes(name) === true
+  const roles: Readonly<Record<string, (node: NodeHost) => boolean>> = {
+    owner: (node) => node === owner?.on,
+    replica: (node) => node !== owner?.on && keeps(node),
+    bystander: (node) => node.isMember && !keeps(node),
+    leader: (node) => node.isMember && node.peek(({ group }) => group.status().role) === 'leader',
+  }
+  // A role that nobody has at the moment falls to any node.
+  const cast = (role: string | undefined, nodes: readonly NodeHost[]): NodeHost =>
+    fleet.random.pick(nodes.filter(roles[role ?? ''] ?? (({ name }) => name === role))) ?? fleet.random.pick(nodes) ?? fleet.first
+  const on = cast(step.on, fleet.nodes)
+  const to = cast(
+    step.to,
+    fleet.nodes.filter((node) => node !== on),
+  )
+  return { run, fleet, step, on, to, workload, between: (least, most) => least * (most / least) ** (step.strength ?? 0.5) }
+}

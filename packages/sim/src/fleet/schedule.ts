@@ -1,0 +1,74 @@
+/** All that happens in one run, as plain data. A seed adds only the noise: delays, keys, and what a power cut loses. */
+export interface Schedule {
+  /** For one that is kept as a test: the sentence that it holds to. */
+  readonly about?: string
+  readonly fleet: FleetOptions
+  readonly steps: readonly Step[]
+}
+
+export interface FleetOptions {
+  /** They are named `n0`, `n1` and so on. */
+  readonly nodes: number
+  /** How many of them form the group. The others only join the fleet. @defaultValue all */
+  readonly members?: number
+  /** The nodes that begin with the last release. */
+  readonly released?: readonly string[]
+  /** Whether nodes and applications have identities and a trust store. @defaultValue plaintext */
+  readonly identities?: boolean
+  /** Further flags of `dwcp node`. @defaultValue `--mode datacenter`, which spares the megabytes that measure each link */
+  readonly flags?: string
+  /** The size of a segment of the group's log. @defaultValue 256 KiB, since the real 16 MiB take long to fill and to scan */
+  readonly segmentBytes?: number
+  /** @defaultValue the product's minute */
+  readonly sleepAfterMs?: number
+}
+
+export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'
+
+export interface Step {
+  /** The name of a fault, an operation or a check. */
+  readonly do: string
+  /** The pause before it. */
+  readonly afterMs?: number
+  /**
+   * The name of a node, or a role at that moment: `leader` of the group, or for the workload its `owner`, a `replica`, or a `bystander`
+   * without a copy. Roles keep a schedule meaningful when the product places things differently. @defaultValue any node
+   */
+  readonly on?: string
+  /** A second node, named as `on` is. @defaultValue any other */
+  readonly to?: string
+  /** @defaultValue the first one */
+  readonly workload?: string
+  /** How long a fault lasts. @defaultValue until the next `settle` */
+  readonly forMs?: number
+  /** How bad a fault or how large a write is, from 0 to 1. @defaultValue 0.5 */
+  readonly strength?: number
+  /** For a fault of single files: a regular expression for their paths. */
+  readonly files?: string
+  /** For `expect a problem`: a regular expression for its words. */
+  readonly says?: string
+  /** Lets the next step begin before this operation has ended. */
+  readonly inBackground?: boolean
+  /** For `start`. */
+  readonly as?: WorkloadOptions
+}
+
+export interface WorkloadOptions {
+  readonly kind: WorkloadKind
+  /** @defaultValue 1 */
+  readonly replicas?: number
+  /** Whether a spec declares it. A machine has none. */
+  readonly isDeclared?: boolean
+  /** The mean pause between two calls of each application, which also comes before the first. @defaultValue 1,000 */
+  readonly pauseMs?: number
+  /** How long the requests to a program are. Long ones cross the pages of its log. */
+  readonly requestBytes?: number
+  /** How much its log grows between two checkpoints, if no spec declares it. */
+  readonly logBytes?: number
+}
+
+/** JSON with one line for each step. */
+export function printSchedule({ steps, ...head }: Schedule): string {
+  const fields = Object.entries(head).map(([name, value]) => `  "${name}": ${JSON.stringify(value)},\n`)
+  return `{\n${fields.join('')}  "steps": [\n${steps.map((step) => `    ${JSON.stringify(step)}`).join(',\n')}\n  ]\n}\n`
+}

@@ -1,0 +1,103 @@
+import type { Product } from '../bundle/load-product.js'
+import type { Fleet } from './fleet.js'
+import { Ledger } from './ledger.js'
+import { MACHINE_KIND } from './machine-driver.js'
+import type { NodeHost, WorkloadView } from './node-host.js'
+import type { WorkloadOptions } from './schedule.js'
+
+/** The release of a class whose calls all throw. */
+export const BAD_VERSION = 0
+
+const sourceOf = (version: number, sleeps: boolean): string => `export default class List {
+  ${sleeps ? 'static sleeps = true' : ''}
+  count = 0
+  last = ''
+  isHealthy() { return ${version !== BAD_VERSION} }
+  append(name: string) {
+    if (!this.isHealthy()) throw new Error('this release is bad')
+    const previous = this.last
+    this.last = name
+    return [++this.count, previous, ${version}]
+  }
+}`
+
+/** A durable workload, as its operator and its applications know it. Each kind is a list to which a call appends its name. */
+export class Workload {
+  readonly id: string
+  readonly options: WorkloadOptions
+  readonly ledger: Ledger = new Ledger()
+  /** The release that a class should run. */
+  version = 1
+  /** Whether it should answer: its start has succeeded, and nobody has stopped it. */
+  isServing = false
+  /** Set while an operation on it is under way or has to be repeated, so that no other contradicts that. */
+  isBusy = false
+  readonly #fleet: Fleet
+
+  constructor(fleet: Fleet, id: string, options: WorkloadOptions) {
+    this.#fleet = fleet
+    this.id = id
+    this.options = options
+  }
+
+  get isClass(): boolean {
+    return this.options.kind === 'class' || this.options.kind === 'sleeping objects'
+  }
+
+  /** What each node says of it. */
+  views(): Readonly<Record<string, WorkloadView | undefined>> {
+    const viewOn = (on: NodeHost): WorkloadView | undefined => on.peek((node) => node.workloads().find(({ id }) => id === this.id))
+    return Object.fromEntries(this.#fleet.nodes.map((on) => [on.name, viewOn(on)]))
+  }
+
+  /** The nodes that say that they run it, the one with the newest epoch first. */
+  owners(): readonly (WorkloadView & { readonly on: NodeHost })[] {
+    const owners = Object.entries(this.views()).flatMap(([name, view]) =>
+      view?.state === 'running' && view.durable ? [{ ...view, on: this.#fleet.named(name) }] : [],
+    )
+    return owners.toSorted((one, other) => other.epoch - one.epoch)
+  }
+
+  /** Starts it, or does nothing if it runs. @returns whether that has succeeded */
+  async start(on: NodeHost): Promise<boolean> {
+    const { isDeclared, kind, logBytes, replicas = 1 } = this.options
+    if (isDeclared) return this.apply(on)
+    if (kind !== 'machine' && logBytes === undefined)
+      return (await on.dwcp(`start ${this.#program(on)} --id ${this.id} --durable --replicas ${replicas}`)).code === 0
+    // No command sets `logBytes`, or starts a kind of an application's own.
+    const what = kind === 'machine' ? { kind: MACHINE_KIND } : this.#module()
+    this.#fleet.story.tell(`node.run of ${this.id}`, on.name)
+    const started = on.call((node) => node.run(what, { id: this.id, durable: { replicas, ...(logBytes && { logBytes }) } }))
+    return started.then(
+      () => true,
+      (error: unknown) => (this.#fleet.story.tell(String(error), on.name), false),
+    )
+  }
+
+  /** Declares it with its present version. */
+  async apply(on: NodeHost, flags = ''): Promise<boolean> {
+    const health = this.isClass && this.version === BAD_VERSION ? { health: { method: 'isHealthy' } } : {}
+    const spec = { kind: 'workload', name: this.id, program: `./${this.#program(on)}`, replicas: this.options.replicas ?? 1, ...health }
+    on.put(`${this.id}.json`, JSON.stringify(spec))
+    return (await on.dwcp(`apply ${this.id}.json --timeout 30s${flags}`)).code === 0
+  }
+
+  /** Gives it its present version. */
+  async upgrade(on: NodeHost): Promise<boolean> {
+    return this.options.isDeclared ? this.apply(on, ' --retry') : (await on.dwcp(`upgrade ${this.id} ${this.#program(on)}`)).code === 0
+  }
+
+  /** Puts its module on a host, and returns the file's name. */
+  #program(on: NodeHost): string {
+    const file = `${this.id}-${this.version}.wasm`
+    on.put(file, this.#module())
+    return file
+  }
+
+  #module(): Uint8Array {
+    const { options, products } = this.#fleet
+    const builder: Product = (options.released?.length ? products.released : undefined) ?? products.today
+    if (this.isClass) return builder.buildClass(sourceOf(this.version, this.options.kind === 'sleeping objects'))
+    return builder.installed('/opt/dwcp/packages/migration/dist/workloads/kv.wasm') ?? new Uint8Array()
+  }
+}

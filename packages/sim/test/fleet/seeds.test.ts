@@ -1,0 +1,61 @@
+import { createHook } from 'node:async_hooks'
+import { expect, test } from 'vitest'
+import { loadProduct } from '../../src/bundle/load-product.ts'
+import { drawSchedule, PLANS } from '../../src/fleet/draw-schedule.ts'
+import { printSchedule, type Schedule } from '../../src/fleet/schedule.ts'
+import { shrinkSchedule } from '../../src/fleet/shrink-schedule.ts'
+import { IS_WHOLE } from '../../src/index.ts'
+import { passes, RUN_MS, today } from './products.ts'
+
+/** `npm run test:long` sets both, and so draws new seeds. */
+const FIRST = Number(process.env['DWCP_SEED'] ?? 1)
+const COUNT = Number(process.env['DWCP_SIM_SEEDS'] ?? 10)
+
+/** Each plan has its turn, however few seeds there are. */
+const plans = Object.keys(PLANS)
+const runs = Array.from({ length: COUNT }, (_, index) => ({ seed: FIRST + index, plan: plans[index] }))
+
+test.each(runs)('whole nodes lose no answer, heal and tell the truth with the seed $seed', { timeout: RUN_MS }, async ({ plan, seed }) => {
+  const { answers } = await passes(drawSchedule(seed, { plan }), { seed })
+  expect(answers).toBeGreaterThan(0)
+})
+
+const SHORT: Schedule = {
+  fleet: { nodes: 3, identities: true },
+  steps: [
+    { do: 'start', as: { kind: 'program' } },
+    { do: 'settle' },
+    { do: 'power cut in a sync', on: 'owner', forMs: 5000 },
+    { do: 'settle', afterMs: 5000 },
+  ],
+}
+
+test('a seed gives the same trace again, another seed another, and nothing waits for the real system', { timeout: RUN_MS }, async () => {
+  await today()
+  // Immediates drive the simulation, and the two requests are the synchronous forms of hkdf and sign.
+  const harmless = /^(PROMISE|TickObject|Microtask|Immediate|DERIVEBITSREQUEST|SIGNREQUEST)$/
+  const leaks = new Set<string>()
+  const init = (_: number, type: string): void => void (!harmless.test(type) && new Error().stack?.includes('dwcp-sim') && leaks.add(type))
+  const hook = createHook({ init }).enable()
+  const first = await passes(SHORT, { seed: 1 }).finally(() => hook.disable())
+  const other = await passes(SHORT, { seed: 2 })
+  expect(await passes(SHORT, { seed: 1 })).toEqual(first)
+  expect(other.digest).not.toBe(first.digest)
+  expect([...leaks]).toEqual([])
+})
+
+test.runIf(IS_WHOLE)('the trace is the same if no two threads share any code', { timeout: RUN_MS }, async () => {
+  const products = { today: await loadProduct({ isShared: false }) }
+  for (const schedule of [SHORT, drawSchedule(FIRST)])
+    expect((await passes(schedule, { products })).digest).toBe((await passes(schedule)).digest)
+})
+
+test('a printed schedule reads back as it was, and shrinks to the steps that matter, at their times', async () => {
+  const schedule = drawSchedule(3, { plan: 'storm' })
+  expect(JSON.parse(printSchedule(schedule))).toEqual(schedule)
+  const at = schedule.steps.findLastIndex((step) => step.forMs !== undefined)
+  const needed = schedule.steps[at]
+  const { steps } = await shrinkSchedule(schedule, async (smaller) => smaller.steps.some((step) => step.forMs === needed?.forMs))
+  const afterMs = schedule.steps.slice(0, at + 1).reduce((sum, step) => sum + (step.afterMs ?? 0), 0)
+  expect(steps.filter((step) => step.do !== 'settle')).toEqual([{ ...needed, afterMs }])
+})

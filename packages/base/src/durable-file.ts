@@ -14,6 +14,20 @@ export async function writeAll(file: FileHandle, bytes: Uint8Array, position: nu
   }
 }
 
+const AGAIN_PIECE_BYTES = 1 << 20
+
+/**
+ * Writes a part of a file again as it is, so that the next sync stores it. After a sync has failed, Linux keeps its pages in the cache and
+ * never writes them. A later process thus reads bytes that the disk lacks, and its own sync succeeds without them.
+ */
+export async function writeAgain(file: FileHandle, offset: number, lengthBytes: number): Promise<void> {
+  for (let done = 0; done < lengthBytes; done += AGAIN_PIECE_BYTES) {
+    const piece = Buffer.allocUnsafe(Math.min(AGAIN_PIECE_BYTES, lengthBytes - done))
+    const { bytesRead } = await file.read(piece, 0, piece.length, offset + done)
+    await writeAll(file, piece.subarray(0, bytesRead), offset + done)
+  }
+}
+
 /** Options of {@link replaceFile}. */
 export interface ReplaceFileOptions {
   /** The permissions of the new file, whatever the umask is. Without them the umask applies. */

@@ -1,6 +1,6 @@
 import { type FileHandle, link, mkdir, open, readdir, rm } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { isSystemError, messageOf, replaceFile, SerialQueue, syncDirectory, writeAll } from '@dwcp/base'
+import { isSystemError, messageOf, replaceFile, SerialQueue, syncDirectory, writeAgain, writeAll } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
 import { stateError } from '../errors.js'
 import { encodeFrames, encodeHeader, HEADER_BYTES, readRecords } from './record-file.js'
@@ -36,6 +36,8 @@ export class RecordLog {
   #file: FileHandle | undefined
   /** Where the next frame goes. It is undefined if nothing can be appended, so that the next write must be a snapshot. */
   #endOffset: number | undefined
+  /** The frames behind the synced part that were found at the start. After a failed sync, no later one would store them. */
+  #unproven: { readonly offset: number; readonly lengthBytes: number } | undefined
   /** After a snapshot has failed, the next one waits until the file has this size. */
   #snapshotRetryBytes = 0
   #unwritten: Uint8Array[] = []
@@ -66,8 +68,9 @@ export class RecordLog {
       const { endOffset, syncedBytes } = await readRecords(file, (record) => this.#source.restore(record))
       // Frames behind the synced part may be only in the kernel's cache.
       this.#isDirty = endOffset !== syncedBytes
-      if (syncedBytes !== undefined && endOffset >= syncedBytes) this.#endOffset = endOffset
-      else await this.#keepDamaged(syncedBytes === undefined ? 0 : endOffset)
+      if (syncedBytes === undefined || endOffset < syncedBytes) return await this.#keepDamaged(syncedBytes === undefined ? 0 : endOffset)
+      this.#endOffset = endOffset
+      this.#unproven = { offset: syncedBytes, lengthBytes: endOffset - syncedBytes }
     } catch (cause) {
       if (!isSystemError(cause, 'ENOENT'))
         throw stateError('ERR_ASS_STORAGE', `${this.#path} cannot be read: ${messageOf(cause)}`, { cause })
@@ -162,8 +165,10 @@ export class RecordLog {
       await this.#file.truncate(offset)
       await syncDirectory(this.#directory)
     }
+    if (this.#unproven) await writeAgain(this.#file, this.#unproven.offset, this.#unproven.lengthBytes)
     const endOffset = await writeFrames(this.#file, offset, records)
     await this.#file.datasync()
+    this.#unproven = undefined
     this.#endOffset = endOffset
     // The header needs no sync of its own: an older one only claims less.
     await writeAll(this.#file, encodeHeader(endOffset), 0)
@@ -186,6 +191,7 @@ export class RecordLog {
     }
     await replaceFile(this.#path, write, { mode: 0o600 })
     this.#endOffset = endOffset
+    this.#unproven = undefined
     this.#snapshotRetryBytes = 0
   }
 

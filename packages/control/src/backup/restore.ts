@@ -3,7 +3,7 @@ import { type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
-import { lostWorkloads } from '../loop/lost-state.js'
+import { keepLoss, lostWorkloads } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { workloadsOf } from '../loop/spec-names.js'
 import { AuditLog } from '../store/audit-log.js'
@@ -236,6 +236,7 @@ async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string,
 async function start(parts: Parts, ready: Ready, signal: AbortSignal, goesOn: boolean): Promise<readonly string[]> {
   const { node } = parts
   const { file, id, kind, lengthBytes, machine, nodes, options } = ready
+  await keepLoss(parts, id, signal)
   if (machine !== undefined)
     return restoreMachine(parts, { ...machine, id, isThere: goesOn && node.backups.machines.list().some((one) => one.id === id) }, signal)
   const spec = { kind, isCheckpoint: true, image: { lengthBytes, path: file, stream: () => lendPieces(file) } }

@@ -1,12 +1,12 @@
 // A durable workload that has lost its state waits for an order. The group's log shows a loss only until the name's next epoch, which a
-// restore that fails takes too, and a restored cluster has no log at all. So the leader notes each loss in the store.
+// restore that fails takes too, and a restored cluster has no log at all. So the leader and each restore note a loss in the store.
 import { backupInWords } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
-import { deleteLive, putLive } from '../store/store.js'
+import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import type { Parts } from './parts.js'
 
 type LossParts = Pick<Parts, 'contents' | 'node' | 'store'>
@@ -83,6 +83,14 @@ export function noteLosses(parts: LossParts): readonly TransactionStep[] {
     ...[...lost].flatMap(([name, why]) => (store.get(NOTES + name) ? [] : [putLive(NOTES + name, why)])),
     ...store.under(NOTES).flatMap(([name]) => (!lost.has(name) && isSettled(name) ? [deleteLive(NOTES + name)] : [])),
   ]
+}
+
+/** Notes the loss of a workload, if it is lost. Await this before its name is taken, since the leader may not have noted it yet. */
+export async function keepLoss(parts: LossParts, name: string, signal: AbortSignal): Promise<void> {
+  const { store } = parts
+  const why = lostWorkloads(parts, [name]).get(name)
+  if (why !== undefined && !store.get(NOTES + name))
+    await store.use(signal, (kv, options) => kv.txn([putLive(NOTES + name, why), NEW_VERSION], options))
 }
 
 /** The backups that `keep` must not delete, since each is the newest of a workload that has no other state. */

@@ -1,5 +1,5 @@
 import { availableParallelism } from 'node:os'
-import { Deferred, disposable, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, sleep, unlessAborted, unlessLate } from '@dwcp/base'
+import { Deferred, disposable, invariant, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
 import {
   type DiskContent,
   type DurableSettings,
@@ -16,7 +16,6 @@ import {
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import { Keepers } from '@dwcp/migration/durable'
 import { withKind } from '../fleet/room.js'
-import { RETRY_MS } from '../limits.js'
 import { requireNotStopped } from '../workloads/stopped.js'
 import { withBackupHead, withoutBackupHead } from './backup-head.js'
 import { CopyChecks } from './copy-checks.js'
@@ -28,6 +27,7 @@ import { keeperOptions } from './keeper-options.js'
 import { LoadedWorkloads, type Primary, waitsForKeeper } from './loaded-workloads.js'
 import { ReplicaStores } from './replica-stores.js'
 import { needsIn } from './settings.js'
+import { untilKnown } from './until-known.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
 /** What hand-overs between clusters and upgrades add to the life cycle. */
@@ -357,14 +357,16 @@ export class DurableWorkloads implements AsyncDisposable {
       if (survivor !== undefined) return await this.#run(survivor, { kind, grant, start: () => survivor.resume() })
       await this.#marks.check(id, stored?.content, this.closing)
       room.restore(id, withKind(needsIn(stored?.settings), kind))
+      // A machine's clients send no requests, which would hurry it.
+      if (stored?.outlivesNode) this.loads.hurry(id)
       const booted = await this.loads.run(id, () => this.stores.of(kind).boot(id, epoch), this.closing)
       workload = booted
       await this.#run(booted, { kind, grant, found: stored?.content, start: () => booted.start(grant) })
     } catch (error) {
+      if (!this.closing.aborted) this.loaded.failures.set(id, error)
       if (workload?.detach === undefined) await workload?.release(grant)
       else await (this.closing.aborted ? workload.detach() : workload.close())
       this.closing.throwIfAborted()
-      this.loaded.failures.set(id, error)
       throw error
     }
   }
@@ -372,6 +374,7 @@ export class DurableWorkloads implements AsyncDisposable {
   /** Each durable workload begins to run here, however it has come. Its gate opens last, when its keepers are required. */
   async #run(workload: HostedWorkload, { found, grant, kind, start }: Run): Promise<void> {
     if (!isPrimary(workload)) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver has made ${workload.id} without a "replica"`)
+    invariant(this.#parts.group === undefined || this.keepers !== undefined, 'a member of a group runs a workload only when it has keepers')
     const { replica } = workload
     await this.stores.of(kind).own?.(workload, grant.epoch)
     this.closing.throwIfAborted()
@@ -425,17 +428,8 @@ export class DurableWorkloads implements AsyncDisposable {
     return done
   }
 
-  async #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
-    const { signal } = this.#closing
-    // Repeats until ownership has answered, or this node closes.
-    for (;;) {
-      try {
-        return await unlessAborted(signal, ask())
-      } catch (error) {
-        if (!isDwcpError(error) || !error.retryable) throw error
-      }
-      await sleep(this.#parts.clock, RETRY_MS, signal)
-    }
+  #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
+    return untilKnown(this.#parts.clock, this.closing, ask)
   }
 
   #inBackground(workload: WorkloadId | undefined, work: Promise<void>): void {

@@ -1,6 +1,5 @@
-import { sleep } from '@dwcp/base'
-import { type Clock, isDwcpError, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
-import { RETRY_MS } from '../limits.js'
+import type { Clock, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import { untilKnown } from './until-known.js'
 
 /**
  * Records that an operator has given up the state of a durable workload that has ended. An end cannot be rewritten, so the name gets one
@@ -14,13 +13,6 @@ export async function giveUpState(
   { clock, closing }: { readonly clock: Clock; readonly closing: AbortSignal },
 ): Promise<void> {
   const grant = await ownership.create(workload)
-  // Repeats until the group has answered, or this node closes. Its next start ends the epoch then.
-  for (;;) {
-    try {
-      return await ownership.end(grant, ending)
-    } catch (error) {
-      if (!isDwcpError(error) || !error.retryable) throw error
-    }
-    await sleep(clock, RETRY_MS, closing)
-  }
+  // If this node closes first, its next start ends the epoch.
+  await untilKnown(clock, closing, () => ownership.end(grant, ending))
 }

@@ -1,4 +1,6 @@
+// All runs of today's code are in one file, since each process would have to bundle the product and warm it up again.
 import { createHook } from 'node:async_hooks'
+import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { loadProduct } from '../../src/bundle/load-product.ts'
 import { drawSchedule, PLANS } from '../../src/fleet/draw-schedule.ts'
@@ -9,7 +11,7 @@ import { passes, RUN_MS, today } from './products.ts'
 
 /** `npm run test:long` sets both, and so draws new seeds. */
 const FIRST = Number(process.env['DWCP_SEED'] ?? 1)
-const COUNT = Number(process.env['DWCP_SIM_SEEDS'] ?? 10)
+const COUNT = Number(process.env['DWCP_SIM_SEEDS'] ?? 5)
 
 /** Each plan has its turn, however few seeds there are. */
 const plans = Object.keys(PLANS)
@@ -18,6 +20,14 @@ const runs = Array.from({ length: COUNT }, (_, index) => ({ seed: FIRST + index,
 test.each(runs)('whole nodes lose no answer, heal and tell the truth with the seed $seed', { timeout: RUN_MS }, async ({ plan, seed }) => {
   const { answers } = await passes(drawSchedule(seed, { plan }), { seed })
   expect(answers).toBeGreaterThan(0)
+})
+
+/** Each has once shown a fault. Unlike a seed, it means the same when the product or the drawing of schedules changes. */
+const folder = new URL('schedules/', import.meta.url)
+const kept: Schedule[] = readdirSync(folder).map((name) => JSON.parse(readFileSync(new URL(name, folder), 'utf8')))
+
+test.each(kept.map((schedule) => [schedule.about, schedule] as const))('%s', { timeout: RUN_MS }, async (_, schedule) => {
+  for (let seed = 1; seed <= (IS_WHOLE ? 5 : 1); seed++) await passes(schedule, { seed })
 })
 
 const SHORT: Schedule = {

@@ -36,7 +36,7 @@ export interface Product extends Program {
 
 const checkoutOf = (folder: string): string => (existsSync(join(folder, 'pnpm-workspace.yaml')) ? folder : checkoutOf(dirname(folder)))
 
-export const THIS_CHECKOUT: string = checkoutOf(dirname(fileURLToPath(import.meta.url)))
+const THIS_CHECKOUT = checkoutOf(dirname(fileURLToPath(import.meta.url)))
 
 const CACHE = join(THIS_CHECKOUT, 'node_modules', '.cache', 'dwcp-sim')
 const INSTALLED = '/opt/dwcp/'

@@ -4,7 +4,7 @@ import type { NodeHost } from './node-host.js'
 import type { Run, Scene } from './run-state.js'
 
 /** The times that a run holds the product to, in virtual milliseconds. */
-export const LIMITS = {
+const LIMITS = {
   /** From the end of the faults until each command has ended, and from then until all is healthy. */
   healthyMs: 120_000,
   /** How long a fleet that has become healthy must stay so at the end of a run, without an election or a failover. */

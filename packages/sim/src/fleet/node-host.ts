@@ -40,7 +40,7 @@ export interface HostParts {
   readonly hasMachines: boolean
 }
 
-export const NODE_PORT = 7400
+const NODE_PORT = 7400
 /** As in the unit that `dwcp service` writes. */
 const RESTART_MS = 2000
 

@@ -397,6 +397,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
       '@dwcp/sim':
         specifier: workspace:*
         version: link:../sim
@@ -615,6 +618,9 @@ importers:
       '@dwcp/base':
         specifier: workspace:*
         version: link:../base
+      '@dwcp/compliance':
+        specifier: workspace:*
+        version: link:../compliance
       '@dwcp/gateway':
         specifier: workspace:*
         version: link:../gateway

@@ -1,5 +1,6 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '@dwcp/compliance'
 import type { TlsCredentials } from '@dwcp/interface'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { DIRECT } from '../src/carriers/direct-carrier.ts'
@@ -28,7 +29,6 @@ async function pair(mine: Kinds, theirs: Kinds, { isTls = false, hasProxy = fals
 }
 
 const BLOCK = randomBytes(1_000_000)
-const eventually = <T>(look: () => T) => expect.poll(look, { timeout: 20_000, interval: 5 })
 
 /** Sends numbered blocks for as long as `goesOn` says, and compares what arrived with what was sent. */
 async function transfer(
@@ -63,7 +63,7 @@ async function pairOver(
 ): Promise<[Session, Session]> {
   const [a, b] = await pair(allowed, () => [kind], options)
   await transfer(a, b, (blocks) => blocks < 1)
-  await eventually(() => carriersOf([a, b])).toEqual([kind, kind])
+  await eventually(() => expect(carriersOf([a, b])).toEqual([kind, kind]))
   return [a, b]
 }
 
@@ -119,7 +119,7 @@ describe.each(USABLE)('a session over %s', (kind) => {
       { hasProxy: true },
     )
     await transfer(a, b)
-    await eventually(() => a.stats().carrierProblems?.[kind]).toContain('a proxy')
+    await eventually(() => expect(a.stats().carrierProblems?.[kind]).toContain('a proxy'))
     expect([...carriersOf([a, b]), a.stats().directBytes]).toEqual(['tcp', 'tcp', 0])
   })
 

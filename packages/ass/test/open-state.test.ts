@@ -1,11 +1,12 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { open } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, test, vi } from 'vitest'
 import { encodeProof } from '../src/batch/proof.ts'
 import { encodeFrames, encodeHeader } from '../src/storage/record-file.ts'
 import { liarOf } from './replica/replicas.ts'
-import { eventually, newDirectory, STRONG, testFleet } from './state-fleet.ts'
+import { newDirectory, STRONG, testFleet } from './state-fleet.ts'
 
 test('every type reaches the other node by flush, and survives a restart', async () => {
   const fleet = testFleet('a', 'b')

@@ -3,12 +3,10 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createMemoryNetwork } from '@dwcp/compliance'
 import { DwcpError, type ReplicatedLog, type RosterEntry, type StateMachine } from '@dwcp/interface'
-import { onTestFinished, vi } from 'vitest'
+import { onTestFinished } from 'vitest'
 import { type OpenedState, openState, type StateOptions } from '../src/index.ts'
 
 export const STRONG = { consistency: 'strong' } as const
-
-export const eventually = (check: () => void): Promise<void> => vi.waitFor(check, { timeout: 20_000, interval: 5 })
 
 export function newDirectory(): string {
   const root = mkdtempSync(join(tmpdir(), 'dwcp-state-'))

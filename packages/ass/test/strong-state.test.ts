@@ -1,3 +1,4 @@
+import { eventually } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
@@ -6,7 +7,7 @@ import { Replica } from '../src/replica/replica.ts'
 import { spaceOf } from '../src/spaces.ts'
 import { encodeWrite, MapMachine, OUTCOME, type StrongWrite } from '../src/strong/map-machine.ts'
 import { StrongCopies } from '../src/strong/strong-copies.ts'
-import { eventually, LazyLog, newDirectory, STRONG, testFleet } from './state-fleet.ts'
+import { LazyLog, newDirectory, STRONG, testFleet } from './state-fleet.ts'
 
 /** Opens the members a and b, and the node `out`, which is not in their group. */
 async function openGroup() {

@@ -4,6 +4,7 @@ import { mkdtempSync, rmSync } from 'node:fs'
 import { connect, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventuallyWithin } from '@dwcp/compliance'
 import {
   type DwcpNode,
   enroll,
@@ -23,7 +24,7 @@ import { lastObject, type Run, run } from './command-line.ts'
 
 vi.setConfig({ testTimeout: 240_000 })
 
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 120_000, interval: 100 })
+const eventually = eventuallyWithin(120_000, 100)
 const nowhere = async (): Promise<{ host: string; port: number }> => ({ host: '127.0.0.1', port: await reservePort() })
 
 let home: string

@@ -2,12 +2,13 @@
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventuallyWithin } from '@dwcp/compliance'
 import { type Control, startControl } from '@dwcp/control'
 import { type DwcpNode, type Health, startNode } from '@dwcp/core'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { alertRules, openMonitor } from '@dwcp/telemetry'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { byUrgency, toneOf } from '../src/dashboard/spec-tones.ts'
 
 interface Site {
@@ -27,7 +28,7 @@ interface Case {
 
 const LONG = { timeout: 180_000 }
 const LARGE = { kind: 'workload', name: 'cart', program: 'kv', demand: { cpu: 100 } } as const
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 90_000, interval: 100 })
+const eventually = eventuallyWithin(90_000, 100)
 
 async function fillStore({ control }: Site): Promise<() => Promise<unknown>> {
   const kv = await control.store

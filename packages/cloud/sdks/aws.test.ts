@@ -4,11 +4,11 @@ import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { EC2 } from '@aws-sdk/client-ec2'
-import { providerCompliance } from '@dwcp/compliance'
+import { eventuallyWithin, providerCompliance } from '@dwcp/compliance'
 import { startControl } from '@dwcp/control'
 import { enroll, foundCluster, kv, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
-import { afterAll, beforeAll, expect, onTestFinished, test, vi } from 'vitest'
+import { afterAll, beforeAll, expect, onTestFinished, test } from 'vitest'
 import { awsProvider, localProvider, startCloud } from '../src/index.ts'
 import { Calls, orderOf, signal } from './stand-in.ts'
 
@@ -18,7 +18,7 @@ const moto = spawn(join(process.env['DWCP_MOTO'] ?? '', 'moto_server'), ['-H', '
 const ec2 = new EC2({ region: 'eu-west-1', endpoint, credentials: { accessKeyId: 'made-up', secretAccessKey: 'made-up' } })
 const calls = new Calls("import('@aws-sdk/client-ec2').EC2")
 const order = orderOf('m6i.large')
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 90_000, interval: 200 })
+const eventually = eventuallyWithin(90_000, 200)
 const site = { region: 'eu-west-1', image: '', subnet: '', securityGroup: '' }
 
 beforeAll(async () => {

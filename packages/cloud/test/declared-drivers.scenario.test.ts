@@ -2,12 +2,11 @@ import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
+import { createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
 import { type Control, type Spec, startControl } from '@dwcp/control'
 import { type DwcpNode, startNode } from '@dwcp/core'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 20 })
 const SPEC = { kind: 'workload', name: 'w', driver: 'memory', config: { pages: 16 } } as const
 
 test('a declared workload of a third driver starts where that driver is, moves in a drain and ends', { timeout: 180_000 }, async () => {

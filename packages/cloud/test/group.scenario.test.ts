@@ -2,10 +2,11 @@ import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { type Control, type PoolSpec, startControl } from '@dwcp/control'
 import { type DwcpNode, enroll, foundCluster, joinCluster, kv, type NodeOptions, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { type Clock, type MachineProvider, systemClock } from '@dwcp/interface'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { type CostReport, type RentingOptions, startCloud } from '../src/index.ts'
 import { type Boot, readUserData } from '../src/providers/cloud-init.ts'
 
@@ -16,7 +17,6 @@ interface Member {
   close(): Promise<void>
 }
 
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 20 })
 /** The loops tick twenty times as often. Deadlines stay as they are. */
 const clock: Clock = { ...systemClock, after: (delayMs, run) => systemClock.after(delayMs === 500 ? 25 : delayMs, run) }
 const POOL: PoolSpec = {

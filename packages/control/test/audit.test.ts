@@ -1,10 +1,11 @@
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { enroll, foundCluster, installBundle, type NodeOptions, openIdentity, openTrustStore } from '@dwcp/core'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import type { AuditEvidence, BackupReport } from '../src/index.ts'
 import { counter } from './counter.ts'
-import { eventually, Members, type TestMember } from './members.ts'
+import { Members, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const DAY_MS = 86_400_000

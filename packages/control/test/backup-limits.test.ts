@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { AuditRecord, BackupReport } from '../src/index.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 

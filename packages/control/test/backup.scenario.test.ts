@@ -13,13 +13,14 @@ import {
   writeFileSync,
 } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { type DwcpNode, foundCluster, hasAuthority, kv, loadWorkload, openIdentity, openTrustStore, startNode } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type AuditEvidence, type BackupReport, ControlClient, restoreAuthority } from '../src/index.ts'
 import { stepsFor } from '../src/store/hand-over-record.ts'
 import { COUNT, counter, FINISH } from './counter.ts'
-import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import { decisions, Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const BLOB = new Uint8Array(randomBytes(900_000))

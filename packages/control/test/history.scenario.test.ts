@@ -1,9 +1,10 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { ControlClient } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
-import { decisions, eventually, Members, type TestMember } from './members.ts'
+import { decisions, Members, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const GRACE_MS = 660_000

@@ -3,11 +3,12 @@ import { spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { existsSync, readdirSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type Manifest, sealManifest } from '../src/backup/manifest.ts'
 import type { BackupReport, Spec } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
-import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import { decisions, Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const CART = { kind: 'workload', name: 'cart', program: counter(1) } as const

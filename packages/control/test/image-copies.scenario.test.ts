@@ -2,11 +2,12 @@
 import { createHash, randomBytes } from 'node:crypto'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { Spec } from '../src/index.ts'
 import { OPTIONS, startHost } from './machine-hosts.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 function randomImage() {
   const bytes = randomBytes(1_500_000)

@@ -1,8 +1,9 @@
+import { eventually } from '@dwcp/compliance'
 import { loadWorkload } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { eventually, Members, type TestMember } from './members.ts'
+import { Members, type TestMember } from './members.ts'
 
 const LEARNERS = Array.from({ length: 18 }, (_, at) => `l${at}`)
 const WORKER = { role: 'worker' }

@@ -2,12 +2,13 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { kv, loadWorkload } from '@dwcp/core'
 import { expect, test } from 'vitest'
 import { ControlClient, type Spec } from '../src/index.ts'
 import { stepsFor } from '../src/store/hand-over-record.ts'
 import { counter } from './counter.ts'
-import { decisions, eventually, Members, type TestMember } from './members.ts'
+import { decisions, Members, type TestMember } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const GRACE_MS = 660_000

@@ -1,11 +1,12 @@
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { createAuthority } from '@dwcp/core'
 import { systemClock } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type Greeter from './greeter.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const DAY_MS = 86_400_000

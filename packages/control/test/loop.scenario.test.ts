@@ -1,10 +1,11 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { encodeEnding } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { readSpecs, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, FINISH, GROW, TRAP } from './counter.ts'
-import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import { decisions, Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const cart = (more: Partial<WorkloadSpec> = {}): WorkloadSpec => ({ kind: 'workload', name: 'cart', program: counter(1), ...more })

@@ -1,13 +1,14 @@
 // A declared durable workload that has lost its state waits for an order.
 import { rmSync, statSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import type { Health } from '@dwcp/core'
 import { encodeEnding } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
 import { OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import { decisions, Members, stateOf, type TestMember } from './members.ts'
 
 const call = ({ node }: TestMember, operation: string, args: object): Promise<unknown> => node.operations.call(operation, { ...args })
 const count = async ({ node }: TestMember, name: string): Promise<number | undefined> => (await node.request(name, COUNT)).payload[0]

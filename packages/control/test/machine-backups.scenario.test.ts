@@ -1,10 +1,11 @@
 import { hash, randomBytes } from 'node:crypto'
 import { createReadStream, existsSync, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { eventually, Members, stateOf } from './members.ts'
+import { Members, stateOf } from './members.ts'
 
 test('a machine is backed up on and off, later by its changes, and comes back whole on an empty host', OPTIONS, async () => {
   const old = new Members('a', 'b')

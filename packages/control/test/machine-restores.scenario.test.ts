@@ -3,9 +3,10 @@ import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { existsSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const HAS_RESTIC = spawnSync('restic', ['version']).status === 0
 const HAS_OVMF = existsSync('/usr/share/OVMF/OVMF_CODE_4M.fd')

@@ -2,10 +2,11 @@ import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { readFileSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
 import { call, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const GIB = 256
 

@@ -1,10 +1,11 @@
 // One command takes declared machines back to a backup, on real QEMUs that run only their firmware.
 import { copyFileSync, existsSync, mkdirSync, readdirSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, test, vi } from 'vitest'
 import type { InPlaceReport } from '../src/index.ts'
 import { call, type Host, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { eventually, Members, stateOf } from './members.ts'
+import { Members, stateOf } from './members.ts'
 
 const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'
 const LONG = { ...OPTIONS, timeout: 480_000, skip: OPTIONS.skip || !IS_WHOLE }

@@ -1,9 +1,10 @@
 // Declared machines, on real QEMUs that run only their firmware.
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { eventually, Members, stateOf } from './members.ts'
+import { Members, stateOf } from './members.ts'
 
 const { problem } = await inspectHost()
 const NAME = 'acme/db'

@@ -2,12 +2,11 @@ import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
 import { type Clock, systemClock } from '@dwcp/interface'
-import { expect, onTestFinished, vi } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { type Control, type ControlOptions, startControl } from '../src/index.ts'
-
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 40 })
 
 export interface TestMember {
   readonly node: DwcpNode

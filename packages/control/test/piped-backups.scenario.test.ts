@@ -2,10 +2,11 @@ import { hash, randomBytes } from 'node:crypto'
 import { createReadStream, readdirSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { kv, loadWorkload } from '@dwcp/core'
 import { expect, test, vi } from 'vitest'
 import { call, MIB, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
-import { eventually, Members, type TestMember } from './members.ts'
+import { Members, type TestMember } from './members.ts'
 
 const VALUES = Array.from({ length: 12 }, () => randomBytes(900_000))
 const HAS_ADDON = process.platform === 'linux' && process.env['DWCP_NATIVE'] !== 'off'

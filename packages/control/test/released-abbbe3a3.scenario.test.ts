@@ -3,10 +3,10 @@ import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { brotliDecompressSync } from 'node:zlib'
-import { type CounterCopy, createCounterDriver } from '@dwcp/compliance'
+import { type CounterCopy, createCounterDriver, eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { call } from './machine-hosts.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const ARCHIVE = join(import.meta.dirname, '../../cli/test/released/data-abbbe3a3.tar.br')
 

@@ -1,10 +1,11 @@
 // On real nodes, the settings of a spec are released, judged and rolled back together with its program.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, onTestFinished, test } from 'vitest'
 import type { Spec } from '../src/index.ts'
-import { eventually, Members, stateOf, type TestMember } from './members.ts'
+import { Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 300_000 }
 const CHECKED = { upgradePause: '0s', health: { method: 'isWell', grace: '0s', timeout: '1min' } }

@@ -1,10 +1,11 @@
 // Classes on real nodes get releases that are worse than the ones before.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { readSpecs, type Spec } from '../src/index.ts'
 import { OPTIONS, startHost } from './machine-hosts.ts'
-import { eventually, Members, stateOf, type TestMember } from './members.ts'
+import { Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const IS_WHOLE = process.env['DWCP_WHOLE'] === '1'

@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { kv, loadWorkload } from '@dwcp/core'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { ControlClient, type InPlaceReport } from '../src/index.ts'
 import { COUNT, counter } from './counter.ts'
-import { decisions, eventually, Members, type TestMember } from './members.ts'
+import { decisions, Members, type TestMember } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const workload = { kind: 'workload', upgradePause: '0s' } as const

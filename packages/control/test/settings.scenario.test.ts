@@ -1,13 +1,14 @@
 import { mkdirSync, readdirSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { inspect } from 'node:util'
+import { eventually } from '@dwcp/compliance'
 import { type DwcpNode, type LogLine, type LogOptions, loadWorkload, SECRETS_PREFIX, startNode } from '@dwcp/core'
 import type { Logger } from '@dwcp/interface'
 import { buildProgram } from '@dwcp/program'
 import { beforeAll, expect, onTestFinished, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
 import type Greeter from './greeter.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const LONG = { timeout: 180_000 }
 const SECRET = 'sk-"live"-7f3a91c2e5b8'

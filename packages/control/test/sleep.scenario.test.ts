@@ -1,11 +1,12 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import type Greeter from './greeter.ts'
-import { eventually, Members, stateOf, type TestMember } from './members.ts'
+import { Members, stateOf, type TestMember } from './members.ts'
 
 test.runIf(IS_WHOLE)(
   'a declared sleeper wakes for a change of its env, and not for a restart, a backup or its logs',

@@ -1,10 +1,12 @@
 // Draws ordinary steps on specs and workloads whose names look alike, and compares what each name stands for with a model.
 // DWCP_NAME_STEPS says how many steps, and DWCP_SEED which.
+
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type Greeter from './greeter.ts'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
 const STEPS = Number(process.env['DWCP_NAME_STEPS'] ?? 60)

@@ -1,5 +1,6 @@
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import { eventually, Members } from './members.ts'
+import { Members } from './members.ts'
 
 test('workloads and their copies return to a site that was drained', { timeout: 180_000 }, async () => {
   const members = new Members('a', 'b', 'c')

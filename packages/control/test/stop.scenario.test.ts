@@ -1,10 +1,11 @@
 // Stopping programs, and changing the copies and the labels of running ones, on real members of a group.
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import type { WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, TRAP } from './counter.ts'
-import { decisions, eventually, Members, stateOf, type TestMember } from './members.ts'
+import { decisions, Members, stateOf, type TestMember } from './members.ts'
 import type Ticker from './ticker.ts'
 
 const LONG = { timeout: 180_000 }

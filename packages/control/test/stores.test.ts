@@ -4,13 +4,14 @@ import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { type Kv, openKv } from '@dwcp/core/consensus'
 import { reservePort } from '@dwcp/sim'
 import { beforeAll, describe, expect, onTestFinished, test } from 'vitest'
 import type { WorkloadSpec } from '../src/index.ts'
 import { digestOf } from '../src/specs/modules.ts'
 import { COUNT, counter } from './counter.ts'
-import { eventually, Members, type TestMember } from './members.ts'
+import { Members, type TestMember } from './members.ts'
 
 const hasEtcd = spawnSync('etcd', ['--version']).status === 0
 const LONG = { timeout: 120_000 }

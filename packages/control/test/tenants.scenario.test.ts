@@ -1,11 +1,12 @@
 import { mkdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
+import { eventually } from '@dwcp/compliance'
 import { hashChain } from '@dwcp/core'
 import { expect, test, vi } from 'vitest'
 import { ControlClient, type Spec, type WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, GROW } from './counter.ts'
-import { eventually, Members, stateOf, type TestMember } from './members.ts'
+import { Members, stateOf, type TestMember } from './members.ts'
 
 const LONG = { timeout: 120_000 }
 const workload = (name: string, more: Partial<WorkloadSpec> = {}): WorkloadSpec => ({

@@ -1,9 +1,9 @@
 // A kind that neither core nor the control plane knows gets all that durable workloads have, from what its driver declares.
 import { join } from 'node:path'
-import { type CounterCopy, createCounterDriver } from '@dwcp/compliance'
+import { type CounterCopy, createCounterDriver, eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { call } from './machine-hosts.ts'
-import { eventually, Members, type TestMember } from './members.ts'
+import { Members, type TestMember } from './members.ts'
 
 const OPTIONS = { timeout: 120_000 }
 const COUNTER = { kind: 'counter' }

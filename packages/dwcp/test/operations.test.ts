@@ -1,4 +1,5 @@
 import { tracingChannel } from 'node:diagnostics_channel'
+import { eventually } from '@dwcp/compliance'
 import { enroll } from '@dwcp/security'
 import * as v from 'valibot'
 import { expect, onTestFinished, test } from 'vitest'
@@ -13,7 +14,7 @@ import {
 } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
 import { COUNT, counting, TRAP } from './durable/counting-program.ts'
-import { acquainted, eventually, places, states, TestNodes } from './fleet/nodes.ts'
+import { acquainted, places, states, TestNodes } from './fleet/nodes.ts'
 
 const program = counting()
 const fails = (call: Promise<unknown>, code: string, message = ''): Promise<void> =>

@@ -1,6 +1,7 @@
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import type { DwcpNode, Health, ReportedProblem } from '../src/index.ts'
-import { eventually, TestNodes } from './fleet/nodes.ts'
+import { TestNodes } from './fleet/nodes.ts'
 
 const problemsOf = async (node: DwcpNode, operation: string): Promise<Health['problems']> =>
   ((await node.operations.call(operation)) as Health).problems

@@ -2,11 +2,12 @@ import { existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { eventually } from '@dwcp/compliance'
 import { checkLinearizable, History, type KeyValueInput, type KeyValueOutput, keyValueModel, reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type DwcpNode, type NodeOptions, startNode } from '../src/index.ts'
 import { createCluster } from './cluster.ts'
-import { acquainted, eventually } from './fleet/nodes.ts'
+import { acquainted } from './fleet/nodes.ts'
 
 const RELEASED = process.env['DWCP_FIRST_RELEASE'] ?? ''
 const STRONG = { consistency: 'strong' } as const

@@ -4,14 +4,13 @@ import { rm } from 'node:fs/promises'
 import { connect, createServer, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { type Control, type PeerSpec, startControl } from '@dwcp/control'
 import { type ClusterAccess, type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
 import { enroll, foundCluster, installBundle, openIdentity, openTrustStore } from '@dwcp/core/security'
 import { type Clock, systemClock } from '@dwcp/interface'
-import { expect, onTestFinished, vi } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { type Federation, startFederation } from '../src/index.ts'
-
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 50_000, interval: 40 })
 
 export interface Member {
   readonly node: DwcpNode

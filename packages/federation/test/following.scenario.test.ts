@@ -1,8 +1,9 @@
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { connectClient } from '@dwcp/core'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
-import { Clusters, eventually } from './clusters.ts'
+import { Clusters } from './clusters.ts'
 
 test('a client follows a workload to the clusters that it was given and back, and each open call counts once and in order', async () => {
   const clusters = new Clusters()

@@ -1,11 +1,12 @@
 import { join } from 'node:path'
 import { Deferred } from '@dwcp/base'
+import { eventually } from '@dwcp/compliance'
 import type { EffectContext } from '@dwcp/core'
 import { kv, loadWorkload } from '@dwcp/core/samples'
 import { addTokenOperations, serveApi, serveProgram } from '@dwcp/gateway'
 import { buildProgram } from '@dwcp/program'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { type Cluster, Clusters, eventually, type Member } from './clusters.ts'
+import { type Cluster, Clusters, type Member } from './clusters.ts'
 
 const TERMS = { quota: { workloads: 20 }, gateway: 'https://api.example.com/', sites: { cart: 'https://cart.example.com' } }
 const SMALL = { cpu: 0.01, memory: '16MiB' }

@@ -1,6 +1,7 @@
 import { execFileSync } from 'node:child_process'
 import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { quotaOf } from '@dwcp/control'
 import { connectClient } from '@dwcp/core'
 import { foundCluster, openIdentity, revokeMember, rotateAuthority } from '@dwcp/core/security'
@@ -10,7 +11,7 @@ import * as v from 'valibot'
 import { afterAll, beforeAll, expect, test } from 'vitest'
 import { EntrySchema } from '../src/entry.ts'
 import { type PeerStatus, startFederation } from '../src/index.ts'
-import { type Cluster, Clusters, eventually } from './clusters.ts'
+import { type Cluster, Clusters } from './clusters.ts'
 
 // The tests go on from one another. In lab only a is a border node, and in paris both are.
 const clusters = new Clusters(afterAll)

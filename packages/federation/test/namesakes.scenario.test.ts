@@ -1,6 +1,7 @@
+import { eventually } from '@dwcp/compliance'
 import { kv } from '@dwcp/core/samples'
 import { expect, test } from 'vitest'
-import { type Cluster, Clusters, eventually } from './clusters.ts'
+import { type Cluster, Clusters } from './clusters.ts'
 
 const TERMS = { quota: { workloads: 9 } }
 const SPEC = { kind: 'workload', name: 'cart', program: 'kv' } as const

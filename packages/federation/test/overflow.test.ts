@@ -1,6 +1,7 @@
+import { eventually } from '@dwcp/compliance'
 import { kv } from '@dwcp/core/samples'
 import { afterAll, beforeAll, expect, test } from 'vitest'
-import { type Cluster, Clusters, eventually } from './clusters.ts'
+import { type Cluster, Clusters } from './clusters.ts'
 
 const clusters = new Clusters(afterAll)
 let lab: Cluster

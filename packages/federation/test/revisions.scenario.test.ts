@@ -1,8 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
-import { type Cluster, Clusters, eventually } from './clusters.ts'
+import { type Cluster, Clusters } from './clusters.ts'
 
 test('the newest revision wins when shards come back, and one that was rolled back does not go along', { timeout: 300_000 }, async () => {
   const clusters = new Clusters()

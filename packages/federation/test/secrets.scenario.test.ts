@@ -1,8 +1,9 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
-import { Clusters, eventually } from './clusters.ts'
+import { Clusters } from './clusters.ts'
 
 test('a guest brings its env, and gets no secret that its host has stored under that name', { timeout: 240_000 }, async () => {
   const clusters = new Clusters()

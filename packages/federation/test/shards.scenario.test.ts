@@ -1,7 +1,8 @@
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { afterAll, beforeAll, expect, test, vi } from 'vitest'
-import { type Cluster, Clusters, eventually } from './clusters.ts'
+import { type Cluster, Clusters } from './clusters.ts'
 
 const TERMS = { quota: { workloads: 6 } }
 const OBJECTS = Array.from({ length: 12 }, (_, at) => `object-${at}`)

@@ -1,11 +1,12 @@
 import { mkdtemp, readdir, readFile, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test } from 'vitest'
 import { openWal } from '../../src/index.ts'
 import { DirectDisk } from '../wal/direct-disk.ts'
 import { text } from './journal.ts'
-import { eventually, FOUR, linesOf, OPTIONS, put } from './pbft-group.ts'
+import { FOUR, linesOf, OPTIONS, put } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'
 
 /** A PBFT group whose member "d" has its log in files. */
@@ -43,7 +44,7 @@ test.each(['a record', 'the snapshot'])('a member that finds %s damaged votes ag
   }
   await open()
   expect(await put(group.member('d'), 'fourth')).toMatchObject({ epoch: 2 })
-  await eventually(() => group.member('c').group.status().epoch).toBe(2)
+  await eventually(() => expect(group.member('c').group.status().epoch).toBe(2))
   await group.leave('b')
   await put(group.member('c'), 'fifth')
   expect([await linesOf(group.member('d')), group.member('c').group.status().evidence]).toEqual(['first second third fourth fifth', []])
@@ -56,10 +57,10 @@ test('a member whose disk is full refuses commands, and votes again with the sam
   await put(d, 'first')
   state.isFull = true
   for (let id = 0; id < 6; id += 1) await a.log.propose(text('x'.repeat(4000)), { id: `${id}`, version: 1 })
-  await eventually(() => d.group.status().problem).toContain('no space')
+  await eventually(() => expect(d.group.status().problem).toContain('no space'))
   await expect(put(d, 'refused')).rejects.toMatchObject({ code: 'ERR_LOG_REFUSED', cause: { code: 'ERR_ACP_WAL_FULL' } })
   state.isFull = false
-  await eventually(() => d.group.status().problem).toBeUndefined()
+  await eventually(() => expect(d.group.status().problem).toBeUndefined())
   await group.leave('b')
   expect(await put(d, 'last')).toMatchObject({ epoch: 1 })
   expect(d.journal.lines).toHaveLength(8)

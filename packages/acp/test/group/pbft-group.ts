@@ -1,7 +1,6 @@
 import { generateKeyPairSync } from 'node:crypto'
 import { createMemoryNetwork } from '@dwcp/compliance'
 import type { LogPartition } from '@dwcp/interface'
-import { expect } from 'vitest'
 import { type GroupOptions, operatorSigner } from '../../src/index.ts'
 import { read, text } from './journal.ts'
 import { TestGroup, type TestMember } from './test-group.ts'
@@ -16,7 +15,6 @@ export const operator: ReturnType<typeof newKeys> = newKeys()
 export const sign: (order: Uint8Array) => Uint8Array = operatorSigner(operator.privateKey)
 export const OPTIONS: Partial<GroupOptions> = { electionTimeoutMs: 300, operators: [operator.publicKey] }
 
-export const eventually = <T>(look: () => T): ReturnType<typeof expect.poll<T>> => expect.poll(look, { timeout: 15_000, interval: 5 })
 export const put = ({ log }: TestMember, line: string): ReturnType<LogPartition['propose']> =>
   log.propose(text(line), { id: line, version: 1 })
 export const linesOf = async ({ log }: TestMember): Promise<string> => read((await log.read(text(''))).result)

@@ -1,5 +1,6 @@
 // Members that lie, against the real driver with real signatures.
 import { ByteWriter } from '@dwcp/base'
+import { eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { describe, expect, test } from 'vitest'
@@ -14,7 +15,7 @@ import type { Item } from '../../src/pbft/data/message.ts'
 import { orderBytes, Signatures } from '../../src/pbft/signatures.ts'
 import { encodeItems, encodePbftMessage } from '../../src/wire/pbft-codec.ts'
 import { Journal, read, text } from './journal.ts'
-import { eventually, FOUR, groupOf, linesOf, newKeys, OPTIONS, operator, put, sign } from './pbft-group.ts'
+import { FOUR, groupOf, linesOf, newKeys, OPTIONS, operator, put, sign } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'
 
 const HONEST = ['a', 'b', 'c']
@@ -41,7 +42,7 @@ async function takeOverD(group: TestGroup) {
     const statement = signatures.sign('d', key, { kind: 'request', view: 100, sequence: 1, digest: cryptography.hash(body) })
     const bytes = encodePbftMessage(signatures, { kind: 'request', request: { statement, body } })
     for (const to of HONEST) MessageBatcher.of(transport).send(to, 'main#1 pbft', bytes)
-    await eventually(() => group.member('a').journal.lines).toContain('done')
+    await eventually(() => expect(group.member('a').journal.lines).toContain('done'))
   }
   return { key, signatures, submit, transport }
 }
@@ -122,7 +123,7 @@ describe('one member cannot lead the others to Raft', () => {
     expect(opened).not.toContain(2)
     // The same invitation counts once a second member sends it.
     group.member('c').transport.send('a', 'acp.main.members', invitation)
-    await eventually(() => opened).toContain(2)
+    await eventually(() => expect(opened).toContain(2))
   })
 
   test('by a call that waits behind the switch', async () => {
@@ -137,7 +138,7 @@ describe('one member cannot lead the others to Raft', () => {
     // "b" waits one timeout for a leader of this epoch, and for so long its own seal waits too.
     d.transport.send('b', 'acp.main.epoch', call(50))
     const switched = a.group.reconfigure({ protocol: 'pbft' })
-    await eventually(() => b.group.status().appliedIndex).toBeGreaterThan(appliedIndex)
+    await eventually(() => expect(b.group.status().appliedIndex).toBeGreaterThan(appliedIndex))
     d.transport.send('b', 'acp.main.epoch', call(60))
     await switched
     expect(await put(b, 'second')).toMatchObject({ epoch: 2 })
@@ -155,7 +156,7 @@ describe('one member cannot lead the others to Raft', () => {
     }
     void liar.reconfigure({ protocol: 'pbft' }).catch(() => undefined)
     const honest = group.member(FOUR.find((name) => name !== liar.id) ?? '')
-    await eventually(() => honest.group.status().primary).toBeDefined()
+    await eventually(() => expect(honest.group.status().primary).toBeDefined())
     const ordered = honest.group.reconfigure({ protocol: 'raft' }, { sign: operatorSigner(own.privateKey) })
     await expect(ordered).rejects.toMatchObject({ code: 'ERR_ACP_ORDER_NEEDED' })
     // The leader has begun with another configuration than the quorum, and joins theirs.
@@ -215,13 +216,13 @@ test('a key that is too long is not admitted', async () => {
   }
   claim('x'.repeat(257))
   await new Promise((resolve) => setTimeout(resolve, 100))
-  await eventually(() => keyOfD() ?? claim('x'.repeat(256))).toHaveLength(256)
+  await eventually(() => expect(keyOfD() ?? claim('x'.repeat(256))).toHaveLength(256))
 })
 
 test('two copies of a directory leave evidence that anybody can check, across restarts and epochs', async () => {
   const group = await groupOf()
   await put(group.member('d'), 'first')
-  await eventually(() => group.member('a').journal.lines).toContain('first')
+  await eventually(() => expect(group.member('a').journal.lines).toContain('first'))
   // Without a quorum, the requests of both copies wait side by side.
   for (const name of ['b', 'c', 'd']) await group.leave(name)
   const { disk } = group.member('d')
@@ -234,15 +235,15 @@ test('two copies of a directory leave evidence that anybody can check, across re
     return send(to, channel, bytes, options)
   }
   // A message that is still on its way is lost when its sender leaves. When it is repeated, it has arrived.
-  await eventually(() => requests).toBeGreaterThan(1)
+  await eventually(() => expect(requests).toBeGreaterThan(1))
   await group.leave('d')
   ;(await group.join('d', disk)).group.mount('other', new Journal())
-  await eventually(() => group.member('a').group.status().evidence).toMatchObject([{ member: 'd', kind: 'request', epoch: 1 }])
+  await eventually(() => expect(group.member('a').group.status().evidence).toMatchObject([{ member: 'd', kind: 'request', epoch: 1 }]))
   const { evidence = [] } = group.member('a').group.status()
   for (const name of ['b', 'c']) await group.join(name)
-  await eventually(() => group.member('c').group.status().evidence).toEqual(evidence)
+  await eventually(() => expect(group.member('c').group.status().evidence).toEqual(evidence))
   await group.member('c').group.reconfigure({ protocol: 'raft' }, { sign })
-  await eventually(() => [...group.member('c').disk.values()].some(({ id }) => id.group === 'main' && id.epoch === 1)).toBe(false)
+  await eventually(() => expect([...group.member('c').disk.values()].some(({ id }) => id.group === 'main' && id.epoch === 1)).toBe(false))
   await group.leave('c')
   expect((await group.join('c')).group.status()).toMatchObject({ epoch: 2, evidence })
 

@@ -1,10 +1,10 @@
 // What is built on the log runs on PBFT as it does on Raft.
-import { createMemoryNetwork } from '@dwcp/compliance'
+import { createMemoryNetwork, eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { openKv } from '../../src/index.ts'
 import { Journal, read, text } from './journal.ts'
-import { eventually, FOUR, groupOf, linesOf, OPTIONS, put, sign } from './pbft-group.ts'
+import { FOUR, groupOf, linesOf, OPTIONS, put, sign } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'
 
 test('the same id is applied once across a switch, in both directions and on any member', async () => {
@@ -26,7 +26,7 @@ test('a version is agreed once every member has offered it', async () => {
   await a.propose(text('first'), { id: 'first', version: 1 })
   await expect(a.propose(text('x'), { id: 'x', version: 2 })).rejects.toMatchObject({ code: 'ERR_LOG_REFUSED' })
   const d = mount('d', 3)
-  await eventually(() => [a, b, c, d].map(({ version }) => version)).toEqual([2, 2, 2, 2])
+  await eventually(() => expect([a, b, c, d].map(({ version }) => version)).toEqual([2, 2, 2, 2]))
   await b.propose(text('second'), { id: 'second', version: 2 })
   expect(read((await d.read(text(''))).result)).toBe('first second')
 })
@@ -53,7 +53,7 @@ test('a member without a quorum says so in its log, and to a command that gives 
   const { log } = group.member('a')
   await put(group.member('a'), 'first')
   for (const name of ['c', 'd']) await group.leave(name)
-  await eventually(() => warnings).toContain('commands wait for a quorum')
+  await eventually(() => expect(warnings).toContain('commands wait for a quorum'))
   await expect(log.propose(text('x'), { id: 'x', version: 1, signal: AbortSignal.timeout(20) })).rejects.toMatchObject({
     code: 'ERR_LOG_OUTCOME_UNKNOWN',
     message: expect.stringMatching(/no quorum.* c, d\. Start them/),
@@ -82,7 +82,7 @@ test('auto switches when a member is no longer trusted, asks seldom while that i
   await group.leave(absent)
   untrusted = distrusted
   await reconnect()
-  await eventually(() => refusals.length).toBeGreaterThan(0)
+  await eventually(() => expect(refusals.length).toBeGreaterThan(0))
   const { transport } = leader
   const send = transport.send.bind(transport)
   let questions = 0

@@ -1,7 +1,8 @@
+import { eventually } from '@dwcp/compliance'
 import { describe, expect, test } from 'vitest'
 import { createMemoryWal, operatorSigner } from '../../src/index.ts'
 import { read } from './journal.ts'
-import { eventually, FOUR, groupOf, linesOf, newKeys, OPTIONS, put, sign } from './pbft-group.ts'
+import { FOUR, groupOf, linesOf, newKeys, OPTIONS, put, sign } from './pbft-group.ts'
 import { TestGroup } from './test-group.ts'
 
 /** Lets each member propose one line after the other. The result stops them, and checks that every member has each line once, in order. */
@@ -29,7 +30,7 @@ describe('a PBFT group', () => {
   test('applies the commands of all members in one order, also among members that do not trust each other', async () => {
     const group = await groupOf(FOUR, {}, FOUR)
     const finish = underLoad(group)
-    await eventually(() => group.member('a').journal.lines.length).toBeGreaterThan(100)
+    await eventually(() => expect(group.member('a').journal.lines.length).toBeGreaterThan(100))
     await finish()
     expect(group.member('b').group.status()).toMatchObject({
       protocol: 'pbft',
@@ -92,10 +93,10 @@ describe('a PBFT group', () => {
     })
     const group = new TestGroup(FOUR, { ...OPTIONS, protocol: 'pbft' })
     for (const name of ['a', 'b', 'c']) await group.join(name)
-    await eventually(() => group.member('a').group.status().problem).toContain('start d')
+    await eventually(() => expect(group.member('a').group.status().problem).toContain('start d'))
     await put(await group.join('d'), 'first')
     for (const name of ['c', 'd']) await group.leave(name)
-    await eventually(() => group.member('a').group.status().problem).toMatch(/no quorum.* c, d/)
+    await eventually(() => expect(group.member('a').group.status().problem).toMatch(/no quorum.* c, d/))
   })
 
   test("begins another cluster from one member's copy", async () => {
@@ -115,7 +116,7 @@ describe('the switch', () => {
     const follower = group.member(FOUR.find((name) => name !== leader.group.id) ?? '')
     for (const [at, protocol] of (['pbft', 'raft', 'pbft', 'raft'] as const).entries()) {
       const count = follower.journal.lines.length
-      await eventually(() => follower.journal.lines.length).toBeGreaterThan(count + 10)
+      await eventually(() => expect(follower.journal.lines.length).toBeGreaterThan(count + 10))
       await follower.group.reconfigure({ protocol }, { sign })
       expect(follower.group.status()).toMatchObject({ protocol, epoch: at + 2 })
     }
@@ -135,7 +136,7 @@ describe('the switch', () => {
 
   test("to Raft needs an operator's signature, and members that trust each other", async () => {
     const { group } = (await groupOf(FOUR, {}, ['d'])).member('a')
-    await eventually(() => group.status().primary).toBeDefined()
+    await eventually(() => expect(group.status().primary).toBeDefined())
     await expect(group.reconfigure({ protocol: 'raft' })).rejects.toMatchObject({ code: 'ERR_ACP_ORDER_NEEDED' })
     await expect(group.reconfigure({ protocol: 'raft' }, { sign })).rejects.toThrow('does not trust d')
     const stranger = operatorSigner(newKeys().privateKey)

@@ -1,5 +1,5 @@
 import { generateKeyPairSync, type KeyPairKeyObjectResult, sign, verify } from 'node:crypto'
-import { createMemoryNetwork } from '@dwcp/compliance'
+import { createMemoryNetwork, eventually } from '@dwcp/compliance'
 import type { Signer } from '@dwcp/interface'
 import { ManualClock } from '@dwcp/sim'
 import { expect, it, onTestFinished, vi } from 'vitest'
@@ -7,7 +7,6 @@ import { RumourSignatures } from '../../src/membership/rumour-signatures.js'
 import { type Claim, encodeMessage, NO_BYTES, type Rumour } from '../../src/swim/messages.js'
 import { MEMBERSHIP_CHANNEL, type Membership, type MembershipOptions, type MembershipProblem, startMembership } from '../../src/swim.js'
 
-const eventually = (check: () => void) => vi.waitFor(check, { timeout: 20_000, interval: 5 })
 const statesAt = (membership: Membership) => Object.fromEntries(membership.members().map(({ id, state }) => [id, state]))
 const CLAIM: Claim = {
   kind: 'claim',

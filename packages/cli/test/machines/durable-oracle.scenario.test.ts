@@ -5,9 +5,10 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { seededRandom } from '@dwcp/base'
+import { eventuallyWithin } from '@dwcp/compliance'
 import type { WorkloadStatus } from '@dwcp/core'
 import type { DoorStatus } from '@dwcp/interface'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import { connectRedis } from '../../src/guest/redis-connection.ts'
 import { openGuestLab } from '../../src/guest.ts'
 import { CounterJudge } from './counter-judge.ts'
@@ -20,7 +21,7 @@ const MKE2FS = '/sbin/mke2fs'
 const BOOT_OF_REDIS = "return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')"
 /** A client gives its connection up after this silence. */
 const SILENCE_MS = 10_000
-const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 240_000, interval: 100 })
+const eventually = eventuallyWithin(240_000, 100)
 
 interface Status {
   readonly workloads: readonly WorkloadStatus[]

@@ -1,9 +1,10 @@
 import { subscribe, unsubscribe } from 'node:diagnostics_channel'
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { connectClient, type DwcpNode, formatAddress, type WorkloadClient } from '../../src/index.ts'
 import { holding } from '../durable/holding-program.ts'
-import { eventually, TestNodes } from '../fleet/nodes.ts'
+import { TestNodes } from '../fleet/nodes.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const CLASS = holding({ source: 'a' })

@@ -2,13 +2,13 @@
 // beside today's. Only `npm run test:long` builds 0cf2094.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
 import { type DwcpNode, type Feature, kv, loadWorkload, type NodeOptions } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
 import { counting } from '../durable/counting-program.ts'
 import { holding } from '../durable/holding-program.ts'
-import { eventually } from '../fleet/nodes.ts'
 import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 

@@ -1,5 +1,6 @@
 import { cp, rm } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { checkEvidence } from '../../src/consensus.ts'
@@ -7,7 +8,7 @@ import { connectClient, type DwcpNode, formatAddress, type NodeGroupOptions, typ
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { authoritySigner } from '../../src/security.ts'
 import { type ClusterMember, createCluster } from '../cluster.ts'
-import { acquainted, eventually, states, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, states, TestNodes } from '../fleet/nodes.ts'
 
 const QUICK = { electionTimeoutMs: 500, heartbeatMs: 50 }
 const LIFETIME_MS = 3_600_000

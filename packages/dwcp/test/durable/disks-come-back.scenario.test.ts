@@ -1,13 +1,13 @@
 // Real nodes and files. The cases that need exact timing are in keeper-storm.test.ts.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
-import { createHostingMemoryDriver } from '@dwcp/compliance'
+import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 import { listCopies } from './file-faults.ts'
 

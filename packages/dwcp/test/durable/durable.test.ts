@@ -1,11 +1,12 @@
 import { existsSync, readdirSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { type DrainProgress, type DwcpNode, formatAddress, kv, type startNode } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
 vi.setConfig({ testTimeout: 90_000 })

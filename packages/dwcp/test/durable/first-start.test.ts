@@ -1,5 +1,6 @@
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
-import { eventually, TestNodes } from '../fleet/nodes.ts'
+import { TestNodes } from '../fleet/nodes.ts'
 import { SmallDisks } from '../group/small-disks.ts'
 
 test('a first start waits until its disk has room, or its signal aborts', { timeout: 60_000 }, async ({ skip }) => {

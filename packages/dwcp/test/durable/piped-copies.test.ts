@@ -1,11 +1,12 @@
 import { randomBytes } from 'node:crypto'
+import { eventually } from '@dwcp/compliance'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
 import { reservePort } from '@dwcp/sim'
 import { afterAll, describe, expect, test, vi } from 'vitest'
 import { connectClient, type DwcpNode, formatAddress } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { pipes } from '../counted-pipes.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
 // Test files share their modules, and these must see the counted pipes.

@@ -1,6 +1,7 @@
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { type DwcpNode, type Health, loadWorkload } from '../../src/index.ts'
-import { eventually, TestNodes } from '../fleet/nodes.ts'
+import { TestNodes } from '../fleet/nodes.ts'
 
 const copiesOn = (node: DwcpNode): Record<string, string> =>
   Object.fromEntries(node.workloads().map(({ id, durable }) => [id, `${durable?.keepers.length}/${durable?.wanted}`]))

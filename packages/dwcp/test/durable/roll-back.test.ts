@@ -1,11 +1,12 @@
 import { cpSync, readdirSync, renameSync } from 'node:fs'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { openJournal } from '@dwcp/migration'
 import { reservePort, shareOf } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { formatAddress } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
-import { eventually, TestNodes } from '../fleet/nodes.ts'
+import { TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
 vi.setConfig({ testTimeout: 90_000 })

@@ -2,12 +2,12 @@
 import { join } from 'node:path'
 import { setTimeout as wait } from 'node:timers/promises'
 import { pathToFileURL } from 'node:url'
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { type DwcpNode, formatAddress } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
 import { type Build, openStage } from '../client/stage.ts'
-import { eventually } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 
 const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''

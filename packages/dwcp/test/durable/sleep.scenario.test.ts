@@ -2,11 +2,12 @@
 import { open, readdir } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Deferred } from '@dwcp/base'
+import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { beforeAll, expect, test, vi } from 'vitest'
 import type { DwcpNode, NodeOptions } from '../../src/index.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import type Dozer from './dozer.ts'
 
 vi.setConfig({ testTimeout: 180_000 })

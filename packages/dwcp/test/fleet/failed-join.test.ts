@@ -1,8 +1,9 @@
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import type { DwcpNode, Health } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
-import { acquainted, eventually, TestNodes } from './nodes.ts'
+import { acquainted, TestNodes } from './nodes.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 

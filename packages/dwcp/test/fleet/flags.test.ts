@@ -1,6 +1,7 @@
 import { randomFillSync } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import type { FlagChanges } from '../../src/flags/flag-orders.ts'
@@ -9,7 +10,7 @@ import type { DwcpNode, NodeOptions } from '../../src/index.ts'
 import { createNodePlacer } from '../../src/placement.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { createCluster } from '../cluster.ts'
-import { acquainted, eventually, TestNodes } from './nodes.ts'
+import { acquainted, TestNodes } from './nodes.ts'
 
 const ALL = ['transport', 'compression', 'prediction', 'stateSync', 'consensus', 'placement']
 const call = (node: DwcpNode, name: string, args = {}) => node.operations.call(name, args) as Promise<FleetFlags>

@@ -1,6 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { MEMBERSHIP_CHANNEL } from '@dwcp/acp/swim'
 import { createTransport } from '@dwcp/amst'
+import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { describe, expect, test, vi } from 'vitest'
 import { connectClient, type FleetChange, type FleetMember, formatAddress, type NodeOptions } from '../../src/index.ts'
@@ -10,7 +11,7 @@ import { kv, loadWorkload } from '../../src/samples.ts'
 import { chooseNode } from '../../src/scheduling/choose-node.ts'
 import { createCluster } from '../cluster.ts'
 import { openRelay } from '../group/relay.ts'
-import { acquainted, eventually, places, states, TestNodes } from './nodes.ts'
+import { acquainted, places, states, TestNodes } from './nodes.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 

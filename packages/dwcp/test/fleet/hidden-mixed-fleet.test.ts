@@ -1,12 +1,13 @@
 // DWCP_THIRD_RELEASE names a build of 3.0.0, whose node and client run in this process beside today's.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { kv, loadWorkload } from '../../src/index.ts'
 import { Chain } from '../client/chain.ts'
 import { type Build, openStage } from '../client/stage.ts'
 import { hidden, identities, MOVE } from './hidden-nodes.ts'
-import { acquainted, eventually } from './nodes.ts'
+import { acquainted } from './nodes.ts'
 
 const RELEASED = process.env['DWCP_THIRD_RELEASE'] ?? ''
 

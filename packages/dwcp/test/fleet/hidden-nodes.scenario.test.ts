@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { Deferred } from '@dwcp/base'
-import { createHostingMemoryDriver } from '@dwcp/compliance'
+import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -9,7 +9,7 @@ import { type ClientOptions, connectClient, type DwcpClient, type DwcpNode, type
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { Chain } from '../client/chain.ts'
 import { hidden, identities, MOVE } from './hidden-nodes.ts'
-import { acquainted, eventually, TestNodes } from './nodes.ts'
+import { acquainted, TestNodes } from './nodes.ts'
 
 vi.setConfig({ testTimeout: 300_000 })
 

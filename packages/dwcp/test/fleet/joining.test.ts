@@ -1,7 +1,8 @@
 import { createTransport } from '@dwcp/amst'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test } from 'vitest'
 import { createPeerList } from '../../src/links/peer-directory.ts'
-import { eventually, TestNodes } from './nodes.ts'
+import { TestNodes } from './nodes.ts'
 
 test('a node joins with one session for each seed', { timeout: 60_000 }, async () => {
   const callers: string[] = []

@@ -1,9 +1,10 @@
+import { eventuallyWithin } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
-import { expect, test, vi } from 'vitest'
+import { expect, test } from 'vitest'
 import type { DwcpNode } from '../../src/index.ts'
 import { TestNodes } from './nodes.ts'
 
-const eventually = <T>(check: () => Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 120_000, interval: 500 })
+const eventually = eventuallyWithin(120_000, 500)
 
 test.runIf(IS_WHOLE)(
   'a learner of a large group does not miss the members that it has no session with, but one that has stopped',

@@ -2,11 +2,10 @@ import { mkdtempSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { silentLogger } from '@dwcp/interface'
-import { expect, onTestFinished, vi } from 'vitest'
+import { expect, onTestFinished } from 'vitest'
 import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
-
-export const eventually = <T>(check: () => T | Promise<T>): Promise<T> => vi.waitFor(check, { timeout: 30_000, interval: 20 })
 
 export const states = (node: DwcpNode): string =>
   node.fleet

@@ -1,9 +1,11 @@
 // In a fleet of this size, most pairs of nodes have no session.
+
+import { eventually } from '@dwcp/compliance'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import type { DwcpNode } from '../../src/index.ts'
 import { loadWorkload } from '../../src/samples.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 const isLinked = (one: DwcpNode, other: DwcpNode) => one.links(other.id)[0]?.up === true
 

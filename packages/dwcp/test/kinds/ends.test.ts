@@ -2,13 +2,13 @@
 import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
-import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
+import { createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
 import { type Clock, systemClock } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { connectClient, type DwcpNode, startNode } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { counting, FINISH, TRAP } from '../durable/counting-program.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 const module = counting()
 // A report would otherwise look up the name of each socket's peer.

@@ -1,13 +1,13 @@
 import { randomBytes } from 'node:crypto'
 import { readdirSync, readFileSync, statSync } from 'node:fs'
 import { join } from 'node:path'
-import { createCounterDriver, createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
+import { createCounterDriver, createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
 import { DwcpError, type HostingDriver } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { NO_NEEDS, whyNoRoom } from '../../src/fleet/room.ts'
 import { connectClient, type DwcpNode, formatAddress, loadWorkload } from '../../src/index.ts'
 import { createCluster } from '../cluster.ts'
-import { acquainted, eventually, places, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, places, TestNodes } from '../fleet/nodes.ts'
 
 const code = (name: string, text = ''): object => ({ code: name, message: expect.stringContaining(text) })
 const memoryOn = (node: DwcpNode, id: string): MemoryWorkload => node.workload(id, 'memory') as unknown as MemoryWorkload

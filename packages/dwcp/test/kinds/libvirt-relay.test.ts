@@ -6,11 +6,12 @@ import { connect, createServer, type Socket } from 'node:net'
 import { basename, join } from 'node:path'
 import { buffer } from 'node:stream/consumers'
 import { Deferred } from '@dwcp/base'
+import { eventually } from '@dwcp/compliance'
 import { expect, onTestFinished, test } from 'vitest'
 import type { DwcpNode, NodeOptions } from '../../src/index.ts'
 import type { LibvirtReport, LibvirtSockets } from '../../src/machines.ts'
 import { createCluster } from '../cluster.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 const PAGES = 64
 const DEVICES = Buffer.from('\0the state of the devices')

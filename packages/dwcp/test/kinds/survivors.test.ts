@@ -1,11 +1,11 @@
 // Workloads that outlive their node. A map stands for each host.
 import { join } from 'node:path'
 import { Deferred } from '@dwcp/base'
-import { createHostingMemoryDriver, type MemoryWorkload } from '@dwcp/compliance'
+import { createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
 import { type OwnershipRecord, openJournal } from '@dwcp/migration'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { type DwcpNode, loadWorkload, type MigrationPhase, type MigrationProgress, type NodeOptions } from '../../src/index.ts'
-import { acquainted, eventually, TestNodes } from '../fleet/nodes.ts'
+import { acquainted, TestNodes } from '../fleet/nodes.ts'
 
 const isWhole = process.env['DWCP_WHOLE'] === '1'
 const SPEC = { kind: 'memory', id: 'w', pages: 16 }

@@ -2,10 +2,11 @@
 import { execFileSync } from 'node:child_process'
 import { existsSync, renameSync, rmSync } from 'node:fs'
 import { dirname, join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import type { StateChunk } from '@dwcp/interface'
 import { shareOf } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
-import { acquainted, eventually } from '../fleet/nodes.ts'
+import { acquainted } from '../fleet/nodes.ts'
 import { byteOf, runAndWrite, start, stop, twoSites } from './off-sites.ts'
 import { host, type Site } from './tiny-machines.ts'
 

@@ -1,8 +1,9 @@
 // A fleet of nodes with a machine that has a disk, for the tests of machines that are off.
 import { execFileSync } from 'node:child_process'
+import { eventually } from '@dwcp/compliance'
 import { expect } from 'vitest'
 import type { NodeOptions } from '../../src/index.ts'
-import { acquainted, eventually } from '../fleet/nodes.ts'
+import { acquainted } from '../fleet/nodes.ts'
 import { openSite, type Site } from './tiny-machines.ts'
 
 export const DISK = { size: '8MiB' }

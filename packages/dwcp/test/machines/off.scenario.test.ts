@@ -1,8 +1,9 @@
 import { existsSync } from 'node:fs'
 import { readdir, readFile, rename, rm, truncate, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
 import { describe, expect, test } from 'vitest'
-import { acquainted, eventually } from '../fleet/nodes.ts'
+import { acquainted } from '../fleet/nodes.ts'
 import { byteOf, DISK, expectOff, runAndWrite, start, stop, twoSites } from './off-sites.ts'
 import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 

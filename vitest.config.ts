@@ -1,5 +1,6 @@
 import { availableParallelism } from 'node:os'
 import { configDefaults, defineConfig } from 'vitest/config'
+import { sharedBuilds } from './scripts/shared-builds.ts'
 import { SLOW_SCENARIOS } from './scripts/slow-scenarios.ts'
 import { processPerPackage, SlowestFirst } from './scripts/test-order.ts'
 
@@ -34,7 +35,7 @@ const shared = {
   // The release is built below node_modules. Node itself would load it with the conditions above, and fail at its TypeScript.
   server: { deps: { inline: [/dwcp-released-\w+\/packages\//] } },
   setupFiles: ['vitest.setup.ts'],
-  globalSetup: ['scripts/test-builds.mjs'],
+  globalSetup: ['scripts/test-builds.mjs', 'scripts/shared-builds.ts'],
 }
 
 export default defineConfig({
@@ -43,6 +44,7 @@ export default defineConfig({
       // All packages are one project, because each project would transform the sources of its siblings and map their coverage again.
       {
         ssr,
+        plugins: [sharedBuilds],
         test: {
           ...shared,
           name: 'packages',
@@ -52,6 +54,7 @@ export default defineConfig({
       },
       {
         ssr,
+        plugins: [sharedBuilds],
         test: {
           ...shared,
           name: 'scenarios',

@@ -55,8 +55,6 @@ const baselineOf = async (site: Site): Promise<string | undefined> =>
 
 async function roomOf(path: string): Promise<number> {
   await using file = await open(path)
-  // Blocks that are being written out may count twice.
-  await file.sync()
   return (await file.stat()).blocks * 512
 }
 
@@ -245,9 +243,20 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     const { a, replica } = await openKept()
     let cutting: Promise<void> | undefined
     const onProgress = ({ phase }: { phase: string }) => void (phase === 'copying' && (cutting ??= truncate(replica.disk, 4 * MIB)))
-    await expect(a.node.migrate('vm', replica.node.id, { downtimeMs: 10_000, onProgress })).rejects.toThrow(/replica/)
+    await expect(a.node.migrate('vm', replica.node.id, { downtimeMs: 10_000, onProgress })).rejects.toThrow(
+      /replica of vm|its link has ended/,
+    )
     await a.expectRunning()
     await whole(a)
+  })
+
+  test('takes its disks along to a replica whose files were cut before', async () => {
+    const { a, replica } = await openKept()
+    await truncate(join(`${replica.directory}.kept`, 'disk-0.qcow2'), 4 * MIB)
+    const { reusedBytes } = await a.node.migrate('vm', replica.node.id, { downtimeMs: 10_000 })
+    expect(reusedBytes?.disksFromReplica).toBe(0)
+    await whole(replica)
+    await qemuImg('compare', '-U', replica.disk, join(a.definitions, 'image.raw'))
   })
 
   test('gives back what its guest trims on all copies, but no sector that was not trimmed or was written again', async () => {

@@ -8,7 +8,7 @@ import { Deferred } from '@dwcp/base'
 import { createQemuDriver } from '@dwcp/migration/qemu'
 import { expect, onTestFinished, test } from 'vitest'
 import { start, stop, twoSites } from './off-sites.ts'
-import { host, openSite, type Site } from './tiny-machines.ts'
+import { host, moveChecked, openSite, type Site } from './tiny-machines.ts'
 
 const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
 const RESERVED = /there is no room for .*of which 2\d MiB are reserved for other disks/
@@ -71,5 +71,20 @@ test('the zeros of an image need no room, although its file has no holes', PATIE
   if (!limitRoom(a, 16)) skip('this process may not mount')
   await writeFile(join(a.definitions, 'image.raw'), Buffer.concat([randomBytes(4 << 20)], 64 << 20))
   await a.run()
+  await a.expectRunning()
+})
+
+test('the way back needs no room for what the guest has written and trimmed, and reports the old copy', PATIENT, async ({ skip }) => {
+  const [a, b] = await twoSites({ definition: { disks: [{ size: '1GiB' }] } })
+  if (!limitRoom(a, 48)) skip('this process may not mount')
+  await start(a)
+  await a.onDisk('write -P 1 0 32M')
+  await moveChecked(a, b)
+  await b.onDisk('write -P 2 4M 1M')
+  expect((await moveChecked(b, a)).reusedBytes?.disksFromOldCopy).toBeGreaterThanOrEqual(31 << 20)
+  await moveChecked(a, b)
+  await b.onDisk('write -P 3 100M 41M')
+  await b.onDisk('discard 100M 40M')
+  await moveChecked(b, a)
   await a.expectRunning()
 })

@@ -84,7 +84,7 @@ export async function openSite(id: string, { definition = {}, node: options, isR
   await define(definition)
   const hooks: Site['hooks'] = {}
   const start = () => {
-    const plain = createQemuDriver({ definitions, directory: machines })
+    const plain = createQemuDriver({ definitions, directory: machines, baselineSpaceBytes: options?.baselineStoreBytes })
     const driver: HostingDriver = {
       ...plain,
       target() {

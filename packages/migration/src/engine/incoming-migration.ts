@@ -97,7 +97,7 @@ export class IncomingMigration {
     this.#receiving = true
     const decoder = this.#context.codec.decoder({ workload: this.workload, regions: this.#manifest.regions })
     // The source gives up by itself if a reply does not reach it.
-    const replying = { onReply: () => this.heard(), signal: this.#abort.signal }
+    const replying = { onFailure: (error: unknown) => this.cancel(error), onReply: () => this.heard(), signal: this.#abort.signal }
     sendReplies(this.#context, { from: this.from, migration: this.migration, target: this.#target }, replying).catch(() => undefined)
     try {
       const expected: Digest[] = []

@@ -52,7 +52,8 @@ export class IncomingPrefetch {
     this.heard()
     const decoder = this.#context.codec.decoder({ workload: manifest.workload, regions: manifest.regions })
     // The source gives up by itself if a reply does not reach it.
-    sendReplies(this.#context, this.#parts, { onReply: () => undefined, signal: this.#abort.signal }).catch(() => undefined)
+    const replying = { onFailure: (error: unknown) => this.cancel(error), onReply: () => undefined, signal: this.#abort.signal }
+    sendReplies(this.#context, this.#parts, replying).catch(() => undefined)
     try {
       const chunks = this.#chunks(frames, decoder)
       if (target?.store) await target.store(chunks, name)

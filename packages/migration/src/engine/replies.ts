@@ -18,19 +18,32 @@ export const REPLY_CHANNEL = 'migration/replies'
 export const REPLY_EXTENSION = 'replies'
 const MAX_HEADER_BYTES = 256
 
-/** Sends the replies of a target until they end. Most migrations have none, and then nothing is sent. */
+/**
+ * Sends the replies of a target until they end. Most migrations have none, and then nothing is sent.
+ *
+ * `onFailure` hears why the target can give no further ones, since the source would only wait for them.
+ */
 export async function sendReplies(
   { transport }: ReplyContext,
   { from, migration, target }: { readonly from: NodeId; readonly migration: string; readonly target: WorkloadTarget | undefined },
-  { onReply, signal }: { readonly onReply: () => void; readonly signal: AbortSignal },
+  {
+    onFailure,
+    onReply,
+    signal,
+  }: { readonly onFailure: (error: unknown) => void; readonly onReply: () => void; readonly signal: AbortSignal },
 ): Promise<void> {
   if (target?.replies === undefined) return
   const replies = untilAborted(target.replies, signal)[Symbol.asyncIterator]()
-  const first = await replies.next()
+  const take = (): Promise<IteratorResult<Uint8Array>> =>
+    replies.next().catch((error: unknown) => {
+      if (!signal.aborted) onFailure(error)
+      throw error
+    })
+  const first = await take()
   async function* frames(): AsyncGenerator<Uint8Array> {
     const header = streamHeader(migration)
     yield* [frameHeader(header), header]
-    for (let next = first; !next.done; next = await replies.next()) {
+    for (let next = first; !next.done; next = await take()) {
       onReply()
       yield Buffer.concat([frameHeader(next.value), next.value])
     }

@@ -6,7 +6,7 @@ export function encodeHints(pages: Uint32Array, hints: Uint8Array, after: number
   return [bytesOf(pages.map((page, index) => page - (pages[index - 1] ?? after))), hints]
 }
 
-/** The pages of an arriving memory, by their hints. It takes 20 bytes for each. */
+/** The pages of an arriving memory, by their hints. It takes 22 bytes for each. */
 export class WantedPages {
   /** They ascend. */
   readonly pages: Uint32Array
@@ -26,7 +26,7 @@ export class WantedPages {
     const hints = partsOf(true)
     this.pages = pages
     this.#hints = new DataView(hints.buffer, hints.byteOffset, hints.length)
-    this.#slots = new Int32Array(Math.ceil(1.5 * pages.length) + 1)
+    this.#slots = new Int32Array(2 * pages.length + 1)
     this.#next = new Int32Array(pages.length)
     for (let index = 0; index < pages.length; index++) {
       pages[index] = (pages[index] ?? 0) + (pages[index - 1] ?? 0)
@@ -60,7 +60,7 @@ export class WantedPages {
   #slotOf(view: DataView, at: number): number {
     const low = view.getUint32(at, true)
     const high = view.getUint16(at + 4, true)
-    for (let step = 0, slot = low % this.#slots.length; step < 64; step++, slot = (slot + 1) % this.#slots.length) {
+    for (let step = 0, slot = low % this.#slots.length; step < 128; step++, slot = (slot + 1) % this.#slots.length) {
       const own = (Math.abs(this.#slots[slot] ?? 0) - 1) * HINT_BYTES
       if (own < 0 || (this.#hints.getUint32(own, true) === low && this.#hints.getUint16(own + 4, true) === high)) return slot
     }

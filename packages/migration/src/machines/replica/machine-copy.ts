@@ -98,8 +98,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   read(): Promise<CopyRecord | undefined> {
     return this.#inTurn(async () => {
       // A take-over must not wait for the next check.
-      const found = await this.#open?.watch.look()
-      if (found !== undefined) await this.#markDamaged(found.fault)
+      await this.#look()
       if (this.#damage !== undefined) return this.record
       const own = await readCopyRecord(this.#own)
       if (own === undefined && existsSync(this.#journal) && this.#open === undefined) await this.#opened().catch(() => undefined)
@@ -184,13 +183,15 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   }
 
   isCurrent(links: string): Promise<boolean> {
-    return this.#inTurn(async () => this.#isFollowing && links.split(' ').includes(linkName(this.check.token ?? '')))
+    return this.#inTurn(async () => {
+      await this.#look()
+      return this.#isFollowing && links.split(' ').includes(linkName(this.check.token ?? ''))
+    })
   }
 
   settle(state?: string): Promise<void> {
     return this.#inTurn(async () => {
-      const found = await this.#open?.watch.look()
-      if (found !== undefined) await this.#markDamaged(found.fault)
+      await this.#look()
       const open = this.#open
       // Changes come in their order, so a copy with the mark of the move has each write before it.
       if (open === undefined || !this.#isFollowing || (state !== undefined && open.record.mark !== state))
@@ -262,6 +263,11 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
 
   close(): Promise<void> {
     return this.#turns.run(() => this.#close())
+  }
+
+  async #look(): Promise<void> {
+    const found = await this.#open?.watch.look()
+    if (found !== undefined) await this.#markDamaged(found.fault)
   }
 
   /** Checks that this node could boot the machine, and makes disks of the right sizes. */

@@ -3,6 +3,7 @@ import { firstPassBytes, knownStates, readDisks, requireDefinedDisks } from '../
 import { lineageRequirements } from '../disks/lineage.js'
 import { requireMovable } from '../disks/movable.js'
 import { type Drive, describeMedia, digestsOfOpenBases } from '../disks/open-drives.js'
+import { dataBytesSince } from '../disks/written-data.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { regionOf } from '../stream/stream-format.js'
@@ -34,7 +35,8 @@ export async function describeMachine(qemu: QemuProcess, files: MachineFiles, { 
   const states = knownStates(disks)
   const memory = regionOf(Math.ceil(hardware.memoryBytes / MEMORY_STEP_BYTES) * MEMORY_STEP_BYTES)
   const regions = [memory, ...disks.map(({ sizeBytes }) => ({ ...regionOf(sizeBytes), image: false as const }))]
-  const room = [undefined, ...states].map((state) => [`room ${state ?? 'whole'}`, `${firstPassBytes(disks, state)}`])
+  const room = [['room whole', `${firstPassBytes(disks, undefined)}`]]
+  for (const state of states) room.push([`room ${state}`, `${await dataBytesSince(qemu, disks, state)}`])
   const requires = {
     definition: definition.name,
     run,

@@ -4,6 +4,7 @@ import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { pipeAll } from '../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../definition.js'
 import { addBitmap, BITMAP, type DiskStatus, readDisks } from '../disks/disk-bitmaps.js'
+import { TRIMMED_BYTES } from '../disks/written-data.js'
 import { Hints } from '../hints.js'
 import { FILL_BYTES, lackingOf, piecesOf } from '../lacking/beginning.js'
 import { EXTENSION, encodeRanges, noteOf, type Reused, targetWith } from '../lacking/notes.js'
@@ -37,8 +38,6 @@ const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth
 const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
 
 const CHUNK_BYTES = 1 << 20
-/** Reading a shorter part takes less time than asking whether it holds data. */
-const TRIMMED_BYTES = 256 << 10
 const ZEROS_AT_ONCE = 4096
 /** A pipe is given so many pages at a time, which is as many as one of its runs can take. */
 const PIPED_PAGES = 1 << 16

@@ -326,8 +326,10 @@ export class Machine implements HostedWorkload {
         )
         await addBitmap(qemu.qmp, definition, prefetchAs)
       }
-      const diskBytes = firstPassBytes(await readDisks(qemu.qmp, definition), since)
+      const found = await readDisks(qemu.qmp, definition)
+      const diskBytes = firstPassBytes(found, undefined)
       if (replica) reused.disksFromReplica = diskBytes
+      else reused.disksFromOldCopy = diskBytes - firstPassBytes(found, since)
       const sent = replica ? { ...definition, disks: [] } : definition
       const disks = new DiskExport({ qemu, files: this.#files, definition: sent, reused, signal: over.signal }, control)
       this.#pendingBytes = diskBytes + Math.min(definition.memory, qemu.residentBytes)

@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import { setTimeout as delay } from 'node:timers/promises'
 import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
 import type { EffectContext } from '@dwcp/core'
@@ -39,7 +40,7 @@ const read = async ({ node }: Member, name: string): Promise<number | undefined>
   kv.decode((await node.request(name, kv.get('n'))).payload).value[0]
 
 async function startKv(name: string, on = 'a'): Promise<void> {
-  await lab.first.node.run(await loadWorkload('kv'), { id: name, on, durable: { takeOverMs: 500 }, demand: { cpuMilli: 10 } })
+  await lab.first.node.run(await loadWorkload('kv'), { id: name, on, durable: true, demand: { cpuMilli: 10 } })
   await lab.first.node.request(name, kv.put('n', Uint8Array.of(7)))
 }
 
@@ -136,6 +137,15 @@ test('a program that is always busy is handed over from a member without a link'
   expect((await paris.first.node.workload('chain')?.stats())?.slices).toBeGreaterThan(slices)
   await paris.first.control.delete('chain', { wait: true })
   expect(await stateOf(lab.first, 'chain')).toBe('handed over')
+}, 120_000)
+
+test('the other border node leaves an offer alone while the target is slow to accept it', async () => {
+  const { handOvers } = paris.first.control
+  const decide = handOvers.decide.bind(handOvers)
+  vi.spyOn(handOvers, 'decide').mockImplementationOnce((...call) => delay(600).then(() => decide(...call)))
+  await startKv('slow')
+  await lab.first.node.fleet.migrate('slow', 'cluster:paris')
+  expect(await read(paris.first, 'slow')).toBe(7)
 }, 120_000)
 
 test('a downtime that cannot be kept leaves the workload running here, unless it may be exceeded', async () => {

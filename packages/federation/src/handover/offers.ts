@@ -5,8 +5,8 @@ import type { Parts } from '../parts.js'
 import { type Attempt, type Message, sendMessage, stepLimit } from './messages.js'
 
 const POLL_MS = 500
-/** For how many polls an open offer is left alone. Another node may still be making it, and a question would end that attempt. */
-const GRACE_POLLS = 4
+/** How long an open offer is left alone after a poll has found it. Another node may still be making it, and a question would end that. */
+const GRACE_MS = 1500
 
 /** Learns from other clusters whether they have taken what this one has offered, and records the answer. */
 export class Offers {
@@ -28,16 +28,18 @@ export class Offers {
   /** Settles the offers that any member of this cluster has left open, until the federation closes. */
   async run(): Promise<void> {
     const { clock, closing, control, logger } = this.#parts
-    let polls = new Map<string, number>()
+    let found = new Map<string, { readonly atMs: number; hasWarned: boolean }>()
     while (!closing.aborted) {
       await sleepUntilAborted(clock, POLL_MS, closing)
       const offers = [...control.handOvers.offered()].filter(([, { id }]) => !this.#underWay.has(id))
-      polls = new Map(offers.map(([, { id }]) => [id, (polls.get(id) ?? 0) + 1]))
+      const nowMs = clock.monotonicMs()
+      found = new Map(offers.map(([, { id }]) => [id, found.get(id) ?? { atMs: nowMs, hasWarned: false }]))
       const settle = async ([workload, attempt]: readonly [WorkloadId, Attempt]): Promise<void> => {
-        const count = polls.get(attempt.id) ?? 0
-        if (count < GRACE_POLLS) return
+        const offer = found.get(attempt.id)
+        if (offer === undefined || nowMs - offer.atMs < GRACE_MS) return
         await this.settle(workload, attempt).catch((error: unknown) => {
-          if (count === GRACE_POLLS) logger.warn({ workload, error }, `it stays paused until the cluster ${attempt.cluster} answers`)
+          if (!offer.hasWarned) logger.warn({ workload, error }, `it stays paused until the cluster ${attempt.cluster} answers`)
+          offer.hasWarned = true
         })
       }
       await Promise.all(offers.map(settle))

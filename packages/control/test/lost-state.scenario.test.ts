@@ -6,6 +6,7 @@ import type { Health } from '@dwcp/core'
 import { encodeEnding } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
+import { LIVE } from '../src/store/store.ts'
 import { COUNT, counter } from './counter.ts'
 import { OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { decisions, Members, stateOf, type TestMember } from './members.ts'
@@ -56,6 +57,8 @@ test('a program whose copies were all given up waits until it is restored, ended
     expect(((await call(a, 'fleet', {})) as Health).problems).toContainEqual(expect.objectContaining({ kind: 'spec', workload: 'ended' }))
   })
 
+  // The test takes the name as a restore does, but a restore would first make sure that the leader has noted the loss.
+  await eventually(async () => expect(await (await a.control.store).get(`${LIVE}lost/restored`)).toBeDefined())
   // Neither another spec, nor a restore that fails, nor later backups change that.
   await a.control.apply(specs.map((spec) => ({ ...spec, program: counter(2) })))
   await a.node.ownership.end(await a.node.ownership.create('restored', { durable: true }), encodeEnding('not-started', 'the disk is full'))

@@ -78,21 +78,29 @@ test('a release that has converted a field does not go back, although its report
 
 test('later failures take all shards back, through a change of the owner and of the leader', LONG, async () => {
   const members = new Members('a', 'b', 'c')
+  const keys = { shards: 2, upgradePause: '0s' }
+  // A build blocks the thread that the nodes share.
+  const good = await specsOf(members, GOOD, keys)
+  const bad = await specsOf(members, BAD, keys)
   const all = await members.three()
   const [a] = all
-  const keys = { shards: 2, upgradePause: '0s' }
   const objects = ['ann', 'bob', 'cy', 'di', 'eve', 'fay']
-  await a.control.apply(await specsOf(members, GOOD, keys), { wait: true })
+  await a.control.apply(good, { wait: true })
   await callOften(40, a, 'cart', 'version')
-  await a.control.apply(await specsOf(members, BAD, keys), { wait: true })
+  await a.control.apply(bad, { wait: true })
   await callOften(2, a, 'cart', 'version')
   await eventually(async () => expect((await a.control.explain('cart')).health).toMatch(/^2 of 2 calls .* 0 of 40 .* too few calls/))
 
-  await a.node.fleet.migrate('cart', a.node.ownership.known('cart')?.owner === 'a' ? 'b' : 'a')
-  const leader = all.find(({ control }) => control.stats().isLeader) ?? a
-  const other = all.find((member) => member !== leader && member.node.workload('cart')) ?? all.find((member) => member !== leader) ?? a
+  const memberThat = (is: (member: TestMember) => unknown) => eventually(() => all.find(is) ?? expect.unreachable())
+  const moveTo = ({ node }: TestMember): Promise<unknown> => a.node.fleet.migrate('cart', node.id, { exceedDowntime: true })
+  const owner = await memberThat(({ node }) => node.workload('cart'))
+  // The loop would part two shards on one node, and might move this one to the node that counts nothing.
+  const free = await memberThat(({ node }) => node.ownership.allKnown(node.id).length === 0)
+  await moveTo(free)
+  const leader = await memberThat(({ control }) => control.stats().isLeader)
   // An owner without a control plane counts nothing.
-  if (leader.node.workload('cart')) await a.node.fleet.migrate('cart', other.node.id)
+  const other = leader === free ? owner : free
+  if (other === owner) await moveTo(owner)
   await leader.control.close()
   for (const object of objects) await call(other, 'cart', 'add', object)
   await callOften(100, other, 'cart', 'version')

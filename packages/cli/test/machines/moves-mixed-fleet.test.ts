@@ -41,7 +41,8 @@ describe.each(Object.entries(RELEASES))('with %s', (_name, released) => {
       const bootId = await lab.bootId()
       // These pages do not compress, and the guest never writes them again.
       await lab.shell('head -c 4194304 /dev/urandom >/noise && md5sum /noise >/noise.md5')
-      await lab.writeFiles(16)
+      // The guest writes by the clock. With small files, a slow host does not add much to the way back.
+      await lab.writeFiles(1)
       await fillGuest(lab.redisPort, RECORDS)
       using client = await startGuestClient(lab.redisPort, { records: RECORDS, writesPerSecond: 10 })
       await lab.shell('until [ -e /sums/written-1 ]; do sleep 0.1; done')

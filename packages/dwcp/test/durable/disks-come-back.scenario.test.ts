@@ -1,6 +1,7 @@
 // Real nodes and files. The cases that need exact timing are in keeper-storm.test.ts.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
+import { codeOf } from '@dwcp/base'
 import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { systemClock } from '@dwcp/interface'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
@@ -13,6 +14,7 @@ import { listCopies } from './file-faults.ts'
 
 vi.setConfig({ testTimeout: 90_000 })
 const program = await loadWorkload('kv')
+const COPY_ATTEMPTS = 5
 const members = ['a', 'b', 'c']
 const keepersOn = (node: DwcpNode) => node.workloads().find(({ id }) => id === 'store')?.durable?.keepers ?? []
 
@@ -31,7 +33,16 @@ async function openGroup() {
 function snapshotOfA({ home }: TestNodes): () => void {
   const disk = join(home, 'a')
   const snapshot = join(home, 'snapshot')
-  cpSync(disk, snapshot, { recursive: true, filter: (path) => !/(lock|\.new)$/.test(path) })
+  // The node runs. It begins nothing during this copy, but its threads may finish a rename or a removal.
+  for (let attempt = 1; attempt <= COPY_ATTEMPTS; attempt++) {
+    try {
+      cpSync(disk, snapshot, { recursive: true, filter: (path) => !/(lock|\.new|\.part)$/.test(path) })
+      break
+    } catch (error) {
+      if (codeOf(error) !== 'ENOENT' || attempt === COPY_ATTEMPTS) throw error
+      rmSync(snapshot, { recursive: true })
+    }
+  }
   return () => {
     rmSync(disk, { recursive: true })
     renameSync(snapshot, disk)

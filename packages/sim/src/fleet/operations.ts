@@ -13,6 +13,9 @@ export interface Operation {
 /** The lines in which `recover` and `replace` say that a workload loses answers. */
 const LOSS = /^(\S+) (is lost|loses its last answers)/gm
 
+/** By then a node has deleted a copy that is no longer needed. */
+const SPARE_COPY_GONE_MS = 15_000
+
 /** Tries something now. If it fails, the operator tries again when the faults are over. */
 async function insist({ chores }: Run, what: string, attempt: () => Promise<boolean>): Promise<void> {
   if (!(await attempt())) chores.push({ what, attempt })
@@ -55,9 +58,18 @@ async function replace(run: Run, lost: readonly NodeHost[]): Promise<void> {
   }
   for (const workload of [...run.workloads.values()].filter(({ ledger }) => ledger.mayLose)) {
     const line = `backup restore --from backups --workload ${workload.id}${workload.options.isDeclared ? ' --in-place' : ''} --yes`
-    const attempt = async (): Promise<boolean> => workload.owners().length > 0 || succeeds(fleet.first, line)
+    // An old copy that is left fails, and its status asks for this order.
+    const hasFailed = (): boolean => Object.values(workload.views()).some((view) => view?.status === 'failed')
+    const attempt = async (): Promise<boolean> =>
+      workload.owners().length > 0 || succeeds(fleet.first, hasFailed() ? `revive ${workload.id}` : line)
     run.chores.push({ what: `the restore of ${workload.id}`, attempt })
   }
+}
+
+async function drainFor(run: Run, on: NodeHost, ms = 0): Promise<void> {
+  await on.dwcp('drain --timeout 20s')
+  if (ms > 0) await run.fleet.simulation.sleep(ms)
+  await insist(run, `the end of the drain of ${on.name}`, async () => !run.fleet.nodes.includes(on) || succeeds(on, 'drain --undo'))
 }
 
 async function backUp({ fleet, run }: Scene): Promise<void> {
@@ -95,13 +107,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   'write shared state': { when: 'any time', perform: (scene) => scene.on.dwcp(`state set notes ${scene.on.name} ${valueOf(scene)}`) },
   move: { when: 'any time', perform: async ({ on, to, workload }) => workload && on.dwcp(`migrate ${workload.id} --to ${to.name}`) },
-  drain: {
-    when: 'any time',
-    async perform({ on, run }) {
-      await on.dwcp('drain --timeout 20s')
-      await insist(run, `the end of the drain of ${on.name}`, async () => !run.fleet.nodes.includes(on) || succeeds(on, 'drain --undo'))
-    },
-  },
+  drain: { when: 'any time', perform: ({ on, run }) => drainFor(run, on) },
   'stop and start': {
     when: 'any time',
     async perform({ fleet, run, workload }) {
@@ -191,8 +197,10 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   recover: {
     when: 'healthy',
     async perform(scene) {
-      const { fleet, run } = scene
+      const { fleet, run, step } = scene
       await backUp(scene)
+      // The host that survives nearly always has a copy otherwise, and no workload would have to come back from the backup.
+      if ((step.strength ?? 0.5) >= 0.5) await drainFor(run, fleet.first, SPARE_COPY_GONE_MS)
       const lost = fleet.members.filter((node) => mayLose(fleet, node)).slice(-Math.ceil(fleet.members.length / 2))
       for (const node of lost) fleet.giveUp(node)
       await fleet.simulation.sleep(10_000)

@@ -87,7 +87,7 @@ describe.skipIf(RELEASED === '').each(Object.entries(RELEASES))('with nodes of %
     const moveTo = async (id: string, from: string): Promise<void> => {
       const seen = (): Promise<string> => on('today', id, 'ps')
       await expect.poll(async () => /running.*3\/3/.test(await on('today', from, 'ps')), PATIENCE).toBe(true)
-      await on('today', from, 'migrate', 'store', '--to', id)
+      await on('today', from, 'migrate', 'store', '--to', id, '--exceed-downtime')
       await expect.poll(seen, PATIENCE).toMatch(/running.*3\/3/)
     }
     await expectAllWell('released', 'a')

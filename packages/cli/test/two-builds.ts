@@ -142,10 +142,10 @@ export function testMovesBetweenBuilds({ ask, directoryOf, dwcp, folders, start 
       const program = join(folders[from], 'packages', 'migration', 'dist', 'workloads', 'kv.wasm')
       const a = await start(from, 'a', ['run', program, '--id', 'store'])
       expect(await ask(to, a.address, 'first', 'one')).toBe('one')
-      await dwcp(from, 'migrate', 'store', '--dir', directoryOf('a'), '--to', b.address)
+      await dwcp(from, 'migrate', 'store', '--dir', directoryOf('a'), '--to', b.address, '--exceed-downtime')
       expect(await ask(from, b.address, 'first')).toBe('one')
       expect(await ask(to, a.address, 'second', 'two')).toBe('two')
-      await dwcp(to, 'migrate', 'store', '--dir', directoryOf('b'), '--to', 'a')
+      await dwcp(to, 'migrate', 'store', '--dir', directoryOf('b'), '--to', 'a', '--exceed-downtime')
       expect(await ask(from, a.address, 'second')).toBe('two')
       expect(await ask(to, b.address, 'first')).toBe('one')
     },

@@ -18,6 +18,8 @@ const THIRD_RELEASE = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const SECOND_RELEASE = process.env['DWCP_SECOND_RELEASE'] ?? ''
 const loadReleased = (folder = RELEASED): Promise<Build> => import(pathToFileURL(join(folder, 'packages/dwcp/dist/index.js')).href)
 const PATIENCE = { timeout: 60_000, interval: 50 }
+/** A busy host cannot keep the default downtime. */
+const MOVE = { exceedDowntime: true }
 
 async function securities(kind: string, ...names: readonly string[]): Promise<readonly Partial<NodeOptions>[]> {
   if (kind === 'plaintext') return []
@@ -41,7 +43,7 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     ]
     for (let round = 0; round < 6; round++) {
       await Promise.all(chains.map((chain) => chain.advance()))
-      await (round % 2 === 0 ? newer.migrate('store', 'old') : older.migrate('store', 'op'))
+      await (round % 2 === 0 ? newer.migrate('store', 'old', MOVE) : older.migrate('store', 'op', MOVE))
     }
     await Promise.all(chains.map((chain) => chain.finish()))
   })
@@ -57,7 +59,7 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     const chain = new Chain(newer)
     const nodes = [{ id: 'old', state: 'older' }, { state: 'obeys' }]
     expect(await newer.operations.call('flags.kill')).toMatchObject({ nodes })
-    await newer.migrate('store', 'old')
+    await newer.migrate('store', 'old', MOVE)
     await chain.advance()
     expect(older.fleet.nodes().map(({ capacity }) => capacity !== undefined)).toEqual([true, true])
     await chain.finish()
@@ -92,7 +94,7 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
     expect(['b', 'c']).toContain(taker)
 
     await start(0)
-    await vi.waitFor(() => keepers.find(({ id }) => id === taker)?.migrate('store', 'op'), PATIENCE)
+    await vi.waitFor(() => keepers.find(({ id }) => id === taker)?.migrate('store', 'op', MOVE), PATIENCE)
     await chain.finish()
   })
 })

@@ -1,6 +1,6 @@
 import { execFileSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
-import { createReadStream, createWriteStream } from 'node:fs'
+import { createReadStream, createWriteStream, existsSync } from 'node:fs'
 import { readdir, writeFile } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { pipeline } from 'node:stream/promises'
@@ -14,13 +14,20 @@ const PATIENT = { timeout: 120_000, skip: host.problem !== undefined }
 const RESERVED = /there is no room for .*of which 2\d MiB are reserved for other disks/
 
 /** @returns false if this process may not mount */
-function limitRoom({ directory }: Site, mib: number): boolean {
+function limitRoom(site: Site, mib: number): boolean {
+  const { directory } = site
   try {
     execFileSync('mount', ['-t', 'tmpfs', '-o', `size=${mib}m`, 'tmpfs', dirname(directory)], { stdio: 'pipe' })
   } catch {
     return false
   }
-  onTestFinished(() => void execFileSync('umount', ['-l', dirname(directory)]))
+  onTestFinished(async () => {
+    // The site cleans up later, when the file with QEMU's id is gone.
+    await site.node.close()
+    const left = await site.pid()
+    if (left > 0 && existsSync(`/proc/${left}`)) process.kill(left, 'SIGKILL')
+    execFileSync('umount', ['-l', dirname(directory)])
+  })
   return true
 }
 

@@ -38,6 +38,8 @@ export interface ControlOptions {
   /** How many records the audit log keeps, 200 at least. @defaultValue 10,000 */
   readonly recordsKept?: number
   readonly clock?: Clock
+  /** @internal Times only the pauses between periodic rounds, and no limit. @defaultValue `clock` */
+  readonly tickClock?: Clock
   readonly logger?: Logger
 }
 
@@ -82,7 +84,7 @@ export class Control extends ControlClient implements AsyncDisposable {
       return own.as((await own.status()).settings?.administrators ?? [])
     }
     setMaxListeners(0, this.#closing.signal)
-    const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal)
+    const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal, options.tickClock)
     const contents = new Contents(store)
     const audit = new AuditLog(store, node.id, recordsKept)
     this.#parts = {

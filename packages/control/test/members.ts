@@ -13,17 +13,15 @@ export interface TestMember {
   readonly control: Control
 }
 
+const tickClock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 5, callback) }
+
 /** Members of one group in this process. The ticks of their control planes come five times as often, and `skip` moves their time of day. */
 export class Members {
   readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-control-'))
   readonly #started: TestMember[] = []
   readonly #voters: readonly string[]
   #skippedMs = 0
-  readonly clock: Clock = {
-    ...systemClock,
-    nowMs: () => Date.now() + this.#skippedMs,
-    after: (delayMs, callback) => systemClock.after(delayMs === 500 || delayMs === 2000 ? delayMs / 5 : delayMs, callback),
-  }
+  readonly clock: Clock = { ...systemClock, nowMs: () => Date.now() + this.#skippedMs }
 
   constructor(...voters: readonly string[]) {
     this.#voters = voters
@@ -50,7 +48,10 @@ export class Members {
       peers: Object.fromEntries(others.map((other) => [other.id, other.address])),
       ...options,
     })
-    const member = { node, control: startControl(node, { clock: this.clock, ...controlOptions }) }
+    const member = {
+      node,
+      control: startControl(node, { clock: this.clock, tickClock: controlOptions.clock ?? tickClock, ...controlOptions }),
+    }
     this.#started.push(member)
     return member
   }

@@ -57,7 +57,7 @@ export class Catalogue {
 
   /** Runs until the federation closes. */
   async run(): Promise<void> {
-    const { clock, closing: signal, control, logger, node, trust } = this.#parts
+    const { clock, closing: signal, control, logger, node, tickClock, trust } = this.#parts
     const follow = async <T>(changes: AsyncIterable<T>, on = (_change: T): unknown => (this.#write = undefined)): Promise<void> => {
       for await (const change of untilAborted(changes, signal)) {
         on(change)
@@ -73,7 +73,7 @@ export class Catalogue {
     while (!signal.aborted) {
       const changed = this.#changed.wait()
       const startMs = clock.monotonicMs()
-      using _tick = clock.after(TICK_MS, () => this.#changed.notify())
+      using _tick = tickClock.after(TICK_MS, () => this.#changed.notify())
       try {
         // Until the store is read, the revocations in it are not known.
         if (control.borders.revision >= 0) this.#round()
@@ -128,10 +128,10 @@ export class Catalogue {
   }
 
   async #store(record: BorderRecord): Promise<void> {
-    const { clock, closing, control, logger, node } = this.#parts
+    const { closing, control, logger, node, tickClock } = this.#parts
     this.#isStoring = true
     await control.borders.put(node.id, record).catch((error: unknown) => logger.debug({ error }, 'the catalogue was not stored'))
-    await sleepUntilAborted(clock, PAUSE_MS, closing)
+    await sleepUntilAborted(tickClock, PAUSE_MS, closing)
     this.#isStoring = false
     this.#changed.notify()
   }

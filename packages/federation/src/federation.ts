@@ -19,6 +19,8 @@ export interface FederationOptions {
   /** As the option of `startNode`. */
   readonly postQuantum?: 'require' | undefined
   readonly clock?: Clock | undefined
+  /** @internal Times only the pauses between periodic rounds, and no limit. @defaultValue `clock` */
+  readonly tickClock?: Clock | undefined
   readonly logger?: Logger | undefined
 }
 
@@ -77,14 +79,14 @@ interface Opened {
 
 async function open(
   given: Pick<Parts, 'closing' | 'control' | 'node'>,
-  { clock = systemClock, directory, listen, logger, postQuantum }: FederationOptions,
+  { clock = systemClock, directory, listen, logger, postQuantum, tickClock = clock }: FederationOptions,
   { own }: Owned,
 ): Promise<Opened> {
   const onClose = (end: () => Promise<void>): void => void own({ [Symbol.asyncDispose]: end })
   const trust = own(await openTrustStore(directory, { clock }))
   const identity = own(await openIdentity(directory, { clock, nodeId: given.node.id }))
   const { cluster } = trust
-  const parts = { ...given, cluster, identity, trust, clock, logger: completeLogger(logger) }
+  const parts = { ...given, cluster, identity, trust, clock, tickClock, logger: completeLogger(logger) }
   if (listen === undefined) {
     withdraw(parts).catch(() => undefined)
     onClose(startHandOvers(parts, undefined))

@@ -12,6 +12,8 @@ export interface Parts {
   readonly identity: NodeIdentity
   readonly trust: NodeTrust
   readonly clock: Clock
+  /** Times the pauses between periodic rounds. */
+  readonly tickClock: Clock
   readonly logger: Logger
   readonly closing: AbortSignal
 }

@@ -42,6 +42,9 @@ export interface Build {
 }
 const TODAY: Build = { startNode, startControl, startFederation }
 
+/** The rounds of the loop and of the catalogue come five times as often. */
+const tickClock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 5, callback) }
+
 /** What an administrator adds to a card. */
 export type Terms = Partial<PeerSpec>
 
@@ -50,12 +53,7 @@ export class Clusters {
   readonly home: string = mkdtempSync(join(tmpdir(), 'dwcp-federation-'))
   /** Is added to the time of day of the loop and the federation. */
   skippedMs = 0
-  /** The ticks of the loop and the pauses of the catalogue are a fifth as long. */
-  readonly clock: Clock = {
-    ...systemClock,
-    nowMs: () => Date.now() + this.skippedMs,
-    after: (delayMs, callback) => systemClock.after(delayMs === 250 || delayMs === 500 ? delayMs / 5 : delayMs, callback),
-  }
+  readonly clock: Clock = { ...systemClock, nowMs: () => Date.now() + this.skippedMs }
   readonly #clusters = new Map<Cluster, { readonly ids: readonly string[]; readonly options: ClusterOptions }>()
   readonly #cut = new Set<string>()
   readonly #sockets = new Map<Socket, string>()
@@ -181,9 +179,9 @@ export class Clusters {
       peers: Object.fromEntries(cluster.members.flatMap((other) => (other.node.id === id ? [] : [[other.node.id, other.node.address]]))),
       ...options.node,
     })
-    const control = build.startControl(node, { clock: this.clock })
+    const control = build.startControl(node, { clock: this.clock, tickClock })
     const listen = (options.borders ?? ids).includes(id) ? { host: '127.0.0.1', port: 0 } : undefined
-    const federation = await build.startFederation(node, control, { directory, listen, clock: this.clock })
+    const federation = await build.startFederation(node, control, { directory, listen, clock: this.clock, tickClock })
     const close = async (): Promise<void> => {
       await federation.close()
       await node.close()

@@ -253,7 +253,7 @@ export class Backups {
         swept = { bases: bases().join(), atMs: store.clock.nowMs() }
         await this.#turns.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
       }
-      await sleepUntilAborted(store.clock, TICK_MS, store.closing)
+      await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
     }
     await this.#turns.idle()
   }

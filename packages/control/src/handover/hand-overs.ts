@@ -153,7 +153,7 @@ export class HandOvers {
   async run(): Promise<void> {
     const { contents, report, store } = this.#parts
     while (!store.closing.aborted) {
-      await sleepUntilAborted(store.clock, TIDY_MS, store.closing)
+      await sleepUntilAborted(store.tickClock, TIDY_MS, store.closing)
       for (const [workload, { open }] of contents.handOvers) if (open !== undefined) await this.tidy(workload).catch(report)
     }
   }

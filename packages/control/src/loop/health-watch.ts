@@ -44,7 +44,8 @@ export class HealthWatch {
   async run(): Promise<void> {
     const { contents, report, store } = this.#parts
     while (!store.closing.aborted) {
-      await sleepUntilAborted(store.clock, this.#isWatching ? QUICK_TICK_MS : TICK_MS, store.closing)
+      if (this.#isWatching) await sleepUntilAborted(store.clock, QUICK_TICK_MS, store.closing)
+      else await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
       if (!contents.isPaused && !store.closing.aborted) await this.#tick().catch(report)
     }
   }

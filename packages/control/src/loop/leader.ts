@@ -64,14 +64,14 @@ export class Leader {
     while (!signal.aborted) {
       const startMs = store.clock.monotonicMs()
       const woken = this.#wake.wait()
-      using _tick = store.clock.after(TICK_MS, () => this.#wake.notify())
+      using _tick = store.tickClock.after(TICK_MS, () => this.#wake.notify())
       try {
         await this.#round()
         this.failure = undefined
       } catch (error) {
         this.failure = messageOf(error)
         report(error)
-        await sleepUntilAborted(store.clock, TICK_MS, signal)
+        await sleepUntilAborted(store.tickClock, TICK_MS, signal)
       }
       const restMs = Math.min(REST_RATIO * this.#planMs, TICK_MS)
       await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, restMs, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)

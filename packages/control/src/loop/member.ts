@@ -38,7 +38,7 @@ export class Member {
     const { contents, node, report, store } = this.#parts
     const every = async (work: () => Promise<void>): Promise<void> => {
       while (!store.closing.aborted) {
-        await sleepUntilAborted(store.clock, TICK_MS, store.closing)
+        await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
         if (!contents.isPaused && !store.closing.aborted) await work().catch(report)
       }
     }

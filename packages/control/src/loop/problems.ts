@@ -75,7 +75,7 @@ export class Problems {
     const { node, report, store } = this.#parts
     using _reported = node.reportProblems(() => this.#found)
     while (!store.closing.aborted) {
-      await sleepUntilAborted(store.clock, TICK_MS, store.closing)
+      await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
       await this.#look().catch(report)
     }
   }

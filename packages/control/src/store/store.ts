@@ -64,6 +64,8 @@ export async function withRoom<T>(kv: Kv, signal: AbortSignal, write: () => Prom
 /** The keys of the control plane in a `Kv`. Those under {@link LIVE} can be read at once, also without a majority. */
 export class Store {
   readonly clock: Clock
+  /** Times the pauses between periodic rounds. */
+  readonly tickClock: Clock
   readonly closing: AbortSignal
   /** The revision that the mirror shows, or -1 until it has been read. */
   revision = -1
@@ -73,9 +75,10 @@ export class Store {
   #folders = new Map<string, Folder>()
   #changeCount = 0
 
-  constructor(open: () => Promise<Kv>, clock: Clock, closing: AbortSignal) {
+  constructor(open: () => Promise<Kv>, clock: Clock, closing: AbortSignal, tickClock: Clock = clock) {
     this.#open = open
     this.clock = clock
+    this.tickClock = tickClock
     this.closing = closing
   }
 

@@ -27,10 +27,10 @@ export class Offers {
 
   /** Settles the offers that any member of this cluster has left open, until the federation closes. */
   async run(): Promise<void> {
-    const { clock, closing, control, logger } = this.#parts
+    const { clock, closing, control, logger, tickClock } = this.#parts
     let found = new Map<string, { readonly atMs: number; hasWarned: boolean }>()
     while (!closing.aborted) {
-      await sleepUntilAborted(clock, POLL_MS, closing)
+      await sleepUntilAborted(tickClock, POLL_MS, closing)
       const offers = [...control.handOvers.offered()].filter(([, { id }]) => !this.#underWay.has(id))
       const nowMs = clock.monotonicMs()
       found = new Map(offers.map(([, { id }]) => [id, found.get(id) ?? { atMs: nowMs, hasWarned: false }]))

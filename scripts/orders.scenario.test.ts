@@ -10,6 +10,7 @@ import { type DwcpNode, foundCluster, startNode } from '../packages/dwcp/src/ind
 import { startFederation } from '../packages/federation/src/index.ts'
 import { createApiClient } from '../packages/gateway/src/client.ts'
 import { addTokenOperations, type Gateway, serveApi } from '../packages/gateway/src/index.ts'
+import { reservePort } from '../packages/sim/src/reserve-port.ts'
 
 const LONG = { timeout: 120_000 }
 /** The operations that need more than the right to view, and destroy nothing. Any other must have `dryRun`. */
@@ -27,7 +28,14 @@ let node: DwcpNode
 let api: Gateway
 let token: string
 beforeAll(async () => {
-  node = await startNode({ id: 'a', dataDirectory: directory, plaintext: true, control: true, group: { members: ['a'] } })
+  node = await startNode({
+    id: 'a',
+    dataDirectory: directory,
+    plaintext: true,
+    control: true,
+    group: { members: ['a'] },
+    peers: { b: `127.0.0.1:${await reservePort()}` },
+  })
   const control = startControl(node)
   addTokenOperations(node)
   await foundCluster(join(folder, 'identity'), { cluster: 'lab', nodeId: 'a' })
@@ -150,6 +158,7 @@ test('--dry-run says what a command would destroy, and changes nothing', LONG, a
       stdout: expect.stringContaining(text),
     })
   const refused = {
+    'cluster bury none': 'no node is called none',
     'delete none': 'ERR_CONTROL_UNKNOWN',
     'peer reclaim cart': 'ERR_FEDERATION_NOT_OFFERED',
     [`cluster restore ${broken}`]: 'ERR_KV_MALFORMED',

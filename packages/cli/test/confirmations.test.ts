@@ -4,7 +4,7 @@ import { once } from 'node:events'
 import { readdirSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { PassThrough } from 'node:stream'
-import { IS_WHOLE } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import type { Command } from 'commander'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { createProgram } from '../src/program.ts'
@@ -31,7 +31,9 @@ async function atTerminal(answer: string, command: () => Promise<Run>, isErrorSh
 
 async function startMember() {
   const home = await openHome()
-  const a = await startIn(home, 'node', '--node-id', 'a', '--dir', join(home, 'a'), '--listen', '127.0.0.1:0', '--group', 'a')
+  // Only a node that is known can be buried.
+  const peer = ['--peer', `b=127.0.0.1:${await reservePort()}`]
+  const a = await startIn(home, 'node', '--node-id', 'a', '--dir', join(home, 'a'), '--listen', '127.0.0.1:0', '--group', 'a', ...peer)
   const dwcp = (words: string): Promise<Run> => a.dwcp(...words.split(' ').map((word) => word.replace('HOME', home)))
   const said = async (words: string): Promise<string> => {
     const { status, stdout, stderr } = await dwcp(words)

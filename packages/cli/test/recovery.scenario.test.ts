@@ -114,6 +114,8 @@ test('recover takes all survivors along, says what is lost, lasts through restar
   expect((await dwcp('a', 'kv', 'get', 'late')).stdout).toBe('yes\n')
   expect([await get('a', 'mine'), await get('b', 'copied'), await get('a', 'plain')]).toEqual(['mine', 'copied', ''])
   expect(node('b').ownership.known('gone')?.ended).toContain('declared dead')
+  await expect.poll(async () => (await dwcp('a', 'fleet', '--check')).stderr, WAIT).toContain('gone is lost')
+  expect((await dwcp('a', 'end', 'gone')).status).toBe(0)
   await expect.poll(async () => (await dwcp('a', 'fleet', '--check')).stderr, WAIT).toBe('')
 
   await stop('a', 'b')
@@ -209,6 +211,7 @@ test('replace works from a member that does not lead, keeps a last copy unless i
       'd is a member of the group, and c is not\nc is buried\n',
     )
   expect(voting(follower)).toEqual(['a', 'b', 'd'])
+  expect((await dwcp(follower, 'end', 'only')).status).toBe(0)
   await expect.poll(async () => (await dwcp('d', 'fleet', '--check')).stderr, WAIT).toBe('')
 })
 
@@ -282,6 +285,7 @@ test('a member that was removed, and not buried, counts nowhere', LONG, async ()
   // The group's record comes first, and b starts the workload once it has seen that.
   await expect.poll(() => node('b').workloads('spare')[0]?.state, WAIT).toBe('running')
   await node('b').end('spare')
+  await node('a').fleet.end('last')
   // It is not missed.
   await expect.poll(async () => (await dwcp('a', 'fleet', '--check')).stderr, WAIT).toBe('')
 

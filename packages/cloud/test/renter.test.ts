@@ -109,6 +109,17 @@ test('a machine stays while no other would keep its copy, or its drain does not 
   expect([stuck.decisions, types(stuck)]).toEqual([['order', 'join', 'drain', 'keep'], ['tiny']])
 })
 
+test('a drain is called off if it has left a workload short of a copy that no other node can keep', async () => {
+  const world = await worldWith(3, pool(), workload('x', 1), workload('y', 1))
+  world.delete('workload', 'x')
+  world.areCopiesStuck = true
+  await world.run(3 * MINUTE_MS)
+  const report = { condition: 'short of copies', demand: { cpuMilli: 1000, memoryBytes: 0 } } as const
+  world.workloads.set('y', { node: 'a', epoch: 2, keepers: ['a'], report })
+  await world.run(MINUTE_MS / 2)
+  expect([world.decisions, types(world)]).toEqual([['order', 'join', 'drain', 'keep'], ['tiny']])
+})
+
 test('a drain is called off for a workload that would need a new machine', async () => {
   const world = await worldWith(3, pool(), workload('x', 1), workload('y', 1))
   world.delete('workload', 'x')

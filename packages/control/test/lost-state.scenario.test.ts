@@ -52,10 +52,13 @@ test('a program whose copies were all given up waits until it is restored, ended
   expect(await stateOf(a, 'ended')).toContain(
     `--workload ended --in-place --from '${to}' --at ${time}), or let it begin anew without its state (dwcp end ended); ${backup('ended')}`,
   )
-  await eventually(async () => {
-    members.skip(10_000)
-    expect(((await call(a, 'fleet', {})) as Health).problems).toContainEqual(expect.objectContaining({ kind: 'spec', workload: 'ended' }))
-  })
+  await b.node.ownership.grants()
+  for (const member of [a, b]) {
+    const { down, problems } = (await call(member, 'fleet', {})) as Health
+    expect(down).toContainEqual({ id: 'ended', node: 'c', status: 'lost', isDurable: true })
+    expect(problems.filter(({ workload }) => workload === 'ended')).toMatchObject([{ kind: 'workload' }])
+    expect(await member.control.explain('ended')).toMatchObject({ status: 'lost' })
+  }
 
   // The test takes the name as a restore does, but a restore would first make sure that the leader has noted the loss.
   await eventually(async () => expect(await (await a.control.store).get(`${LIVE}lost/restored`)).toBeDefined())

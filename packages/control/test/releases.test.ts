@@ -28,6 +28,8 @@ class Fleet {
   readonly checks = new Map<string, 'well' | 'failing' | 'unwell'>()
   /** How many of the next upgrades a trap interrupts. */
   traps = 0
+  /** Until when the counts of the owners do not reach the leader. */
+  silentUntilMs = 0
   /** The error with which going back fails. */
   refusal: Error | undefined
   spec: WorkloadSpec<string>
@@ -73,7 +75,10 @@ class Fleet {
     const more = this.#draw(program === 'v2' ? calls : 0, share)
     if (note) note.after = counts(note.after.failures + more.failures, note.after.calls + more.calls)
     const status = this.checks.get(program)
-    const health = { check: status && { status, why: status }, calls: note && { ...note, watchedMs: this.nowMs - note.releaseMs } }
+    const health = {
+      check: status && { status, why: status },
+      calls: this.nowMs < this.silentUntilMs ? undefined : note && { ...note, watchedMs: this.nowMs - note.releaseMs },
+    }
     return {
       node: 'a',
       epoch: 1,
@@ -184,6 +189,13 @@ test('failures that are spread thinly count together, and one bad workload is no
   const good = { before: counts(0, 1e5), after: counts(0, 1e5) }
   const bad = { before: counts(0, 100), after: counts(20, 20) }
   expect(findWorse([good, bad, good])).toEqual([bad])
+})
+
+test('a failing release reaches no second workload while the counts of the first are late', () => {
+  const fleet = new Fleet(3, { calls: 300, share: 0 })
+  fleet.silentUntilMs = fleet.nowMs + 20_000
+  fleet.run(40_000, 10, 1)
+  expect([[...fleet.reached], programsOf(fleet)]).toEqual([['w-0'], ['v1']])
 })
 
 test('the former code gets no state that it would lose or misread', () => {

@@ -89,6 +89,10 @@ export interface NodeRules {
   lastBackupOf?(workload: WorkloadId): LastBackup | undefined
   /** The declared workloads that have lost their state and wait for an order: this one, and the other shards if it is the first. */
   lostOf?(workload: WorkloadId): readonly WorkloadId[]
+  /** All workloads that have lost their state, declared or not, or only this one if it has. */
+  lost?(only?: WorkloadId): readonly WorkloadId[]
+  /** Says why a workload is lost, what is left of it, and which commands let it go on. */
+  describeLoss?(workload: WorkloadId): string | undefined
   /** What is declared of a virtual machine: its definition, and what it needs of its node. */
   machineOf?(workload: WorkloadId): DeclaredMachine | undefined
   /**
@@ -147,6 +151,8 @@ export class Rulebook implements NodeRules {
   readonly workloadsOf: NonNullable<NodeRules['workloadsOf']> = (name) => this.#rules?.workloadsOf?.(name)
   readonly lastBackupOf: NonNullable<NodeRules['lastBackupOf']> = (workload) => this.#rules?.lastBackupOf?.(workload)
   readonly lostOf: NonNullable<NodeRules['lostOf']> = (workload) => this.#rules?.lostOf?.(workload) ?? []
+  readonly lost: NonNullable<NodeRules['lost']> = (only) => this.#rules?.lost?.(only) ?? []
+  readonly describeLoss: NonNullable<NodeRules['describeLoss']> = (workload) => this.#rules?.describeLoss?.(workload)
   readonly sync: NonNullable<NodeRules['sync']> = async (signal) => this.#rules?.sync?.(signal)
   readonly withinQuota: NodeRules['withinQuota'] = (put, write) => this.#rules?.withinQuota(put, write) ?? write()
 

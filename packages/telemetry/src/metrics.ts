@@ -136,7 +136,7 @@ export const METRICS: readonly Metric[] = [
     alerts: [
       {
         name: 'DwcpWorkloadStandsStill',
-        query: 'max by (job, status) (dwcp_fleet_workloads{status=~"failed|blocked|recovering"}) > 0',
+        query: 'max by (job, status) (dwcp_fleet_workloads{status=~"lost|failed|blocked|recovering"}) > 0',
         for: '2m',
         severity: 'critical',
         summary: '{{ $value }} workloads give no answers: {{ $labels.status }}.',
@@ -169,7 +169,7 @@ export const METRICS: readonly Metric[] = [
   {
     name: 'dwcp_fleet_workloads_down',
     type: 'gauge',
-    help: 'The workloads that run nowhere because their node is gone.',
+    help: 'The workloads that run nowhere because their node is gone, or their state is lost.',
     read: ({ fleet }) => fleet.down.length,
     alerts: [
       {
@@ -177,7 +177,7 @@ export const METRICS: readonly Metric[] = [
         query: 'max by (job) (dwcp_fleet_workloads_down) > 0',
         for: '1m',
         severity: 'critical',
-        summary: '{{ $value }} workloads run nowhere because their node is gone.',
+        summary: '{{ $value }} workloads run nowhere because their node is gone, or their state is lost.',
         section: 'A node is down',
       },
     ],

@@ -1,7 +1,7 @@
 import { channel } from 'node:diagnostics_channel'
 import { kv, loadWorkload } from '@dwcp/core/samples'
 import { expect, test, vi } from 'vitest'
-import { type Monitor, openMonitor } from '../src/index.ts'
+import { alertRules, type Monitor, openMonitor } from '../src/index.ts'
 import { start, startPair } from './nodes.ts'
 
 const linesOf = async ({ pages }: Monitor): Promise<readonly string[]> => (await pages['/metrics']()).body.split('\n')
@@ -100,4 +100,15 @@ test('a node is alive until it closes, and is not ready while it drains or has n
   using lonely = openMonitor(await start('b', { group: { members: ['b', 'c', 'd'] } }))
   expect(await statuses(lonely)).toEqual([200, 503])
   expect(await linesOf(lonely)).toContain('dwcp_group_has_majority 0')
+})
+
+test('a lost workload counts as down, and raises an alert, until it is ended', async () => {
+  const node = await start('a', { group: { members: ['a'] } })
+  using monitor = openMonitor(node)
+  await node.run(await loadWorkload('kv'))
+  await node.ownership.end(await node.ownership.create('till', { durable: true }), '"b" was declared dead by "a"')
+  expect(await linesOf(monitor)).toEqual(expect.arrayContaining(['dwcp_fleet_workloads{status="lost"} 1', 'dwcp_fleet_workloads_down 1']))
+  expect(alertRules()).toMatch(/DwcpWorkloadStandsStill\n.*lost/)
+  await node.fleet.end('till')
+  expect(await linesOf(monitor)).toContain('dwcp_fleet_workloads_down 0')
 })

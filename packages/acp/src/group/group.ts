@@ -55,6 +55,8 @@ export interface GroupStatus extends LogStatus {
   readonly members: ConfigurationState
   /** Members that have no vote until they have caught up: new ones, and those that lost data. Only the leader knows all of them. */
   readonly newcomers: readonly NodeId[]
+  /** On the leader of a Raft group: the voters that have stopped answering it, if there are any. `changes` does not report them. */
+  readonly silent?: readonly NodeId[]
   /** Why this member does not take part, for now or for good, or what its disk has no space for. */
   readonly problem?: string | undefined
   /** The `members` option of this member, if it has no effect because the group already has other members. */

@@ -75,11 +75,20 @@ export class Leader {
     if (pace) pace.awaitedIndex = Math.max(pace.awaitedIndex, index)
   }
 
+  /** For how many election timeouts a member has not been heard. */
+  silenceOf(member: MemberId): number {
+    const progress = this.#others.get(member)
+    return progress?.isActive === false ? progress.missedChecks : 0
+  }
+
   /** @returns whether a majority was heard since the last call. */
   countActive(): boolean {
     const { id, log } = this.#state
     const result = countVotes(log.configuration.voters, (member) => member === id || this.#others.get(member)?.isActive === true)
-    for (const progress of this.#others.values()) progress.isActive = false
+    for (const progress of this.#others.values()) {
+      progress.missedChecks = progress.isActive ? 0 : progress.missedChecks + 1
+      progress.isActive = false
+    }
     return result === 'won'
   }
 

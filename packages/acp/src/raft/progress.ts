@@ -21,6 +21,8 @@ export class Progress {
   sentRound = 0
   /** Whether the member was heard since the leader last checked for a majority. */
   isActive = true
+  /** At how many of those checks in a row it had not been heard. */
+  missedChecks = 0
   /** Whether to send an append even without new entries, because the last one may be lost. */
   isAppendDue = true
   /** The number that a member sends until it is admitted, and the index of the entry that admits it. 0: there is no such entry yet. */

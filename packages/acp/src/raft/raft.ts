@@ -87,6 +87,11 @@ export class Raft {
     return this.#leader?.newcomers ?? (this.#state.recoveryNumber === undefined ? [] : [this.id])
   }
 
+  /** For how many election timeouts a member has not answered. Only a leader counts them. */
+  silenceOf(member: MemberId): number {
+    return this.#leader?.silenceOf(member) ?? 0
+  }
+
   /** Whether the log contains the entry that ends the epoch, committed or not. */
   get isSealed(): boolean {
     return this.#log.sealIndex !== undefined

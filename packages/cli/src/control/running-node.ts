@@ -83,7 +83,7 @@ export async function findOrderTaker(operation: string, workload: string, direct
     const { down, off = [], self, unloaded = [], workloads } = member.view
     // What a node has just said itself is newer than what the fleet has heard of it.
     const owner = [...workloads, ...(down ?? []), ...unloaded, ...(isForOff ? off : [])].find(
-      ({ id, node }) => id === workload && !asked.has(node),
+      ({ id, node, status }) => id === workload && status !== 'lost' && !asked.has(node),
     )?.node
     // Versions that do not list what is down forward only migrations.
     if (owner !== undefined && (down !== undefined || operation === 'migrate')) return { ...member, owner }

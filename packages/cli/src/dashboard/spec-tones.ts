@@ -2,7 +2,7 @@
 export type Tone = 'gone' | 'suspect' | 'alive'
 
 const BY_URGENCY: readonly Tone[] = ['gone', 'suspect', 'alive']
-const BROKEN = ['failed', 'blocked', 'disk failed', 'disk full', 'gone', 'unlinked', 'unreachable']
+const BROKEN = ['lost', 'failed', 'blocked', 'disk failed', 'disk full', 'gone', 'unlinked', 'unreachable']
 const WELL = [
   'running',
   'sleeping',
@@ -23,7 +23,7 @@ export const toneOf = (state: string): Tone =>
   BROKEN.includes(state) || state.endsWith('halted') ? 'gone' : WELL.includes(state) ? 'alive' : 'suspect'
 
 /** Whether a workload should answer and does not. One that is `degraded` still answers, and is only at risk. */
-export const isDown = (status: string): boolean => ['failed', 'blocked', 'unreachable'].includes(status)
+export const isDown = (status: string): boolean => ['lost', 'failed', 'blocked', 'unreachable'].includes(status)
 
 /** Puts first what needs attention. */
 export const byUrgency = (one: { readonly state: string }, other: { readonly state: string }): number =>

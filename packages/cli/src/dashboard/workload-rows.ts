@@ -61,7 +61,12 @@ export function workloadRows(
       hosted,
       ...detailsOf(hosted),
     })),
-    ...down.map(({ id, node, status }) => ({ name: id, node, status, why: `it was on ${node}, which is gone` })),
+    ...down.map(({ id, node, status }) => ({
+      name: id,
+      node,
+      status,
+      why: status === 'lost' ? 'it waits to be restored or ended' : `it was on ${node}, which is gone`,
+    })),
     ...unloaded.map(({ id, node, status }) => ({ name: id, node, status })),
     ...resting.map(({ id, node, status, kind }) => ({ name: id, node, status, kind, isAtRest: true })),
   ]

@@ -88,7 +88,7 @@ async function replace(
       const message = `the group has no majority: ${quorumText(status)}. Start them, or if they are lost for good, use "dwcp cluster recover"`
       throw cliError('ERR_CLI_NO_ANSWER', message)
     }
-    await requireKnown(old, next, status, question)
+    if (flags.dryRun) await requireJoined(next, status, question)
     const survey = await surveyOf(question, 'group.survey', { without: [old] })
     output.tell(surveyLines(survey), survey)
     await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
@@ -113,13 +113,11 @@ async function replace(
   output.record({ old, new: next, isRevoked: authority !== undefined, done: true })
 }
 
-/** A mistyped name would add the new member and leave the dead one. After a recovery, only the fleet still knows the old one. */
-async function requireKnown(old: string, next: string, { members }: MemberStatus, question: Question): Promise<void> {
-  const names = [...members.incoming, ...members.learners, ...members.outgoing]
-  if (names.includes(old) || names.includes(next)) return
+/** The change itself waits for the new node, and refuses without it. A dry run must not promise more. */
+async function requireJoined(next: string, { members }: MemberStatus, question: Question): Promise<void> {
   const { nodes } = answerWith<{ readonly nodes: readonly { readonly id: string }[] }>(await question('fleet', {}), 'nodes')
-  if (nodes.some(({ id }) => id === old)) return
-  throw usageError(`no node is called ${old}; the members are ${names.join(', ')}. To add ${next} all the same: dwcp cluster add ${next}`)
+  if (members.incoming.includes(next) || nodes.some(({ id }) => id === next)) return
+  throw usageError(`no node is called ${next}: start the new one first, with --group - and --join`)
 }
 
 /** A member that runs can hand everything over, which is better than to be buried. */

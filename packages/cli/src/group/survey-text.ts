@@ -25,6 +25,8 @@ export interface Survey {
   readonly workloads: readonly Fate[]
   readonly source?: string
   readonly isPartial?: boolean
+  readonly unseen?: { readonly workloads: readonly string[]; readonly sinceMs?: number }
+  readonly alreadyLost?: readonly string[]
   readonly identity?: string
 }
 
@@ -44,14 +46,32 @@ export function surveyLines(survey: Survey): readonly string[] {
   ])
   const others = survey.workloads.filter((one) => one.fate !== 'runs' && !isLoss(one))
   const losses = lossLines(survey)
-  const partial = `${survey.source} has not applied all of its log, so it may not know of every workload yet`
+  const doubts = doubtLines(survey)
+  const isProven = losses.length + doubts.length === 0 && others.every(({ fate }) => fate !== 'waits')
   return [
     ...formatTable(['survivor', 'log', 'runs', 'has copies of'], rows),
     ...others.map(fateText),
     ...losses,
-    ...(survey.isPartial && others.some(({ fate }) => fate === 'resumes') ? [BEHIND] : []),
-    ...(survey.isPartial ? [partial] : losses.length === 0 ? ['no workload is lost'] : []),
+    ...doubts,
+    ...(isProven ? ['no workload is lost'] : []),
   ]
+}
+
+/** Says what may be lost besides, and what was lost before. */
+function doubtLines({ alreadyLost, isPartial, lost, source, survivors, unseen, workloads }: Survey): readonly string[] {
+  const lines: string[] = []
+  // A source of an older version gives neither `alreadyLost` nor `unseen`.
+  if (unseen !== undefined || (source !== undefined && alreadyLost === undefined && lost.length > survivors.length))
+    lines.push(
+      `${listOf(lost)} may have continued without the survivors: whatever was answered, started or stored there since their last contact is lost`,
+    )
+  if (unseen?.workloads.length) {
+    const since = unseen.sinceMs === undefined ? 'then' : new Date(unseen.sinceMs).toISOString()
+    lines.push(`${listOf(unseen.workloads)} may lack the answers since ${since}: "dwcp copies" has the age of each copy`)
+  } else if (isPartial && workloads.some(({ fate }) => fate === 'resumes')) lines.push(BEHIND)
+  if (isPartial) lines.push(`${source} has not applied all of its log, so it may not know of every workload yet`)
+  if (alreadyLost?.length) lines.push(`lost before, and neither restored nor ended yet: ${listOf(alreadyLost)}`)
+  return lines
 }
 
 /** Says which workloads lose their state, or a part of it. */

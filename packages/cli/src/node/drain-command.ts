@@ -4,6 +4,8 @@ import { answerWith, hasFields } from '../control/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { findOnlyNode } from '../control/running-node.js'
 import { cliError } from '../errors.js'
+import { quorumOf } from '../group/group-text.js'
+import { type MemberStatus, statusIn } from '../group/members.js'
 import { listenForInterruption } from '../interruption.js'
 import { throttleLines } from '../migration-text.js'
 import { stamped } from '../node-log.js'
@@ -22,7 +24,7 @@ export function addDrainCommand(program: Command): void {
   addDirectoryFlag(program.command('drain'))
     .summary('move all workloads away from a node')
     .description(
-      'Moves all workloads of a node, and the replicas that it holds, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay. Ctrl-C cancels the drain.',
+      'Moves all workloads of a node, and the replicas that it holds, to other nodes of its fleet. The node takes no new ones until it is restarted, or the drain is undone. The command fails if something has to stay, or if the group needs this node because another voter is down. Ctrl-C cancels the drain.',
     )
     .parsed('--timeout <duration>', 'how long to try', parseDuration)
     .option('--to-untrusted', 'let workloads leave the trusted domain, unless they demand it')
@@ -30,22 +32,49 @@ export function addDrainCommand(program: Command): void {
     .jsonLines()
     .action(async ({ dir, timeout, toUntrusted, undo }: DrainFlags, { output }: Command) => {
       using signal = listenForInterruption()
-      const { caller } = await findOnlyNode(dir, 'which one to drain')
+      using node = await findOnlyNode(dir, 'which one to drain')
+      const { caller } = node
       if (undo) {
-        await caller.call('undrain', {}, { signal }).finally(() => caller.close())
+        await caller.call('undrain', {}, { signal })
         return output.tell('the node takes workloads and copies again', stamped('info', { event: 'undrained' }))
       }
-      const { stayed, copies } = await showDrain(output, async (onProgress) => {
+      const { stayed, copies, degraded } = await showDrain(output, async (onProgress) => {
         const onEvent = (event: object): void => {
           if (hasFields<DrainProgress>(event, 'total', 'moving')) onProgress(event)
         }
         const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal, onEvent })
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
-      }).finally(() => caller.close())
+      })
       const left = [...stayed.map(({ workload }) => workload), ...copies]
       if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
-      output.tell('the node is drained and can be stopped', stamped('info', { event: 'drained' }))
+      if (degraded !== undefined)
+        throw cliError(
+          'ERR_CLI_NOT_DRAINED',
+          `${degraded.join(', ')} lost a copy: wait until "dwcp fleet --check" passes, or run "dwcp drain --undo"`,
+        )
+      const status = await statusIn(node)
+      const isNeeded = status !== undefined && needsVote(status)
+      output.tell(
+        isNeeded
+          ? 'the node is drained, but its group has too few voters to keep a majority while it is stopped'
+          : 'the node is drained and can be stopped',
+        stamped(isNeeded ? 'warn' : 'info', { event: 'drained', ...(isNeeded && { isNeededForMajority: true }) }),
+      )
     })
+}
+
+/** Whether the group has no majority without this member. @throws `ERR_CLI_NOT_DRAINED` if that is so because other voters are missing */
+function needsVote({ answering, id, members, newcomers, protocol }: MemberStatus): boolean {
+  const canVote = (voter: string): boolean => voter !== id && (answering?.includes(voter) ?? true) && !newcomers.includes(voter)
+  const voters = [members.incoming, members.outgoing].find(
+    (all) => all.includes(id) && all.filter(canVote).length < quorumOf(all.length, protocol),
+  )
+  const missing = voters?.filter((voter) => voter !== id && !canVote(voter)) ?? []
+  if (missing.length === 0) return voters !== undefined
+  throw cliError(
+    'ERR_CLI_NOT_DRAINED',
+    `the node is empty, but its group has no majority without it while ${missing.join(', ')} cannot vote: start or replace ${missing.join(', ')} before you stop it`,
+  )
 }
 
 /** Shows how far a drain is, and what becomes of each workload. It prints nothing if there is nothing to move. */
@@ -85,6 +114,10 @@ export async function showDrain(
     output.record(stamped('warn', { event: 'stayed', ...stay }))
   }
   for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
+  for (const workload of report.degraded ?? []) {
+    output.line(`${workload} is ${yellow('short of copies')}: no other member has replaced the one on this disk yet`)
+    output.record(stamped('warn', { event: 'degraded', workload }))
+  }
   for (const door of report.doors ?? []) {
     const what = door.connections === 1 ? '1 connection' : `${door.connections} connections`
     output.line(`${what} of ${door.workload} ${yellow('will end')} with this node${door.ports.length > 0 ? ` (${portsText(door)})` : ''}`)

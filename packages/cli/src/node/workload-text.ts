@@ -28,7 +28,7 @@ export function workloadText({
   const why = reason ?? (condition?.problem && `it ${condition.problem}`)
   if (status === 'failed')
     return `${id} has failed: ${why ?? 'no reason was given'}${durable?.condition === 'failed' ? `; its state is kept: dwcp revive ${id}` : ''}`
-  if (state === 'ended') return `${id} has ended: ${reason ?? 'no reason was given'}`
+  if (state === 'ended') return `${id} ${status === 'lost' ? 'is lost' : 'has ended'}: ${reason ?? 'no reason was given'}`
   if (status === 'running') return `${id} runs ${here}${whyEmulated ? `; it ${emulationText(whyEmulated)}` : ''}`
   if (state === 'settling' && status === 'blocked' && why === undefined)
     return `${id} is blocked: ${outlivesNode ? 'it is left as it is, until it is known which node owns it' : 'it is not known yet whether it has moved; nothing runs until its target answers'}`

@@ -10,7 +10,7 @@ import { usageError } from '../errors.js'
 import { parsePath } from '../flag-values.js'
 import { harmless } from '../harmless.js'
 import { listenForInterruption } from '../interruption.js'
-import { type Output, outputFor } from '../output.js'
+import { type Output, outputFor, printNotice } from '../output.js'
 import { formatTable } from '../table.js'
 import { formatBytes, wholeNumber } from '../units.js'
 import { addControlFlags, withControl } from './reach-control.js'
@@ -155,8 +155,8 @@ export function callWithPlace(operation: string, flags: BackupFlags, print: (ans
     const variables = Object.entries(process.env).filter(([name]) => FOR_RESTIC.test(name))
     // The node has another working directory, and a node from afar must get no secret.
     const environment = Object.fromEntries(variables.map(([name, value = '']) => [name, name.endsWith('_FILE') ? resolve(value) : value]))
-    const onEvent = ({ part }: Readonly<Record<string, unknown>>): unknown =>
-      output.live && output.line(output.palette.dim(`  ${String(part)}`))
+    const onEvent = ({ event, part }: Readonly<Record<string, unknown>>): unknown =>
+      event === 'waiting' ? printNotice(`dwcp: ${String(part)}`) : output.live && output.line(output.palette.dim(`  ${String(part)}`))
     const args = Object.fromEntries(Object.entries(flags).filter(([name]) => !OF_COMMAND.includes(name)))
     print(await caller.call(operation, { ...args, ...(caller.input && { environment }) }, { signal, onEvent }), output)
   })

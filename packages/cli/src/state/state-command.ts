@@ -64,7 +64,13 @@ export function addStateCommand(program: Command): void {
       const preview = (): Promise<unknown> => ask('state.write', { map, key, dryRun: true }, flags)
       if (flags.dryRun) return printDryRun(await preview(), outputFor(flags.json))
       await confirmLoss(flags, { preview, question: `Delete the key "${key}" of the map ${map}?` })
+      // A key that was deleted looks like one that never existed, so this only says what the node knows.
+      const { value } = answerWith<{ key: string; value?: unknown }>(
+        await ask('state.get', { map, key }, { ...flags, strong: false }),
+        'key',
+      )
       await write({ map, key }, flags)
+      if (value === undefined) outputFor(flags.json).line(`but this node knew no key ${printable(key)} in the map ${printable(map)}`)
     })
   strong('list [map]', 'Prints the keys and values of a map, or the names of all maps.').action(list)
   plain('watch <map>', 'Prints the changes of a map until it is interrupted.').action(async (map: string, flags: StateFlags) => {

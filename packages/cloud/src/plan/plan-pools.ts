@@ -129,7 +129,11 @@ class PoolPlanner {
   }
 
   #drain(name: string, order: Order): void {
-    if (this.#held(name).length === 0) this.#change('give back', name, order, 'ending', 'it is drained')
+    const isEmpty = this.#held(name).length === 0
+    const short = isEmpty ? this.#shortOfCopies(name, order) : []
+    const needy = short.find((workload) => !this.#hasOtherKeeper(workload, this.#expected()))
+    if (needy !== undefined) this.#change('keep', name, order, 'joined', `no other node can keep a copy of ${needy}`)
+    else if (isEmpty && short.length === 0) this.#change('give back', name, order, 'ending', 'it is drained')
     else if (this.#nowMs - order.sinceMs >= DRAIN_MS)
       this.#change('keep', name, order, 'joined', 'it could not be drained within 10 minutes')
     else if (
@@ -150,6 +154,21 @@ class PoolPlanner {
     else if (isListed) this.#act('destroy', name, order, 'it has left the group, and has no workload or copy')
     else if (missingMs >= SETTLED_MS || (isListed === false && order.calls === 1 && this.#view.destroyed.has(name)))
       this.#act('close', name, order, 'its provider does not have it')
+  }
+
+  /** The workloads that lack a copy which this machine could keep. Nodes may have failed, and workloads moved, since its drain began. */
+  #shortOfCopies(name: string, order: Order): readonly string[] {
+    const short = [...this.#view.observed.workloads].filter(
+      ([, { ended, report }]) => ended === undefined && report?.condition === 'short of copies',
+    )
+    if (short.length === 0) return []
+    const { keepersFor } = this.#try(name, { ...order, state: 'joined' })
+    return short.flatMap(([workload]) => (keepersFor(workload).includes(name) ? [workload] : []))
+  }
+
+  #hasOtherKeeper(workload: string, { keepersFor }: Rehearsal): boolean {
+    const { keepers = [] } = this.#view.observed.workloads.get(workload) ?? {}
+    return keepersFor(workload).some((node) => !keepers.includes(node))
   }
 
   #canGo(name: string): boolean {

@@ -23,6 +23,7 @@ import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.
 import { type InPlaceOutcome, restoreInPlace } from './restore-in-place.js'
 import { startLoneNode } from './stored-keys.js'
 import { previewBackup, takeBackup } from './take.js'
+import { type Job, Turns } from './turns.js'
 
 /** What a backup holds. */
 export interface BackupReport {
@@ -56,6 +57,9 @@ const RETRY_MS = 300_000
 /** How often a node looks for bases that are too old. */
 const SWEEP_MS = 3_600_000
 
+/** What restores take turns for, once they have read their place. */
+const WORKLOADS = 'the workloads of the cluster'
+
 const Text = v.optional(v.pipe(v.string(), v.minLength(1), v.maxLength(4096)))
 const Name = v.optional(v.pipe(v.string(), v.regex(/^[A-Za-z0-9][\w./-]{0,127}$/, 'write up to 128 letters, digits and . _ - /')))
 const Tenant = v.optional(v.pipe(v.string(), v.regex(/^[\w.-]{1,128}$/)))
@@ -87,13 +91,20 @@ type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile'
 type Findings = { tenant?: string | undefined; subject?: string | undefined; withoutAuthority?: Outcome['withoutAuthority'] }
 type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
 
-/** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time. */
+const titleOf = (kind: string, { spec }: Order): string => (spec === undefined ? `a ${kind}` : `the backup schedule ${spec.name}`)
+
+/** The backups of one node: its operations, and the specs that fall to it. It does one thing at a time in each place. */
 export class Backups {
   readonly #parts: Parts
-  readonly #turns = new SerialQueue()
+  readonly #turns: Turns
+  /** The places that jobs use now, whose files in the node's directory must stay. */
+  readonly #inUse = new Set<Place>()
+  /** Deletes the other files. No job begins meanwhile. */
+  readonly #cleaning = new SerialQueue()
 
   constructor(parts: Parts) {
     this.#parts = parts
+    this.#turns = new Turns(parts.store.clock)
   }
 
   /** They name paths of the node, so none has a role. They record themselves, without the secrets that a place may have. */
@@ -107,9 +118,10 @@ export class Backups {
         ...local,
         args: v.object({ to: Text, tenant: Tenant, jurisdiction: Text, passphraseFile: Text, keep: v.optional(Count), environment }),
         result: Report,
-        preview: async (args, { signal }) => {
+        preview: async (args, { emit, signal }) => {
           const [to, order] = await this.#completed(args, signal)
-          return previewBackup(this.#parts, this.#place(to, order, signal), { ...order, signal, schedule: order.spec?.name })
+          const place = this.#place(to, order, { emit, signal, title: 'a dry run' })
+          return previewBackup(this.#parts, place, { ...order, signal, schedule: order.spec?.name })
         },
         handle: async (args, call) => this.#run(...(await this.#completed(args, call.signal)), callerOf(call)),
       }),
@@ -124,8 +136,8 @@ export class Backups {
             v.object({ ...Found, ...v.partial(Content).entries, workloadCount: v.optional(v.number()), problem: v.optional(v.string()) }),
           ),
         }),
-        handle: async (args, { signal }) => {
-          const place = this.#place(await this.#from(args, signal), args, signal)
+        handle: async (args, { emit, signal }) => {
+          const place = this.#place(await this.#from(args, signal), args, { emit, signal, title: 'a listing of backups' })
           const backups: (Pick<BackupReport, 'id' | 'time' | 'place' | 'cluster'> & { problem?: string })[] = []
           for (const { cluster, id, summary } of await place.list()) {
             const found = { id, time: timeOf(id), place: place.name, cluster, ...summary }
@@ -160,9 +172,9 @@ export class Backups {
         ...local,
         args: v.object({ ...Source, at: Text, subject: Text, limit: v.optional(Count, 50) }),
         result: v.object({ records: v.array(RecordSchema) }),
-        handle: ({ limit, subject, ...args }, { signal }) =>
-          this.#turns.run(async () => {
-            await using backup = await this.#place(await this.#from(args, signal), args, signal).open(args.at, askerOf(this.#parts))
+        handle: async ({ limit, subject, ...args }, { emit, signal }) =>
+          this.#inPlace(await this.#from(args, signal), args, { emit, signal, title: 'a listing of records' }, async (place) => {
+            await using backup = await place.open(args.at, askerOf(this.#parts))
             await using lone = await startLoneNode(backup.scratch)
             const log = await restoreStore(backup, lone, signal)
             const subjects = subject === undefined ? undefined : subjectsOf(this.#parts, subject)
@@ -179,11 +191,12 @@ export class Backups {
         handle: async (args, call) => {
           if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
           const from = await this.#from(args, call.signal)
-          const restore = async (place: Place, { signal }: Pick<Progress, 'signal'>): Promise<InPlaceReport> => {
+          const restore = async (place: Place, job: Job): Promise<InPlaceReport> => {
             await using backup = await place.open(args.at, askerOf(this.#parts))
-            return { ...reportOf(backup.manifest, place), ...(await restoreInPlace(this.#parts, backup, args, { ...call, signal })) }
+            const replace = (): Promise<InPlaceOutcome> => restoreInPlace(this.#parts, backup, args, { ...call, signal: job.signal })
+            return { ...reportOf(backup.manifest, place), ...(await this.#turns.run(job, WORKLOADS, replace)) }
           }
-          if (args.dryRun) return this.#turns.run(() => restore(this.#place(from, args, call.signal), call))
+          if (args.dryRun) return this.#inPlace(from, args, { ...call, title: 'a dry run' }, restore)
           return this.#attempt('restore', from, args, callerOf(call), (place, options, found) => {
             found.subject = args.workload
             return restore(place, options)
@@ -205,9 +218,11 @@ export class Backups {
             found.subject = as
             // An empty cluster wants the backup of another.
             await using backup = await place.open(args.at, workload === undefined ? undefined : askerOf(this.#parts))
-            const { workloads, notes: ofMachines } = await (workload === undefined || as === undefined
-              ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
-              : restoreWorkload(this.#parts, backup, { ...options, workload, as }))
+            const { workloads, notes: ofMachines } = await this.#turns.run(options, WORKLOADS, () =>
+              workload === undefined || as === undefined
+                ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
+                : restoreWorkload(this.#parts, backup, { ...options, workload, as }),
+            )
             const flags = Object.entries((workload === undefined && backup.manifest.flags) || {}).map((flag) => flag.join('='))
             const { missingCount = 0 } = workload === undefined ? await this.#parts.node.backups.secretKeys(options.signal) : {}
             const why = hasPart(backup.manifest, 'secret-keys') ? 'no passphrase was given' : 'the backup lacks their key'
@@ -228,13 +243,19 @@ export class Backups {
   /** Takes the backups that specs call for, until the control plane closes. A pause of the loop does not stop them. */
   async schedule(election: Election): Promise<void> {
     const { node, report, store } = this.#parts
-    const caller = { who: 'loop', signal: store.closing, emit: () => undefined }
+    const caller = { who: 'loop', title: 'the loop', signal: store.closing, emit: () => undefined }
+    const placeOf = (spec: BackupSpec): Place => this.#place(spec.to, { spec }, caller)
+    using _reported = node.reportProblems(() => this.#turns.problems())
+    const running = new Map<string, { readonly title: string; readonly cancel: AbortController }>()
     let attemptsMs = new Map<string, number>()
     let swept = { bases: '', atMs: Number.NEGATIVE_INFINITY }
     while (!store.closing.aborted) {
       const specs = this.#specs()
       const keyOf = (spec: BackupSpec): string => JSON.stringify([spec, createdAt(store, spec)])
       attemptsMs = new Map(specs.map((spec) => [keyOf(spec), attemptsMs.get(keyOf(spec)) ?? 0]))
+      // A place that never answers would remain a problem after its spec was corrected.
+      for (const [key, { cancel, title }] of running)
+        if (!attemptsMs.has(key) && this.#turns.problems(title).length > 0) cancel.abort(backupError(`${title} was changed or deleted`))
       for (const spec of specs) {
         const last = outcomeOf(store, spec)
         const everyMs = millisecondsIn(spec.every)
@@ -243,15 +264,18 @@ export class Backups {
         // An outcome that could not be stored must not make this node write one backup after the other.
         const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)
         if (Math.abs(sinceMs) < pauseMs || !(spec.node === undefined ? election.leader : spec.node === node.id)) continue
-        // It may have been deleted or changed while the one before it ran.
-        if (!this.#specs().includes(spec)) continue
+        if (running.has(key) || this.#turns.isTaken(placeOf(spec).name)) continue
         attemptsMs.set(key, store.clock.nowMs())
-        await this.#run(spec.to, { ...spec, spec }, caller).catch(report)
+        const cancel = new AbortController()
+        running.set(key, { title: titleOf('backup', { spec }), cancel })
+        void this.#run(spec.to, { ...spec, spec }, { ...caller, signal: cancel.signal })
+          .catch(report)
+          .finally(() => running.delete(key))
       }
-      const bases = (): readonly string[] => this.#specs().map((spec) => this.#place(spec.to, { spec }, store.closing).directory)
+      const bases = (): readonly string[] => [...new Set([...this.#specs().map(placeOf), ...this.#inUse].map(({ directory }) => directory))]
       if (store.revision >= 0 && (bases().join() !== swept.bases || Math.abs(store.clock.nowMs() - swept.atMs) >= SWEEP_MS)) {
         swept = { bases: bases().join(), atMs: store.clock.nowMs() }
-        await this.#turns.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
+        await this.#cleaning.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
       }
       await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
     }
@@ -271,7 +295,8 @@ export class Backups {
   #run(to: string, order: Order, caller: Caller): Promise<BackupReport> {
     return this.#attempt('backup', to, order, caller, async (place, options, found) => {
       found.subject = order.spec?.name
-      const { foreign, manifest } = await takeBackup(this.#parts, place, { ...order, ...options, schedule: order.spec?.name })
+      const inTurn = (machine: string, copy: () => Promise<void>): Promise<void> => this.#turns.run(options, `the machine ${machine}`, copy)
+      const { foreign, manifest } = await takeBackup(this.#parts, place, { ...order, ...options, inTurn, schedule: order.spec?.name })
       const { node, logger } = this.#parts
       const { identityDirectory } = node.backups
       if (identityDirectory !== undefined && order.tenant === undefined && !hasPart(manifest, 'authority')) {
@@ -293,13 +318,11 @@ export class Backups {
     where: string,
     order: Order,
     { emit, signal: cancel, who }: Caller,
-    work: (place: Place, progress: Progress, found: Findings) => Promise<Result>,
+    work: (place: Place, job: Job & Progress, found: Findings) => Promise<Result>,
   ): Promise<Result> {
-    const { audit, node, report, store } = this.#parts
-    return this.#turns.run(async () => {
-      using ending = new LinkedAbort(cancel, store.closing)
-      const { signal } = ending
-      const place = this.#place(where, order, signal)
+    const { audit, report, store } = this.#parts
+    return this.#inPlace(where, order, { emit, signal: cancel, title: titleOf(kind, order) }, async (place, job) => {
+      const { signal } = job
       const found: Findings = { tenant: order.tenant }
       const { spec } = order
       const created = spec && createdAt(store, spec)
@@ -325,9 +348,7 @@ export class Backups {
         await (steps.length > 0 ? audit.apply([entry], steps) : audit.record(entry))
       }
       try {
-        // What a killed process has unpacked is of no use.
-        await rm(join(node.backups.directory, 'scratch'), { recursive: true, force: true })
-        const result = await work(place, { signal, onPart: (part) => emit({ event: 'part', part }) }, found)
+        const result = await work(place, { ...job, onPart: (part) => emit({ event: 'part', part }) }, found)
         await record(result).catch(report)
         return result
       } catch (error) {
@@ -337,10 +358,33 @@ export class Backups {
     })
   }
 
-  #place(place: string, order: Order, signal: AbortSignal): Place {
+  /** Does the work when no other job uses its place. */
+  async #inPlace<T>(where: string, order: Order, given: Job, work: (place: Place, job: Job) => Promise<T>): Promise<T> {
+    const { node, report, store } = this.#parts
+    using ending = new LinkedAbort(given.signal, store.closing)
+    const job = { ...given, signal: ending.signal }
+    const place = this.#place(where, order, job)
+    return await this.#turns.run(job, place.name, async () => {
+      await this.#cleaning.run(async () => {
+        // What a killed process has unpacked is of no use.
+        if (this.#inUse.size === 0) await rm(join(node.backups.directory, 'scratch'), { recursive: true, force: true }).catch(report)
+        this.#inUse.add(place)
+      })
+      return work(place, job).finally(() => this.#inUse.delete(place))
+    })
+  }
+
+  #place(place: string, order: Order, job: Job): Place {
     const { node, store } = this.#parts
     const given = { environment: order.environment, schedule: order.spec?.name }
-    return new Place(place, { ...given, work: node.backups.directory, sha256OfFile: node.backups.sha256OfFile, clock: store.clock, signal })
+    return new Place(place, {
+      ...given,
+      work: node.backups.directory,
+      sha256OfFile: node.backups.sha256OfFile,
+      clock: store.clock,
+      signal: job.signal,
+      onWait: (waitsFor, kind) => this.#turns.wait(job, waitsFor, kind),
+    })
   }
 
   /** The place that was given, or else that of the spec, or else that of the last backup. */

@@ -9,6 +9,7 @@ import { backupError } from '../errors.js'
 import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack } from './directory.js'
 import { ID, type Manifest, summaryOf, timeOf } from './manifest.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
+import type { WaitKind } from './turns.js'
 
 const RESTIC = 'restic:'
 const TAG = 'dwcp'
@@ -17,6 +18,8 @@ const LOCK_TRIES = 60
 const LOCK_RETRY_MS = 2000
 /** How many snapshots one command forgets, so that its arguments stay short. */
 const FORGET_BATCH = 1000
+/** The commands of restic whose time grows with the size of the backups. */
+const TRANSFERS = ['backup', 'restore', 'forget']
 const STAGING = /^restic-(schedule-)?[0-9a-f]{16}$/
 const Snapshots = v.pipe(v.string(), v.parseJson(), v.nullable(v.array(v.object({ id: v.string(), tags: v.array(v.string()) }))))
 const SummaryTag = v.pipe(
@@ -52,6 +55,8 @@ interface PlaceOptions extends Hashing {
   /** The name of the schedule that writes here. Each has its own bases. */
   readonly schedule?: string | undefined
   readonly clock?: Clock
+  /** Called when a wait for the place begins. Its result is disposed of when the wait ends. */
+  readonly onWait?: (waitsFor: string, kind: WaitKind) => Disposable
 }
 
 /** Where backups are kept: a directory, or a restic repository in which each snapshot has one backup and its bases. */
@@ -75,8 +80,9 @@ export class Place {
 
   /** Oldest first. */
   async list(): Promise<readonly Listed[]> {
-    if (this.repository === undefined) return listedIn(this.directory)
-    return [...new Map((await this.#snapshots()).map((one) => [one.id, one])).values()]
+    if (this.repository !== undefined) return [...new Map((await this.#snapshots()).map((one) => [one.id, one])).values()]
+    using _waiting = this.#options.onWait?.(`the directory ${this.name}`, 'answer')
+    return await listedIn(this.directory)
   }
 
   /** Like `list`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
@@ -175,11 +181,12 @@ export class Place {
   }
 
   /** The repository goes by the environment, since other users can read the arguments of a process. */
-  #restic(args: readonly string[], cwd?: string): Promise<string> {
-    const { environment, signal, work } = this.#options
+  async #restic(args: readonly string[], cwd?: string): Promise<string> {
+    const { environment, onWait, signal, work } = this.#options
     const { RESTIC_REPOSITORY_FILE: _, ...given } = { ...process.env, ...environment }
     const env = { RESTIC_CACHE_DIR: join(work, 'restic-cache'), ...given, RESTIC_REPOSITORY: this.repository }
-    return new Promise((resolve, reject) => {
+    using _waiting = onWait?.(`${this.name} (restic ${args[0]})`, TRANSFERS.includes(args[0] ?? '') ? 'transfer' : 'answer')
+    return await new Promise((resolve, reject) => {
       execFile('restic', args, { cwd, env, signal, killSignal: 'SIGINT', maxBuffer: 256 << 20 }, (error, output, complaint) => {
         if (error === null) return resolve(output)
         const why = isSystemError(error, 'ENOENT') ? 'it is not installed on the machine of the node' : complaint.trim().slice(-600)

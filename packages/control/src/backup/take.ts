@@ -5,7 +5,7 @@ import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
-import { lastResorts } from '../loop/lost-state.js'
+import { allLost, lastResorts } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
@@ -23,6 +23,9 @@ import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
 type TakeOptions = Progress &
   Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile' | 'tenant'> & { readonly schedule?: string | undefined }
 
+/** Runs the copy of a machine when no other backup of this node copies it. */
+type InTurn = (machine: string, copy: () => Promise<void>) => Promise<void>
+
 /** A backup that was written, and how many of its place `keep` has left alone because they are of another series. */
 export interface Taken {
   readonly manifest: Manifest
@@ -37,7 +40,7 @@ const SHOWN = 10
 const keysOfProgram = (name: string): readonly string[] => [`${ROOT}programs/${name}`, `${LIVE}stored/${name}`, `${LIVE}uploads/${name}`]
 
 /** Writes one backup, or nothing. @throws `ERR_CONTROL_BACKUP`, which says what it would lack */
-export async function takeBackup(parts: Parts, place: Place, options: TakeOptions): Promise<Taken> {
+export async function takeBackup(parts: Parts, place: Place, options: TakeOptions & { readonly inTurn: InTurn }): Promise<Taken> {
   const { node, store } = parts
   const { keep, schedule, signal, tenant } = options
   await store.sync(signal)
@@ -51,7 +54,8 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const origin = await originFor(parts, specsOf(options), signal)
   const isOwn = (one: Listed): boolean => one.origin?.series === origin.series
   const last = (place.repository === undefined ? earlier : await listedIn(place.directory)).findLast(isOwn)?.id
-  const writer = node.backups.directory + node.id + origin.cluster
+  // Two names of one directory count as two places, which this node may write to at once.
+  const writer = node.backups.directory + node.id + origin.cluster + place.name
   await using draft = await Draft.begin(
     place.directory,
     { last, writer, sha256OfFile: node.backups.sha256OfFile },
@@ -61,13 +65,13 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const taking = new Taking(parts, draft, options)
   await taking.authority()
   // A spec must not be older than its workload, or the loop would undo an upgrade. And no workload of a spec may be missing.
-  await taking.workloads()
+  await taking.workloads(options.inTurn)
   // The loop compacts the store when it has deleted programs, which may take away the revision that is being read.
   const again = (error: unknown) => (isDwcpError(error, 'ERR_KV_COMPACTED') ? taking.store() : Promise.reject(error))
   const digests = await taking.need('the store', () => taking.store().catch(again).catch(again))
   await taking.secretKeys()
   await taking.need('the shared state', () => taking.state())
-  await taking.workloads()
+  await taking.workloads(options.inTurn)
   await store.sync(signal)
   requireResidence(parts, place, options)
 
@@ -97,7 +101,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   }
   if (keep === undefined) return { manifest, foreign: 0 }
   const own = earlier.filter(isOwn).map((one) => one.id)
-  const needed = lastResorts(parts)
+  const needed = neededOf(parts, own)
   const unwanted = [...own, id].slice(0, -keep).filter((one) => !needed.has(one))
   await (place.repository === undefined ? draft.delete(unwanted) : place.forget(unwanted)).catch((error: unknown) => {
     throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
@@ -115,7 +119,10 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
   const earlier = await place.list()
   const series = earlier.length === 0 ? undefined : (await originFor(parts, specsOf(options), signal)).series
   const own = earlier.filter(({ origin }) => origin?.series === series)
-  const needed = lastResorts(parts)
+  const needed = neededOf(
+    parts,
+    own.map(({ id }) => id),
+  )
   const unwanted = own.slice(0, Math.max(own.length + 1 - keep, 0)).flatMap(({ id }) => (needed.has(id) ? [] : [id]))
   // A snapshot of restic has its bases in itself.
   if (place.repository !== undefined) return [written, ...unwanted.map((id) => `the backup ${id} would be deleted`)]
@@ -134,6 +141,11 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
       : 'would stay, since a later one builds on it'
   }
   return [written, ...unwanted.map((id) => `the backup ${id} ${fateOf(id)}`)]
+}
+
+/** Each series keeps its own last backup of a lost workload, since the newest of all may have been lost with its host. */
+function neededOf(parts: Parts, ids: readonly string[]): ReadonlySet<string | undefined> {
+  return new Set(lastResorts(parts).map(({ time }) => ids.findLast((id) => timeOf(id) <= time)))
 }
 
 /** The keys of the specs that tell one series of backups from another. */
@@ -248,7 +260,7 @@ class Taking {
   }
 
   /** Copies each durable workload and each machine that it has not seen yet. */
-  async workloads(): Promise<void> {
+  async workloads(inTurn: InTurn): Promise<void> {
     const { node, store } = this.#control
     const { signal, tenant } = this.#options
     const grants = await store.use(signal, () => node.ownership.grants())
@@ -260,6 +272,11 @@ class Taking {
     for (const { id, node: owner } of tenant === undefined ? node.fleet.workloads() : []) {
       const outside = `the workload ${id}, whose node ${owner} is not in the group`
       if (![...incoming, ...outgoing, ...learners].includes(owner) && !this.leftOut.includes(outside)) this.leftOut.push(outside)
+    }
+    for (const id of allLost(this.#control).keys()) {
+      if (this.#seen.has(id) || !(tenant === undefined || id.startsWith(`${tenant}/`))) continue
+      this.#seen.add(id)
+      this.leftOut.push(`the workload ${id}, which is lost`)
     }
     const missing = new Map<string, unknown>()
     const machines = new Set(node.fleet.workloads().flatMap(({ id, kind }) => (kind === MACHINE ? [id] : [])))
@@ -281,7 +298,7 @@ class Taking {
     }
     for (let endMs = Number.POSITIVE_INFINITY; missing.size > 0; ) {
       for (const workload of missing.keys())
-        await (machines.has(workload) ? this.#copyMachine(workload) : this.#copy(workload)).then(
+        await (machines.has(workload) ? inTurn(workload, () => this.#copyMachine(workload)) : this.#copy(workload)).then(
           () => missing.delete(workload),
           (error: unknown) => (isSystemError(error, 'ENOSPC', 'EDQUOT') ? Promise.reject(error) : missing.set(workload, error)),
         )

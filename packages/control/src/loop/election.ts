@@ -5,6 +5,7 @@ import { POOL_LABEL } from '@dwcp/interface'
 import type { AuditEntry } from '../store/audit-log.js'
 import { LIVE, withRoom } from '../store/store.js'
 import { Leader } from './leader.js'
+import { hasLossNotes } from './lost-state.js'
 import type { Parts } from './parts.js'
 
 /** What a duty can use while this node leads. */
@@ -43,7 +44,7 @@ export class Election {
 
   /** A group that declares nothing has no election, whose lease would be written to its log for ever. */
   get hasWork(): boolean {
-    return ['specs/', 'uploads/', 'memos/', 'duties/'].some((prefix) => this.#parts.store.has(prefix))
+    return ['specs/', 'uploads/', 'memos/', 'duties/'].some((prefix) => this.#parts.store.has(prefix)) || hasLossNotes(this.#parts)
   }
 
   /** The member that leads, as this member's copy of the store says. */

@@ -70,7 +70,8 @@ export class Leader {
         this.failure = undefined
       } catch (error) {
         this.failure = messageOf(error)
-        report(error)
+        // A round that removes the last note or spec ends the term itself.
+        if (!signal.aborted) report(error)
         await sleepUntilAborted(store.tickClock, TICK_MS, signal)
       }
       const restMs = Math.min(REST_RATIO * this.#planMs, TICK_MS)

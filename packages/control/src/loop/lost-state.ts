@@ -1,55 +1,70 @@
 // A durable workload that has lost its state waits for an order. The group's log shows a loss only until the name's next epoch, which a
 // restore that fails takes too, and a restored cluster has no log at all. So the leader and each restore note a loss in the store.
-import { backupInWords } from '@dwcp/core'
+import { backupInWords, type LastBackup, type OffWorkloadStatus } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
-import { lastBackupOf } from '../store/backup-outcomes.js'
+import { LAST_BACKUPS, lastBackupOf } from '../store/backup-outcomes.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import type { Parts } from './parts.js'
 
 type LossParts = Pick<Parts, 'contents' | 'node' | 'store'>
 
 const NOTES = 'lost/'
+const NO_DISKS = 'no node has its newest disks'
 /** The ends of an epoch in which a workload has never had any state. They say nothing of the state before it. */
 const NEVER_RAN: readonly EndCause[] = ['not-started', 'lost']
 
-/** The declared workloads that have lost their state, each with the cause. */
+/** The workloads that have lost their state, each with the cause. @param among - By default, the declared ones. */
 export function lostWorkloads(
   { contents, node, store }: LossParts,
   among: Iterable<string> = contents.declared.keys(),
 ): ReadonlyMap<string, string> {
   const lost = new Map<string, string>()
-  let off: ReturnType<typeof node.fleet.off> | undefined
+  let off: readonly OffWorkloadStatus[] | undefined
+  const disksOf = (name: string): readonly OffWorkloadStatus[] => (off ??= node.fleet.off()).filter(({ id }) => id === name)
   for (const name of among) {
     const { spec } = contents.declared.get(name) ?? {}
-    if (spec === undefined) continue
     const grant = node.ownership.known(name)
-    if (spec.durable === false || (grant !== undefined && (grant.ended === undefined || grant.keepers === undefined))) continue
+    if (spec?.durable === false || (grant !== undefined && (grant.ended === undefined || grant.keepers === undefined))) continue
     const { cause, reason } = decodeEnding(grant?.ended ?? '')
     const noted = store.get(NOTES + name)?.value
+    const hasDisks = spec === undefined ? noted === NO_DISKS || disksOf(name).length > 0 : isMachine(spec)
     // The reason names the replica that was buried last, which need not be the owner.
     let why = cause !== 'node-dead' ? undefined : grant?.keepers?.includes(grant.owner) === false ? ownerIsDead(grant.owner) : reason
     if (grant === undefined || NEVER_RAN.includes(cause)) why = typeof noted === 'string' ? noted : undefined
-    else if (isMachine(spec)) why ??= 'no node has its newest disks'
-    if (why === undefined) continue
-    off ??= node.fleet.off()
-    // A node that is only silent may come back with the disks, and one that was buried all the same counts again when it does.
-    const isThere = off.some((one) => one.id === name && (cause !== 'node-dead' || isAlive(node, one.node)))
-    if (!isMachine(spec) || !isThere) lost.set(name, why)
+    else if (hasDisks) why ??= NO_DISKS
+    // A member that is only silent may come back with the disks, and one that was given up counts again when it does.
+    const isThere = ({ copies, node: home }: OffWorkloadStatus): boolean =>
+      (cause !== 'node-dead' && [home, ...(copies?.keepers ?? [])].some((id) => isMember(node, id))) || isAlive(node, home)
+    if (why !== undefined && !(hasDisks && disksOf(name).some(isThere))) lost.set(name, why)
   }
   return lost
 }
 
-/** Those of them that an order for this name is about. */
-export function lostOf(parts: LossParts, workload: string): readonly string[] {
-  const { spec } = parts.contents.declared.get(workload) ?? {}
-  return [...lostWorkloads(parts, spec?.shards && spec.name === workload ? namesOf(spec) : [workload]).keys()]
+/** The same for all workloads, declared or not. */
+export function allLost(parts: LossParts): ReadonlyMap<string, string> {
+  const ended = parts.node.ownership.allKnown().flatMap((one) => (one.keepers && one.ended !== undefined ? [one.workload] : []))
+  return lostWorkloads(parts, new Set([...ended, ...notedIn(parts)]))
 }
 
+/** Whether the leader of the loop has notes to look after. */
+export const hasLossNotes = ({ store }: LossParts): boolean => store.has(NOTES)
+
+/** The declared ones that an order for this name is about. */
+export function lostOf(parts: LossParts, workload: string): readonly string[] {
+  const { spec } = parts.contents.declared.get(workload) ?? {}
+  if (spec === undefined) return []
+  return [...lostWorkloads(parts, spec.shards && spec.name === workload ? namesOf(spec) : [workload]).keys()]
+}
+
+/** The reason that a lost workload's spec shows. */
+export const lossInWords = (parts: LossParts, name: string, cause: string): string =>
+  `its state is lost (${cause}), and ${waysOut(parts, name)}`
+
 /** Says what is left of a lost workload, and which orders let it go on. */
-export function lossInWords({ contents, node, store }: LossParts, name: string, cause: string): string {
+export function waysOut({ contents, node, store }: LossParts, name: string): string {
   const backup = lastBackupOf(store, name)
   const { machine, program } = contents.declared.get(name)?.spec ?? {}
   const copies = node.backups.machines.describeCopies?.(name)
@@ -64,20 +79,18 @@ export function lossInWords({ contents, node, store }: LossParts, name: string, 
   const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? `${from(backup.place)} --at ${backup.time}` : ''})`
   const anew =
     copies === undefined
-      ? `let it begin anew without its state (dwcp end ${name})`
+      ? `${contents.declared.has(name) ? 'let it begin anew without its state' : 'give it up'} (dwcp end ${name})`
       : 'start it with --force-disks on the node with the newest old copy, or with --blank-disks'
-  return `its state is lost (${cause}), and it waits for a command: ${revive}${restore}, or ${anew}; ${left}`
+  return `it waits for a command: ${revive}${restore}, or ${anew}; ${left}`
 }
 
 /** The steps that bring the notes up to date. A note stays during a restore, until the workload runs. */
 export function noteLosses(parts: LossParts): readonly TransactionStep[] {
   const { contents, node, store } = parts
-  const lost = lostWorkloads(parts)
+  const lost = lostWorkloads(parts, [...contents.declared.keys(), ...notedIn(parts)])
   const isSettled = (name: string): boolean => {
     const { ended, epoch } = node.ownership.known(name) ?? { ended: '' }
-    return (
-      ended !== undefined || !contents.declared.has(name) || node.fleet.workloads().some((one) => one.id === name && one.epoch === epoch)
-    )
+    return ended !== undefined || node.fleet.workloads().some((one) => one.id === name && one.epoch === epoch)
   }
   return [
     ...[...lost].flatMap(([name, why]) => (store.get(NOTES + name) ? [] : [putLive(NOTES + name, why)])),
@@ -93,9 +106,25 @@ export async function keepLoss(parts: LossParts, name: string, signal: AbortSign
     await store.use(signal, (kv, options) => kv.txn([putLive(NOTES + name, why), NEW_VERSION], options))
 }
 
-/** The backups that `keep` must not delete, since each is the newest of a workload that has no other state. */
-export function lastResorts(parts: LossParts): ReadonlySet<string> {
-  return new Set([...lostWorkloads(parts).keys()].flatMap((name) => lastBackupOf(parts.store, name)?.id ?? []))
+/** The newest backup of each workload that no later backup can have: it is lost, or only on nodes that have left the group. */
+export function lastResorts(parts: LossParts): readonly LastBackup[] {
+  const { node, store } = parts
+  // One that is being restored has only its note.
+  const lost = new Set([...allLost(parts).keys(), ...notedIn(parts)])
+  const homes = new Map(node.backups.machines.list().map((one) => [one.id, [one.node]]))
+  const isStranded = (name: string): boolean => {
+    const grant = node.ownership.known(name)
+    const holders = grant !== undefined && grant.ended === undefined ? (grant.keepers ?? [grant.owner]) : homes.get(name)
+    return holders?.every((id) => !isMember(node, id)) ?? false
+  }
+  return store.under(LAST_BACKUPS).flatMap(([name]) => ((lost.has(name) || isStranded(name)) && lastBackupOf(store, name)) || [])
+}
+
+const notedIn = ({ store }: LossParts): readonly string[] => store.under(NOTES).map(([name]) => name)
+
+function isMember(node: Parts['node'], id: string): boolean {
+  const { incoming, learners, outgoing } = node.group.status().members
+  return [incoming, learners, outgoing].some((ids) => ids.includes(id))
 }
 
 const ownerIsDead = (owner: string): string => `its owner "${owner}" and all its replicas were declared dead`

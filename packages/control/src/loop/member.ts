@@ -7,7 +7,7 @@ import { lastBackupOf } from '../store/backup-outcomes.js'
 import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
-import { lostOf } from './lost-state.js'
+import { allLost, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
@@ -58,6 +58,7 @@ export class Member {
       every(() => this.#drainDisks()),
       every(() => this.#replaceVoter()),
       every(() => this.#tendImages()),
+      every(() => this.#noteLosses()),
     ])
   }
 
@@ -79,6 +80,13 @@ export class Member {
     if (written.size === usage.size && [...usage].every(([name, use]) => isNear(use, written.get(name)))) return
     const step = usage.size === 0 ? deleteLive(`usage/${node.id}`) : putLive(`usage/${node.id}`, Object.fromEntries(usage))
     await store.use(undefined, (kv, options) => kv.txn([step], options))
+  }
+
+  /** The leader of the group notes the losses that no spec is about, since a group without specs runs no loop. */
+  async #noteLosses(): Promise<void> {
+    const { contents, node, store } = this.#parts
+    if (node.group.status().role !== 'leader' || store.revision < 0) return
+    for (const name of allLost(this.#parts).keys()) if (!contents.declared.has(name)) await keepLoss(this.#parts, name, store.closing)
   }
 
   /** A transfer that has failed is not repeated at each tick. */
@@ -201,6 +209,11 @@ export function nodeRules(parts: Parts): NodeRules {
     },
     lastBackupOf: (workload) => lastBackupOf(store, workload),
     lostOf: (workload) => lostOf(parts, workload),
+    lost: (only) => [...(only === undefined ? allLost(parts) : lostWorkloads(parts, [only])).keys()],
+    describeLoss(workload) {
+      const cause = lostWorkloads(parts, [workload]).get(workload)
+      return cause && `${cause}, and ${waysOut(parts, workload)}`
+    },
     machineOf(workload) {
       const declared = contents.declared.get(workload)
       if (declared === undefined || !isMachine(declared.spec) || declared.isDeleted) return undefined

@@ -115,7 +115,8 @@ export class Tidier {
   #wasGivenUp(name: string): boolean {
     const { node } = this.#parts
     const { cause } = decodeEnding(node.ownership.known(name)?.ended ?? '')
-    return this.#isOver(name) && cause !== 'node-dead' && node.backups.machines.describeCopies?.(name) === undefined
+    const isLost = (): boolean => cause === 'node-dead' || lostWorkloads(this.#parts, [name]).has(name)
+    return this.#isOver(name) && !isLost() && node.backups.machines.describeCopies?.(name) === undefined
   }
 
   #hasHistory(key: string, revision: number): Promise<boolean> {

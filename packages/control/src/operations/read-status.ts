@@ -1,5 +1,6 @@
 import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core'
 import * as v from 'valibot'
+import { lossInWords, lostWorkloads } from '../loop/lost-state.js'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
@@ -170,6 +171,9 @@ export class Status {
     if (handOver !== undefined) return { name, status: this.#statusOf(name, handOver.state), ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
+    const loss = lostWorkloads(this.#parts, [name]).get(name)
+    if (loss !== undefined)
+      return { name, status: 'lost', state: 'not declared', why: lossInWords(this.#parts, name, loss), nodes: {}, records }
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)
     const former = specThatLeft(this.#parts, name)
     return {
@@ -231,7 +235,9 @@ export class Status {
 
   #statusOf(name: string, state: ShownReport['state']): WorkloadStatusName {
     const { status = 'ended' } = this.#parts.node.workloads(name)[0] ?? {}
-    return status === 'ended' ? (STATUS_WITHOUT_OWNER[state] ?? 'pending') : status
+    if (status !== 'ended') return status
+    // A restored cluster has only a note of a loss, and no record of an owner.
+    return lostWorkloads(this.#parts, [name]).has(name) ? 'lost' : (STATUS_WITHOUT_OWNER[state] ?? 'pending')
   }
 
   #reportOf(name: string): WorkloadReport {

@@ -13,9 +13,7 @@ export interface Verdict {
   readonly goesBack: boolean
 }
 
-/** How long the next workload waits for counts that do not come. */
-const COUNTS_WAIT_MS = 5000
-/** How long it waits while calls fail, but too few to be sure. */
+/** How long the next workload waits for counts that do not come, and while calls fail, but too few to be sure. */
 const DOUBT_WAIT_MS = 30_000
 /** Once an image has been rolled out, a single restart of its command may have any cause. */
 const RESTARTS_MAX = 2
@@ -132,7 +130,9 @@ export class Upgraded implements Comparison {
     }
     if (!this.isCompared) return undefined
     const isAwaited = (shard: ObservedWorkload): boolean => shard.health !== undefined && (this.#callsOf(shard)?.watchedMs ?? 0) < pauseMs
-    if (overMs < COUNTS_WAIT_MS && shards.some(isAwaited)) return 'it is watched for a moment after its upgrade'
+    // An owner that has had enough calls stops counting when the watch is over.
+    const isCounted = after.calls < ENOUGH_CALLS || this.#ageMs < this.#rules.watchMs
+    if (overMs < DOUBT_WAIT_MS && isCounted && shards.some(isAwaited)) return 'it is watched for a moment after its upgrade'
     const isInDoubt = overMs < DOUBT_WAIT_MS && after.failures > 0 && after.failures > after.calls * toleratedShare(before)
     return isInDoubt ? `it is watched for longer, since ${figuresOf([this])}` : undefined
   }

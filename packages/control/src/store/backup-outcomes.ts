@@ -85,7 +85,12 @@ export function lastBackupOf(store: Store, workload: string): LastBackup | undef
 
 /** Notes a complete backup as the newest of each of its workloads. */
 export async function noteBackup(store: Store, { id, node, place, time }: LastBackup, workloads: readonly string[]): Promise<void> {
-  const steps = workloads.map((workload) => putLive(LAST_BACKUPS + workload, { id, time, place, node }))
+  // While it was uploaded, a later one may have been written to another place.
+  const isNewest = (workload: string): boolean => {
+    const lastMs = Date.parse(lastBackupOf(store, workload)?.time ?? '')
+    return !(lastMs > Date.parse(time) && lastMs <= store.clock.nowMs())
+  }
+  const steps = workloads.filter(isNewest).map((workload) => putLive(LAST_BACKUPS + workload, { id, time, place, node }))
   while (steps.length > 0) {
     const batch = steps.splice(0, STEPS_MAX)
     await store.use(undefined, (kv, options) => kv.txn(batch, options))

@@ -116,7 +116,7 @@ export class CopyChecks {
     const isListed = grant?.ended === undefined && grant?.keepers?.includes(self) === true
     const fault = damage ?? lasting?.fault
     const sinceWriteMs = writtenMs ? Math.max(0, clock.nowMs() - writtenMs) : undefined
-    const ageMs = loaded.get(id) === undefined ? (keepers?.ageMsOf(id) ?? sinceWriteMs) : 0
+    const ageMs = keepers?.ageMsOf(id) ?? (loaded.get(id) === undefined ? sinceWriteMs : 0)
     const isWhole = content !== undefined
     return {
       workload: id,

@@ -1,5 +1,6 @@
-import type { Grant, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import { decodeEnding, type Grant, type NodeId, type OwnershipLedger, type WorkloadId } from '@dwcp/interface'
 import type { Migrator } from '@dwcp/migration'
+import type { Rulebook } from '../rulebook.js'
 import { deriveStatus, type StatusFacts, type WorkloadStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { OffWorkloadStatus } from './disk-records.js'
@@ -15,6 +16,7 @@ interface StatusParts {
   readonly off: () => readonly OffWorkloadStatus[]
   readonly migrator: Pick<Migrator, 'arrival'>
   readonly ownership: OwnershipLedger
+  readonly rules: Pick<Rulebook, 'lost'>
   readonly table: WorkloadTable
   readonly view: FleetView
 }
@@ -32,6 +34,25 @@ export class FleetStatuses {
 
   /** The workloads whose owner this node knows, or only one of them. */
   known(only?: WorkloadId): readonly WorkloadStatus[] {
+    const all = this.#byOwnership(only)
+    const lost = new Set(all.some(({ state }) => state === 'ended') ? this.lost(only) : [])
+    return all.map((one) => (lost.has(one.id) ? { ...one, status: deriveStatus({ isLost: true }) } : one))
+  }
+
+  /** The durable workloads that have lost their state. The group's log shows a burial, and a control plane knows of further losses. */
+  lost(only?: WorkloadId): readonly WorkloadId[] {
+    const { hasGroup, off, ownership, rules, self, view } = this.#parts
+    if (!hasGroup) return []
+    const buried = (only === undefined ? ownership.allKnown() : [ownership.known(only)]).flatMap((grant) =>
+      grant?.keepers && grant.ended !== undefined && decodeEnding(grant.ended).cause === 'node-dead' ? [grant.workload] : [],
+    )
+    // The disks of a machine count again when they are restored, or their node is back.
+    const present = new Set(buried.length === 0 ? [] : off().flatMap(({ id, node }) => (node === self || view.isAlive(node) ? [id] : [])))
+    return [...new Set([...buried.filter((id) => !present.has(id)), ...rules.lost(only)])]
+  }
+
+  /** This leaves losses out, since the control plane finds those by the lists that are made of it. */
+  #byOwnership(only?: WorkloadId): readonly WorkloadStatus[] {
     const { ownership, table } = this.#parts
     const all = only === undefined ? table.statuses() : ownership.known(only) ? [table.status(only)] : []
     // A machine that is off has no owner, so ownership knows only the end of its last run.
@@ -75,7 +96,7 @@ export class FleetStatuses {
     if (node === self) return deriveStatus(published)
     // Outside a group, two nodes may each have a workload of one name.
     const isAgreed = hasGroup && (ownership.known(id)?.epoch ?? -1) >= epoch && view.metadata(node)?.isInGroup
-    const [agreed] = isAgreed ? this.known(id) : []
+    const [agreed] = isAgreed ? this.#byOwnership(id) : []
     if (agreed !== undefined) return agreed.status
     return deriveStatus(migrator.arrival(id) ? { activity: 'migrating' } : this.#factsIn(published))
   }

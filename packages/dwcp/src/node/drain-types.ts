@@ -17,7 +17,7 @@ export interface DrainOptions {
   readonly onProgress?: (progress: DrainProgress) => void
 }
 
-/** The result of a drain. Nothing needs the node any more if `stayed` and `copies` are empty. */
+/** The result of a drain. No workload needs the node any more if `stayed` and `copies` are empty, but its group may need its vote. */
 export interface DrainReport {
   /** The workloads that have moved. Those with `isOff` were off, and still are. */
   readonly moved: readonly {
@@ -31,6 +31,8 @@ export interface DrainReport {
   readonly stayed: readonly { readonly workload: WorkloadId; readonly isDurable: boolean; readonly reason: string }[]
   /** The workloads of other nodes that still count on a copy on this disk. */
   readonly copies: readonly WorkloadId[]
+  /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */
+  readonly degraded?: readonly WorkloadId[]
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */
   readonly doors?: readonly PublishedPortStatus[]
 }

@@ -23,6 +23,10 @@ const MAX_MOVING = 4
 /** To how many nodes a migration of one workload may fail. */
 const MAX_TARGETS = 3
 const POLL_MS = 20
+/** How long a list of the members that could keep a copy is used. Making one goes through all nodes and workloads. */
+const CANDIDATES_MS = 1000
+/** How long an owner gets to replace a copy that it has dropped first. */
+const REPLACE_MS = 10_000
 
 /** Moves the workloads of a node that accepts no new ones, and then the copies that it keeps for others. */
 export class Drain {
@@ -32,6 +36,7 @@ export class Drain {
   readonly #moving = new Map<WorkloadId, DrainProgress['moving'][number]>()
   readonly #moved: DrainReport['moved'][number][] = []
   readonly #stayed: DrainReport['stayed'][number][] = []
+  readonly #candidates = new Map<WorkloadId, { readonly atMs: number; readonly nodes: readonly NodeId[] }>()
 
   constructor(parts: DrainParts, options: DrainOptions) {
     this.#parts = parts
@@ -45,13 +50,15 @@ export class Drain {
     setMaxListeners(0, ending.signal)
     if (timeoutMs < 2 ** 31) ending.abortAfter(clock, timeoutMs, () => new Error(`it did not move within ${timeoutMs} ms`))
     await this.#parts.disks.local.readAll()
+    const counts = this.#countCopies()
     await this.#moveAll(ending.signal)
     await this.#moveCopies(ending.signal)
     // A copy may have become a workload meanwhile, by a take-over.
     await this.#moveAll(ending.signal)
+    const degraded = await this.#findDegraded(counts, ending.signal)
     for (const each of [signal, closing]) each?.throwIfAborted()
     this.#notify()
-    return this.#report()
+    return { ...this.#report(), ...(degraded.length > 0 && { degraded }) }
   }
 
   async #moveAll(signal: AbortSignal): Promise<void> {
@@ -124,19 +131,54 @@ export class Drain {
 
   /** Waits while there is a copy here that another member could keep, and an owner to move it. */
   async #moveCopies(signal: AbortSignal): Promise<void> {
-    const { clock, durable, ownership, scheduler } = this.#parts
-    const canMove = (workload: WorkloadId): boolean => {
-      const { keepers = [], owner = '' } = ownership.known(workload) ?? {}
-      const candidates = scheduler.keeperCandidates(workload)
-      const wanted = 1 + (durable.current?.loaded.replicasOf(workload) ?? 0)
-      return candidates.includes(owner) && (keepers.length > wanted || candidates.some((node) => !keepers.includes(node)))
-    }
+    const { clock, durable, ownership } = this.#parts
+    const canMove = (workload: WorkloadId): boolean =>
+      this.#candidatesFor(workload).includes(ownership.known(workload)?.owner ?? '') && this.#isReplaceable(workload)
     if (signal.aborted || !this.#copies().some(canMove)) return
     // This only asks the owners. It is not awaited, since one of them may be gone.
     using asking = new LinkedAbort(signal)
-    durable.current?.keepers?.drain(asking.signal).catch(() => undefined)
+    durable.current?.keepers?.drain(asking.signal, (workload) => this.#isReplaceable(workload)).catch(() => undefined)
     while (!signal.aborted && this.#copies().some(canMove)) await sleepUntilAborted(clock, POLL_MS, signal)
     asking.abort()
+  }
+
+  #isReplaceable(workload: WorkloadId): boolean {
+    const { keepers = [] } = this.#parts.ownership.known(workload) ?? {}
+    return keepers.length > this.#wanted(workload) || this.#candidatesFor(workload).some((node) => !keepers.includes(node))
+  }
+
+  #wanted(workload: WorkloadId): number {
+    return 1 + (this.#parts.durable.current?.loaded.replicasOf(workload) ?? 0)
+  }
+
+  #candidatesFor(workload: WorkloadId): readonly NodeId[] {
+    const atMs = this.#parts.clock.monotonicMs()
+    const known = this.#candidates.get(workload)
+    if (known !== undefined && atMs - known.atMs < CANDIDATES_MS) return known.nodes
+    const nodes = this.#parts.scheduler.keeperCandidates(workload)
+    this.#candidates.set(workload, { atMs, nodes })
+    return nodes
+  }
+
+  /** How many copies each workload with one on this disk must still have after the drain. */
+  #countCopies(): ReadonlyMap<WorkloadId, number> {
+    const { options, ownership } = this.#parts
+    const kept = ownership.allKnown().filter(({ ended, keepers }) => ended === undefined && keepers?.includes(options.id))
+    return new Map(kept.map(({ keepers = [], workload }) => [workload, Math.min(keepers.length, this.#wanted(workload))]))
+  }
+
+  /** An owner drops a copy all the same if the member that was to take it fails. A node that is about to close does not wait for that. */
+  async #findDegraded(counts: ReadonlyMap<WorkloadId, number>, signal: AbortSignal): Promise<readonly WorkloadId[]> {
+    const { clock, options, ownership } = this.#parts
+    const find = (): readonly WorkloadId[] =>
+      [...counts].flatMap(([workload, count]) => {
+        const { ended, keepers } = ownership.known(workload) ?? {}
+        return ended === undefined && keepers?.includes(options.id) === false && keepers.length < count ? [workload] : []
+      })
+    const untilMs = clock.monotonicMs() + (this.#options.only === undefined ? REPLACE_MS : 0)
+    while (!signal.aborted && clock.monotonicMs() < untilMs && find().some((one) => this.#isReplaceable(one)))
+      await sleepUntilAborted(clock, POLL_MS, signal)
+    return find()
   }
 
   /** Durable workloads come first. */

@@ -162,6 +162,7 @@ export function openFleet(
     isConnected: (node) => network.isConnected(node),
     hasCopy: (workload) => runtime.durable.current?.stores.get(workload) !== undefined,
     off: () => disks.off(),
+    rules: context.rules,
     view,
   })
   const targets = new MigrationTargets()

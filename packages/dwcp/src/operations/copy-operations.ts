@@ -280,6 +280,13 @@ async function survey(workload: WorkloadId | undefined, context: OperationContex
   }
   // Gossip may not have brought the record of these disks yet.
   for (const copy of atRest.values()) add(copy)
+  // A replica knows only that it has all answers of its owner, which may be cut off together with it.
+  const owners = new Map([...copies.values()].flatMap((one) => (one.role === 'owner' ? [[one.workload, one]] : [])))
+  for (const [key, copy] of copies) {
+    const { ageMs = 0, position } = owners.get(copy.workload) ?? {}
+    if (copy.role === 'replica' && position?.term === copy.position?.term && ageMs > (copy.ageMs ?? ageMs))
+      copies.set(key, { ...copy, ageMs })
+  }
   const order = (one: CopyStatus): number => Copy.entries.role.options.indexOf(one.role)
   return {
     copies: [...copies.values()].sort(

@@ -1,9 +1,45 @@
+import { unlessLate } from '@dwcp/base'
 import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
+import { keyStateOf } from './health.js'
 import { isLinked, linkLive } from './links-on-demand.js'
 
 const NAMED_MAX = 10
+/** How many records of the audit log are searched for a former member, and for how long, since that needs a majority. */
+const HISTORY = { records: 10_000, withinMs: 5000 }
+const History = v.object({ records: v.array(v.unknown()) })
+const Departure = v.object({
+  what: v.picklist(['group.reconfigure', 'group.bury']),
+  error: v.optional(v.undefined()),
+  details: v.object({ remove: v.optional(v.array(v.string()), []), node: v.optional(v.string()) }),
+})
+
+/**
+ * Refuses a name that no node is known to have had. A mistyped one would be reported as given up, while the dead member keeps its vote.
+ * Former members count, so that a command can be repeated.
+ *
+ * @throws `RangeError`
+ */
+export async function requireKnown(names: readonly NodeId[], { context, fleet, node, signal }: OperationContext): Promise<void> {
+  const members = membersOf(node.group)
+  const isKnown = (name: NodeId): boolean =>
+    [...members, ...(context.recoveries.last?.lost ?? [])].includes(name) ||
+    fleet.view.named(name).length > 0 ||
+    context.network.peers.lookup(name).length > 0 ||
+    keyStateOf(name, context.options) !== undefined ||
+    node.ownership.allKnown().some(({ keepers, owner }) => owner === name || keepers?.includes(name))
+  if (names.every(isKnown)) return
+  const asked = node.ownership.grants().then(() => node.operations.call('audit.list', { limit: HISTORY.records }, { signal }))
+  const history = await unlessLate(context.clock, HISTORY.withinMs, asked)
+  const former = (v.is(History, history) ? history.records : []).flatMap((record) => {
+    const { output, success } = v.safeParse(Departure, record)
+    return success ? [output.details.node, ...output.details.remove] : []
+  })
+  const unknown = names.find((name) => !isKnown(name) && !former.includes(name))
+  if (unknown !== undefined) throw new RangeError(`no node is called ${unknown}; the members are ${listOf(members)}`)
+}
 
 /**
  * Refuses to bury or remove nodes if that would lose a workload's state, or let a workload run twice.
@@ -49,7 +85,7 @@ export async function checkDeparture(
   throw new DwcpError('ERR_CORE_DATA_AT_RISK', `${text}; or give --force to ${step} ${who} all the same`, { details: { workloads } })
 }
 
-function listOf(workloads: readonly WorkloadId[]): string {
-  const more = workloads.length - NAMED_MAX
-  return workloads.slice(0, NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
+function listOf(names: readonly string[]): string {
+  const more = names.length - NAMED_MAX
+  return names.slice(0, NAMED_MAX).join(', ') + (more > 0 ? ` and ${more} more` : '')
 }

@@ -74,6 +74,7 @@ async function viewOf(parts: OperationParts) {
   const unrelated = disks.known().filter((one) => one.sizeBytes > 0 && isUnrelated(one, newest))
   const workloads = fleet.workloads()
   const listed = new Set([...workloads, ...down].map((one) => one.id))
+  const lost = new Set(down.flatMap((one) => (one.status === 'lost' ? [one.id] : [])))
   // These have an owner that has not loaded them, or of which gossip has no news.
   const unloaded = parts.node
     .workloads()
@@ -85,7 +86,7 @@ async function viewOf(parts: OperationParts) {
     nodes: fleet.nodes(),
     workloads,
     unloaded,
-    off: fleet.off(),
+    off: fleet.off().filter((one) => !lost.has(one.id)),
     unrelatedDisks: unrelated.map((one) => ({ id: one.id, node: one.node, sizeBytes: one.sizeBytes })),
     links: fleet.links(),
     relayed: fleet.relayed(),

@@ -3,7 +3,7 @@ import { unlessAborted, writeAddress } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
-import { checkDeparture } from './departure-check.js'
+import { checkDeparture, requireKnown } from './departure-check.js'
 import { ADMINISTER, type OperationContext, type Operations, operation, operationError, VIEW } from './entry/operation.js'
 import { Base64, Count, Described, Flag, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { contactOf, groupHealthOf, HEALTH_FIELDS, healthOf } from './health.js'
@@ -50,6 +50,7 @@ export const GROUP_OPERATIONS: Operations = {
     result: Order,
     async preview({ add, learn, remove, force }, context) {
       const { node, signal } = context
+      await requireKnown(remove, context)
       const { incoming, learners } = node.group.status().members
       if (remove.length > 0 && !force) await checkDeparture('remove', remove, await unlessAborted(signal, node.ownership.grants()), context)
       const voters = new Set([...incoming, ...add].filter((name) => !remove.includes(name) && !learn.includes(name)))
@@ -62,6 +63,7 @@ export const GROUP_OPERATIONS: Operations = {
     },
     async handle({ add, learn, remove, force, ...signing }, context) {
       const { node, signal } = context
+      await requireKnown(remove, context)
       const { leader, protocol } = node.group.status()
       const mayChange = leader !== undefined || protocol === 'pbft'
       if (remove.length > 0 && !force)
@@ -167,6 +169,7 @@ async function staleCopiesWithout(name: string, context: OperationContext): Prom
 /** @throws `ERR_CORE_NODE_RUNNING`, and without `force` `ERR_CORE_DATA_AT_RISK` */
 async function checkBurial(name: string, force: boolean | undefined, context: OperationContext): Promise<void> {
   const { node, signal } = context
+  await requireKnown([name], context)
   await linkLive([name], context)
   if (isLinked(name, context))
     throw new DwcpError(

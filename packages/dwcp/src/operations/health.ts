@@ -1,5 +1,5 @@
 import { X509Certificate } from 'node:crypto'
-import { credentialsOf, withoutUndefined } from '@dwcp/base'
+import { credentialsOf, unlessLate, withoutUndefined } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Warning } from '../fleet/fleet-messages.js'
@@ -23,6 +23,8 @@ const Listed = v.object({ members: Entries, revoked: Entries })
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
 const PAIRS_LISTED_MAX = 16
+/** How long a member that has just started waits for its control plane, which may know of lost workloads. */
+const RULES_MS = 1000
 
 export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknown, object | undefined>>> = {
   group: v.optional(Group),
@@ -34,37 +36,48 @@ export const HEALTH_FIELDS: Readonly<Record<keyof Health, v.GenericSchema<unknow
 export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): Promise<Health> {
   const { node, context, fleet } = parts
   const group = context.group && (await groupHealthOf(parts))
+  if (group?.hasMajority) await unlessLate(context.clock, RULES_MS, context.rules.refresh(''))
   const inScope = (id: NodeId): boolean => scope === 'fleet' || id === node.id
   const members = context.group === undefined ? [] : membersOf(context.group.group)
   const nodes = node.fleet.nodes()
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
+  const lost = fleet.statuses.lost().map((id) => ({
+    id,
+    node: node.ownership.known(id)?.owner ?? node.id,
+    status: deriveStatus({ isLost: true }),
+    isDurable: true,
+  }))
+  // The leader of the loop reports a loss too, for the members of older versions.
+  const isRepeated = ({ kind, workload }: Warning): boolean => kind === 'spec' && lost.some(({ id }) => id === workload)
   // A node that was drained, revoked or taken out of the group is not missed.
   const isMissed = ({ id, isDraining, state }: FleetMember): boolean =>
     state !== 'alive' &&
     !isDraining &&
     !members.includes(id) &&
     !(group && fleet.view.metadata(id)?.isInGroup) &&
-    !isRevoked(id, context.options)
+    keyStateOf(id, context.options) !== 'revoked'
   const problems: Problem[] = [
     ...(group === undefined ? [] : groupProblems(group, members)),
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
     ...linkProblems(node.fleet.unreachable().filter(({ from, to }) => inScope(from) || inScope(to))),
+    ...lost.map((one) => lossProblem(one, parts)),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
     ...fleet.disks.problems().filter((one) => inScope(one.node)),
-    ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node))),
+    ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node) && !isRepeated(one))),
   ]
-  return { ...withoutUndefined({ group }), down, problems }
+  return { ...withoutUndefined({ group }), down: [...lost, ...down], problems }
 }
 
 /** @throws `ERR_CORE_NO_GROUP` */
 export async function groupHealthOf({ node, context: { network } }: OperationParts): Promise<GroupHealth> {
   const isInTouch = (await contactOf(node)) === 'in touch'
-  const { leader, members, protocol, role } = node.group.status()
+  const { leader, members, protocol, role, silent } = node.group.status()
   const states = new Map(node.fleet.nodes().map(({ id, state }) => [id, state]))
   const isAlive = (id: NodeId): boolean => (states.get(id) ?? 'alive') === 'alive'
-  const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id))
+  // A link that drops all packets stays up for a while, and gossip goes around it.
+  const answers = (id: NodeId): boolean => id === node.id || (network.isConnected(id) && isAlive(id) && !silent?.includes(id))
   // A follower needs a link only to its leader, and hears of the others by gossip.
   const counts = role === 'leader' ? answers : (id: NodeId): boolean => answers(id) || states.get(id) === 'alive'
   const hasQuorum = (voters: readonly NodeId[]): boolean => {
@@ -128,10 +141,10 @@ function warningProblems(warnings: readonly (Warning & { readonly node: NodeId }
 }
 
 /** A trust store of the user's own need not list its members. */
-function isRevoked(id: NodeId, { trust }: NodeOptions): boolean {
+export function keyStateOf(id: NodeId, { trust }: NodeOptions): 'valid' | 'revoked' | undefined {
   const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
-  const has = (entries: readonly { readonly nodeId: string }[]): boolean => entries.some(({ nodeId }) => nodeId === id)
-  return success && has(output.revoked) && !has(output.members)
+  const has = (list: 'members' | 'revoked'): boolean => success && output[list].some(({ nodeId }) => nodeId === id)
+  return has('members') ? 'valid' : has('revoked') ? 'revoked' : undefined
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {
@@ -146,6 +159,11 @@ function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
       .map(({ from, to, reason }) => ({ kind: 'link', node: from, message: `${from} cannot reach ${to}: ${reason}` })),
     ...(more > 0 ? [{ kind: 'link', message: `there are ${more} more problems of the kind link` }] : []),
   ]
+}
+
+function lossProblem({ id, status }: DownWorkload, { context, node }: OperationParts): Problem {
+  const why = context.rules.describeLoss(id) ?? `${node.ownership.known(id)?.ended}; restore it, or give it up (dwcp end ${id})`
+  return { kind: 'workload', workload: id, message: `${id} ${statusInWords(status)}: ${why}` }
 }
 
 function downProblem({ id, node, status }: DownWorkload): Problem {

@@ -1,5 +1,6 @@
 // The copies that are left of a program whose last keeper was buried. Their nodes report them as problems.
 import type { NodeId, WorkloadId } from '@dwcp/interface'
+import { programOfShard } from '../workloads/shard-count.js'
 import { copyOn } from './copy-operations.js'
 import type { OperationContext } from './entry/operation.js'
 
@@ -13,10 +14,13 @@ export async function lastCopyOf(workload: WorkloadId, context: OperationContext
   return copies.sort((one, other) => other.term - one.term || other.index - one.index)[0]?.node
 }
 
-/** The lost workloads that `end` gives up for this name. One without a spec counts only if a copy of it is left. */
+/** The lost workloads that `end` gives up for this name: itself, and the other shards if it is the first. */
 export function lostOf(workload: WorkloadId, context: OperationContext): readonly WorkloadId[] {
+  const { statuses } = context.fleet
   const declared = context.context.rules.lostOf(workload)
-  return declared.includes(workload) || holdersOf(workload, context).length === 0 ? declared : [workload]
+  if (declared.includes(workload)) return declared
+  if (statuses.lost(workload).length > 0) return statuses.lost().filter((id) => id === workload || programOfShard(id) === workload)
+  return holdersOf(workload, context).length === 0 ? [] : [workload]
 }
 
 function holdersOf(workload: WorkloadId, { fleet, node, runtime }: OperationContext): readonly NodeId[] {

@@ -4,7 +4,7 @@ import { copiesInWords } from '../kinds/machines/off-copies.js'
 import { backupInWords, callAsTenant } from '../rulebook.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Text } from './entry/schemas.js'
-import { lastCopyOf } from './last-copies.js'
+import { lastCopyOf, lostOf } from './last-copies.js'
 
 /** How many workloads of a spec with `count` are described. */
 const NAMED_MAX = 5
@@ -43,7 +43,7 @@ async function lossOf(
   on: NodeId | undefined,
   call: OperationContext,
 ): Promise<string | undefined> {
-  const { context, fleet, node, runtime } = call
+  const { fleet, node, runtime } = call
   const left = await lastCopyOf(workload, call)
   const grant = runtime.ownership.known(workload)
   const isLive = grant !== undefined && grant.ended === undefined
@@ -59,7 +59,7 @@ async function lossOf(
   }
   if (step === 'end' || step === 'delete') {
     if (left !== undefined) return `this gives up the lost state of ${workload}, and deletes the copy that is left on ${left}`
-    if (context.rules.lostOf(workload).includes(workload)) return `this gives up the lost state of ${workload}`
+    if (lostOf(workload, call).includes(workload)) return `this gives up the lost state of ${workload}`
     const keepers = isLive ? grant.keepers : fleet.view.holders(workload)[0]?.durable?.keepers
     if (keepers === undefined || fleet.disks.heardOf(workload).all.length > 0) return undefined
     return `this deletes the state of ${workload}, with all its copies, on ${keepers.join(', ')}`

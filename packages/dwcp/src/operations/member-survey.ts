@@ -6,7 +6,7 @@ import { clusterOf } from '../durable/stored-cluster.js'
 import type { OffWorkloadStatus } from '../fleet/disk-records.js'
 import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
-import { Count, Text } from './entry/schemas.js'
+import { Amount, Count, Text } from './entry/schemas.js'
 import { groupHealthOf } from './health.js'
 import { linkLive } from './links-on-demand.js'
 
@@ -27,7 +27,8 @@ export interface Holdings {
   readonly isRecovering: boolean
   readonly linked: readonly NodeId[]
   readonly runs: readonly WorkloadId[]
-  readonly copies: readonly (Position & { readonly id: WorkloadId })[]
+  /** `ageMs` says how long ago a copy was last known to have every answer. */
+  readonly copies: readonly (Position & { readonly id: WorkloadId; readonly ageMs?: number | undefined })[]
 }
 
 /** What becomes of a workload. */
@@ -62,7 +63,7 @@ export const HoldingsSchema: v.GenericSchema<unknown, Holdings> = v.object({
   isRecovering: v.boolean(),
   linked: v.array(Text),
   runs: v.array(Text),
-  copies: v.array(v.object({ id: Text, ...End.entries })),
+  copies: v.array(v.object({ id: Text, ...End.entries, ageMs: v.optional(Amount) })),
 })
 export const FateSchema: v.GenericSchema<unknown, Fate> = v.object({
   id: Text,
@@ -86,6 +87,9 @@ export async function holdingsOf(context: OperationContext): Promise<Holdings> {
   const isAlone = logEnd !== undefined && [...members.incoming, ...members.outgoing].every((id) => id === node.id)
   const durable = runtime.durable.current
   const { last } = recoveries
+  const ages = new Map(
+    durable?.checks.list().map(({ ageMs, workload }) => [workload, ageMs === undefined ? {} : { ageMs: Math.ceil(ageMs) }]),
+  )
   return {
     id: node.id,
     cluster: clusterOf(options.group),
@@ -97,7 +101,7 @@ export async function holdingsOf(context: OperationContext): Promise<Holdings> {
     runs: runtime.table.names(),
     copies: (durable?.stores.list() ?? []).flatMap(({ id, content }) => {
       const end = content?.ends.at(-1)
-      return end === undefined ? [] : [{ id, term: Math.max(0, end.term), index: Math.max(0, end.index) }]
+      return end === undefined ? [] : [{ id, term: Math.max(0, end.term), index: Math.max(0, end.index), ...ages.get(id) }]
     }),
   }
 }
@@ -178,6 +182,31 @@ export function fatesOf(
   const withBackup = (one: Fate): Fate =>
     one.fate === 'lost' || one.fate === 'stale' ? { ...one, ...withoutUndefined({ backup: rules.lastBackupOf(one.id) }) } : one
   return [...known, ...off.map(ofOff)].map(withBackup).toSorted((one, other) => (one.id < other.id ? -1 : 1))
+}
+
+/** What the lost members may have done that no survivor knows of. */
+export interface Unseen {
+  /** The durable workloads that go on, and may lack answers. */
+  readonly workloads: readonly WorkloadId[]
+  /** The time of day until which all of them are known to have every answer. */
+  readonly sinceMs?: number | undefined
+}
+
+/** Undefined if each majority has a survivor in it. Nothing can then have been decided without one, not even to drop a replica. */
+export function unseenBy(survivors: readonly Holdings[], fates: readonly Fate[], { context, node }: OperationContext): Unseen | undefined {
+  const { incoming, outgoing } = node.group.status().members
+  const isWitness = (voter: NodeId): boolean => survivors.some(({ id, logEnd }) => id === voter && logEnd !== undefined)
+  const isWitnessed = (voters: readonly NodeId[]): boolean => 2 * voters.filter(isWitness).length >= voters.length
+  // Once a recovery has begun, the former voters are no longer known.
+  if (isWitnessed(incoming) && isWitnessed(outgoing) && !survivors.some(({ isRecovering }) => isRecovering)) return undefined
+  const copies = new Map(survivors.map((one) => [one.id, new Map(one.copies.map((copy) => [copy.id, copy]))]))
+  const atRisk = fates.flatMap(({ fate, id, node: holder = '' }) => {
+    // Only a keeper can take a workload over.
+    const isSafe = node.ownership.known(id)?.keepers?.every((keeper) => copies.has(keeper))
+    return ((fate === 'runs' || fate === 'resumes') && !isSafe && copies.get(holder)?.get(id)) || []
+  })
+  const ageMs = atRisk.reduce((oldestMs, copy) => Math.max(oldestMs, copy.ageMs ?? Number.POSITIVE_INFINITY), Number.NEGATIVE_INFINITY)
+  return { workloads: atRisk.map(({ id }) => id), ...(Number.isFinite(ageMs) && { sinceMs: context.clock.nowMs() - ageMs }) }
 }
 
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */

@@ -3,6 +3,7 @@ import { DwcpError, type Grant, type NodeId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { membersOf } from '../membership/group-members.js'
+import { requireKnown } from './departure-check.js'
 import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { NoArguments, Text } from './entry/schemas.js'
 import { changeMembers } from './group-operations.js'
@@ -16,6 +17,8 @@ import {
   keepNewestCopies,
   lead,
   surveyMembers,
+  type Unseen,
+  unseenBy,
 } from './member-survey.js'
 
 /** What the members of a group have, and what becomes of its workloads without the `lost` ones. */
@@ -27,6 +30,10 @@ export interface Survey {
   readonly source?: NodeId | undefined
   /** Whether that has entries which it has not applied, so that `workloads` may be incomplete. */
   readonly isPartial?: boolean | undefined
+  /** Present if the lost members were a majority, and so may have gone on without the survivors. */
+  readonly unseen?: Unseen | undefined
+  /** The workloads that were lost before, and still wait for a command. */
+  readonly alreadyLost?: readonly string[] | undefined
   /** The directory of this node's identity. */
   readonly identity?: string | undefined
 }
@@ -38,6 +45,8 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
   workloads: v.array(FateSchema),
   source: v.optional(Text),
   isPartial: v.optional(v.boolean()),
+  unseen: v.optional(v.object({ workloads: Names, sinceMs: v.optional(v.number()) })),
+  alreadyLost: v.optional(Names),
   identity: v.optional(Text),
 })
 const BY_HAND = 'begin another group with --successor-of, as docs/reference/consensus.md describes'
@@ -52,9 +61,16 @@ export const RECOVERY_OPERATIONS: Operations = {
     result: SurveySchema,
     async handle({ without }, context) {
       if (without === undefined) return recoverAtSource(undefined, context)
+      await requireKnown(without, context)
       const survivors = await surveyMembers(context, { except: without })
       const workloads = fatesOf(context.node.ownership.allKnown(), survivors, without, context)
-      return { survivors, lost: without, workloads, ...withoutUndefined({ identity: context.context.options.membership }) }
+      return {
+        survivors,
+        lost: without,
+        workloads,
+        alreadyLost: context.fleet.statuses.lost(),
+        ...withoutUndefined({ identity: context.context.options.membership }),
+      }
     },
   }),
 
@@ -66,9 +82,13 @@ export const RECOVERY_OPERATIONS: Operations = {
     args: v.object({ lost: Names }),
     result: SurveySchema,
     async preview(_args, context) {
-      const { lost, workloads } = await recoverAtSource(undefined, context)
+      const { lost, unseen, workloads } = await recoverAtSource(undefined, context)
       const losses = workloads.filter(({ fate }) => fate === 'lost' || fate === 'stale' || fate === 'ends')
-      return [...lost.map((id) => `${id} would be given up`), ...losses.map(({ id }) => `${id} would lose state`)]
+      return [
+        ...lost.map((id) => `${id} would be given up`),
+        ...losses.map(({ id }) => `${id} would lose state`),
+        ...(unseen ? ['all that they have done without the survivors would be lost'] : []),
+      ]
     },
     handle: ({ lost }, context) => recoverAtSource(lost, context),
   }),
@@ -158,10 +178,14 @@ async function recoverHere(
     const remedy = 'upgrade it if its version is older, fix its links, or end its process and wait until they are down'
     throw new DwcpError('ERR_CORE_NODE_RUNNING', `${name} is linked to ${witness.id}, but does not tell ${node.id} what it has: ${remedy}`)
   }
+  // A recovery changes the voters, and takes time, so this is found out before it.
+  const unseen = unseenBy(survivors, fatesOf(node.ownership.allKnown(), survivors, lost, context), context)
+  const alreadyLost = context.fleet.statuses.lost()
   const surveyOf = (grants: readonly Grant[]): Survey => ({
     survivors,
     lost,
     source: node.id,
+    ...withoutUndefined({ unseen, alreadyLost }),
     workloads: fatesOf(grants, survivors, lost, context),
   })
   if (confirmed === undefined)

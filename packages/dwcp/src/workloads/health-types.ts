@@ -11,7 +11,7 @@ export interface Problem {
   readonly workload?: WorkloadId
 }
 
-/** A workload that has not ended, and that no node of the fleet is known to run. */
+/** A workload that is lost or has not ended, and that no node of the fleet is known to run. */
 export interface DownWorkload {
   readonly id: WorkloadId
   /** Its last owner. If that is only cut off, the workload may still run there. */

@@ -4,6 +4,7 @@ import type { DurableStatus } from './durable-types.js'
 
 /** All values of `status`, the most urgent first. docs/reference/states.md says what each means, and what to do. */
 export const WORKLOAD_STATUSES = [
+  'lost',
   'failed',
   'unreachable',
   'blocked',
@@ -83,6 +84,8 @@ export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'con
   readonly activity?: WorkloadActivity | undefined
   /** Whether its owner is suspect or gone. */
   readonly isOwnerSilent?: boolean
+  /** Whether its durable state is gone, and nobody has restored it or given it up. */
+  readonly isLost?: boolean
   /** Present if it is off, and only its disks are left. `problem` says what is wrong with those, or why it is off against all orders. */
   readonly off?: { readonly problem?: string | undefined }
 }
@@ -90,6 +93,7 @@ export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'con
 /** Derives the status of a workload. Nothing else decides what to call one. */
 export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
   const { activity, cause, condition, durable, isOwnerSilent, migration, off, phase = migration?.phase, state, status } = facts
+  if (facts.isLost) return 'lost'
   if (off !== undefined) return off.problem === undefined ? 'stopped' : 'failed'
   if (state === 'ended') return cause === 'finished' || cause === 'stopped' ? cause : 'ended'
   // What a silent owner has said last may no longer be true.

@@ -92,9 +92,9 @@ export class Keepers implements AsyncDisposable {
     this.#standbys.get(workload)?.refuse(damage)
   }
 
-  /** How long ago another owner has said that this node's copy has every answer. Undefined if none has said so to this process. */
+  /** How long ago this node's copy was last known to have every answer. Undefined if this process has never known that. */
   ageMsOf(workload: WorkloadId): number | undefined {
-    return this.#standbys.get(workload)?.ageMs
+    return this.#led.get(workload)?.replication.ageMs ?? this.#standbys.get(workload)?.ageMs
   }
 
   /** Whether this node would take the workload over now, if it were not arriving here. */
@@ -107,10 +107,16 @@ export class Keepers implements AsyncDisposable {
     return this.#standbys.get(workload)?.isLeftOver ?? false
   }
 
-  /** Takes no further copies, and resolves when no other owner needs this node's disk. @throws `signal.reason` */
-  async drain(signal?: AbortSignal): Promise<void> {
+  /**
+   * Takes no further copies, and resolves when no other owner needs this node's disk.
+   *
+   * @param mayLeave - Says which copies to give up, until `stopDraining`. An owner drops those also if nobody else takes them.
+   * @throws `signal.reason`
+   */
+  async drain(signal?: AbortSignal, mayLeave?: (workload: WorkloadId) => boolean): Promise<void> {
     using ending = new LinkedAbort(signal, this.#node.closing)
     this.#node.isDraining = true
+    if (!this.#options.keepsNoCopies) this.#node.mayLeave = mayLeave
     while ([...this.#standbys.values()].some(({ keepsForOther }) => keepsForOther))
       await sleep(this.#options.clock, HEARTBEAT_MS / 5, ending.signal)
   }

@@ -73,6 +73,10 @@ export class Replication {
   #lastWaitsFor: KeepersStatus['waitsFor']
   /** The keepers that are silent, and are reported as failed, but whose links stay for the grace period. */
   #silent: readonly NodeId[] = []
+  /** When each node has last answered as a keeper of this epoch. */
+  readonly #heardMs = new Map<NodeId, number>()
+  /** Why the keepers are being asked to take over. */
+  #resignsFor: string | undefined
 
   /** @param gone - The former owner, if this node has taken over from it. It is dropped without waiting for its silence again. */
   constructor(options: KeepersContext, workload: ReplicatedWorkload, grant: Grant, gone: NodeId | undefined) {
@@ -83,6 +87,7 @@ export class Replication {
     this.#listed = new Set(this.#confirmed)
     this.#lastReplicas = this.#replicas
     for (const node of this.#listed) {
+      this.#heardMs.set(node, options.clock.monotonicMs())
       workload.requireDisk(node)
       this.#awaited.add(node)
     }
@@ -100,6 +105,13 @@ export class Replication {
     if (this.#cutOffMs >= STALL_MS && [...this.#listed].some((node) => this.#failures.has(node))) return { ...status, waitsFor: 'group' }
     // A new number of replicas holds answers only from the next tick on.
     return this.#workload.settings.whenFewer === 'wait' && sound.length < this.#lastReplicas ? { ...status, waitsFor: 'copies' } : status
+  }
+
+  /** For how long a keeper has been silent. It may have taken over since, and have answers that this copy lacks. */
+  get ageMs(): number {
+    const nowMs = this.#options.clock.monotonicMs()
+    const ageMs = Math.max(0, ...Array.from(this.#listed, (node) => nowMs - (this.#heardMs.get(node) ?? nowMs)))
+    return ageMs < KEEPER_SILENCE_MS ? 0 : ageMs
   }
 
   get copied(): Promise<void> {
@@ -121,6 +133,7 @@ export class Replication {
   }
 
   receive(from: NodeId, message: Message): void {
+    if (message.epoch === this.#grant.epoch && message.kind !== 'closed') this.#heardMs.set(from, this.#options.clock.monotonicMs())
     this.#links.get(from)?.disk.receive(message)
   }
 
@@ -134,7 +147,7 @@ export class Replication {
   }
 
   tick(): void {
-    const { hasFailedDisk, heartbeats, isStuck, transport } = this.#options
+    const { hasFailedDisk, heartbeats, isStuck, logger, transport } = this.#options
     const noLink = { ...this.#grant, link: 0 }
     const { takeOverMs } = this.#workload.settings
     this.#tickLinks(Math.max(KEEPER_SILENCE_MS, takeOverMs / 3))
@@ -142,13 +155,15 @@ export class Replication {
     const { isStoppedForMove, state } = this.#workload.durableStats()
     this.#diskFullMs = state === 'disk full' ? this.#diskFullMs + HEARTBEAT_MS : 0
     this.#stuckMs = hasFailedDisk?.(transport.self) || isStuck?.(this.#grant.workload) ? this.#stuckMs + HEARTBEAT_MS : 0
-    // What hangs has been silent for a while before that is known.
-    const isHanging = this.#stuckMs > Math.max(0, takeOverMs - HANG_MS)
     const needsGroup = isStoppedForMove || [...this.#listed].some((node) => this.#failures.has(node))
     this.#cutOffMs = needsGroup ? this.#cutOffMs + HEARTBEAT_MS : 0
     if (this.#cutOffMs > HEARTBEAT_MS && !this.#isAskingGroup) void this.#askGroup()
-    if (isHanging || this.#diskFullMs > STALL_MS || this.#cutOffMs >= Math.max(STALL_MS, takeOverMs))
+    const reason = this.#confirmed.length === 0 ? undefined : this.#whyResign()
+    if (reason !== undefined) {
+      if (reason !== this.#resignsFor) logger.warn({ workload: this.#grant.workload, reason }, 'this node asks a replica to take over')
       for (const node of this.#confirmed) post(transport, node, noLink, { kind: 'resign' })
+    }
+    this.#resignsFor = reason
     if (this.#proposal === 'failed') this.#proposal = 'to repeat'
     if (this.#lastReplicas !== this.#replicas) {
       this.#lastReplicas = this.#replicas
@@ -167,6 +182,16 @@ export class Replication {
     this.#isClosed = true
     for (const { disk } of [...this.#links.values()]) disk.close('this node no longer runs the workload')
     this.#copied.resolve()
+  }
+
+  #whyResign(): string | undefined {
+    const { hasFailedDisk, transport } = this.#options
+    const { takeOverMs } = this.#workload.settings
+    // What hangs has been silent for a while before that is known.
+    if (this.#stuckMs > Math.max(0, takeOverMs - HANG_MS))
+      return hasFailedDisk?.(transport.self) ? 'its disk has failed' : 'the workload hangs'
+    if (this.#diskFullMs > STALL_MS) return 'its disk is full'
+    return this.#cutOffMs >= Math.max(STALL_MS, takeOverMs) ? 'its group does not answer' : undefined
   }
 
   #tickLinks(silenceMs: number): void {

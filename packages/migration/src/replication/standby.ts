@@ -1,6 +1,6 @@
 import { codeOf, invariant, Notifier, sleep, unlessAborted } from '@dwcp/base'
 import type { StoredWorkload } from '@dwcp/interface'
-import { decodeEnding, encodeEnding, type Grant, type NodeId } from '@dwcp/interface'
+import { decodeEnding, encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
@@ -24,6 +24,8 @@ const FORMER_KEEPERS_MS = 2_000
 export interface NodeState {
   readonly closing: AbortSignal
   isDraining: boolean
+  /** Which copies a draining node asks to be relieved of. By default, all. */
+  mayLeave?: ((workload: WorkloadId) => boolean) | undefined
 }
 
 /**
@@ -213,7 +215,8 @@ export class Standby {
       this.#isProven = true
       this.#currentMs = this.#nowMs
     }
-    if (message.link === link) this.#writer?.receive(message, this.#node.isDraining, this.#isProven)
+    const isLeaving = this.#node.isDraining && this.#node.mayLeave?.(this.#grant.workload) !== false
+    if (message.link === link) this.#writer?.receive(message, isLeaving, this.#isProven)
     else if (message.kind === 'open' && message.link > link) this.#open(message)
   }
 

@@ -16,6 +16,9 @@ import { RaftMessenger } from './raft-messenger.js'
 import { RaftSnapshots } from './raft-snapshots.js'
 import { RequestRouter } from './request-router.js'
 
+/** After so many election timeouts without an answer, a voter is reported as silent. A busy one misses fewer. */
+const SILENT_TIMEOUTS = 5
+
 /** Raft, as the driver of an epoch runs it. */
 export class RaftProtocol implements Protocol<Write, Message> {
   readonly core: Raft
@@ -121,7 +124,19 @@ export class RaftProtocol implements Protocol<Write, Message> {
     const { commitIndex, configuration, leaderId: leader, newcomers, role, term } = this.core
     const members = this.#membersOf(configuration)
     const { problem } = this.#disk
-    return { protocol: 'raft', faultModel: 'crash', role, leader, term, commitIndex, members, newcomers, problem }
+    const silent = members.incoming.filter((voter) => this.core.silenceOf(voter) >= SILENT_TIMEOUTS)
+    return {
+      protocol: 'raft',
+      faultModel: 'crash',
+      role,
+      leader,
+      term,
+      commitIndex,
+      members,
+      newcomers,
+      problem,
+      ...(silent.length > 0 && { silent }),
+    }
   }
 
   observed(): readonly unknown[] {

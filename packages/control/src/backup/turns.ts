@@ -1,0 +1,71 @@
+import { Deferred, disposable, unlessAborted } from '@dwcp/base'
+import type { OperationCall, ReportedProblem } from '@dwcp/core'
+import type { Clock } from '@dwcp/interface'
+
+/** One backup, restore or other use of a place. */
+export interface Job extends Pick<OperationCall, 'emit' | 'signal'> {
+  /** The subject of a sentence, such as `the backup schedule hourly`. */
+  readonly title: string
+}
+
+/** After this time, the caller is told what its job waits for. */
+const NOTICE_MS = 5000
+/** When a wait becomes a problem. A place lists its backups within seconds, while a transfer takes as long as its size needs. */
+const PROBLEM_MS = { answer: 30_000, transfer: 3_600_000 } as const
+
+export type WaitKind = keyof typeof PROBLEM_MS
+
+/** Lets jobs take turns only for what they share, and says what each one waits for. */
+export class Turns {
+  readonly #clock: Clock
+  readonly #holders = new Map<string, { readonly job: Job; readonly done: Promise<void> }>()
+  readonly #overdue = new Map<ReportedProblem, Job>()
+
+  constructor(clock: Clock) {
+    this.#clock = clock
+  }
+
+  isTaken(what: string): boolean {
+    return this.#holders.has(what)
+  }
+
+  /** Runs `work` when no other job uses `what`. */
+  async run<T>(job: Job, what: string, work: () => Promise<T>): Promise<T> {
+    for (let holder = this.#holders.get(what); holder !== undefined; holder = this.#holders.get(what)) {
+      using _waiting = this.wait(job, `${holder.job.title}, which uses ${what}`, 'transfer')
+      await unlessAborted(job.signal, holder.done)
+    }
+    const done = new Deferred()
+    this.#holders.set(what, { job, done: done.promise })
+    try {
+      return await work()
+    } finally {
+      this.#holders.delete(what)
+      done.resolve()
+    }
+  }
+
+  /** Notes that a job waits, until the result is disposed of. */
+  wait(job: Job, waitsFor: string, kind: WaitKind): Disposable {
+    const problem = { kind: 'backup', message: `${job.title} waits for ${waitsFor}` }
+    const timers = [
+      // Commands of older versions print the `part` of any event.
+      this.#clock.after(NOTICE_MS, () => job.emit({ event: 'waiting', part: `waiting for ${waitsFor}` })),
+      this.#clock.after(PROBLEM_MS[kind], () => this.#overdue.set(problem, job)),
+    ]
+    return disposable(() => {
+      for (const timer of timers) timer[Symbol.dispose]()
+      this.#overdue.delete(problem)
+    })
+  }
+
+  /** The waits that have lasted too long, or those of the jobs with one title. */
+  problems(title?: string): readonly ReportedProblem[] {
+    return [...this.#overdue].flatMap(([problem, job]) => ((title ?? job.title) === job.title ? [problem] : []))
+  }
+
+  /** Resolves when no job has a turn. */
+  async idle(): Promise<void> {
+    for (const { done } of this.#holders.values()) await done
+  }
+}

@@ -1,0 +1,131 @@
+// What the commands claim after a loss or before a stop is true.
+import { expect, test } from 'vitest'
+import { Fleet } from '../../src/fleet/fleet.ts'
+import type { NodeHost } from '../../src/fleet/node-host.ts'
+import { Story } from '../../src/fleet/story.ts'
+import { Simulation } from '../../src/system/simulation.ts'
+import { RUN_MS, today } from './products.ts'
+
+type Play = (fleet: Fleet, a: NodeHost, b: NodeHost, c: NodeHost) => Promise<void>
+
+/** Defines a test on a healthy group of n0, n1 and n2. */
+function inGroup(name: string, play: Play): void {
+  test(`in a group of three, ${name}`, { timeout: RUN_MS }, async () => {
+    const simulation = new Simulation(1)
+    const story = new Story(simulation, undefined)
+    const fleet = new Fleet(simulation, story, { fleet: { nodes: 3 }, steps: [] }, { today: await today() })
+    const failure = await simulation.run(async () => {
+      await fleet.form()
+      await simulation.sleep(8000)
+      await play(fleet, fleet.first, fleet.named('n1'), fleet.named('n2'))
+    })
+    for (const host of fleet.network.hosts) for (const process of host.processes.values()) process.end('SIGKILL')
+    if (failure) throw new Error([failure.message, ...story.lines.slice(-30)].join('\n'), { cause: failure.cause })
+  })
+}
+
+async function says(on: NodeHost, line: string, code: number, text: RegExp | string = ''): Promise<string> {
+  const outcome = await on.dwcp(line)
+  expect(outcome.text, line).toMatch(text)
+  expect(outcome.code, `${line}: ${outcome.text}`).toBe(code)
+  return outcome.text
+}
+
+function sever({ network }: Fleet, one: NodeHost, ...others: readonly NodeHost[]): void {
+  const far = others.map(({ host }) => host)
+  network.impair({ lossRatio: 1, from: [one.host], to: far })
+  network.impair({ lossRatio: 1, from: far, to: [one.host] })
+}
+
+async function restart({ simulation }: Fleet, ...nodes: readonly NodeHost[]): Promise<void> {
+  await Promise.all(nodes.map((node) => node.stop('SIGKILL')()))
+  await simulation.sleep(6000)
+}
+
+const keepersOf = (on: NodeHost, id: string): readonly string[] =>
+  on.peek((node) => node.workloads().find((one) => one.id === id)?.durable?.keepers) ?? []
+
+inGroup('a workload without a spec is lost, and keeps its last backups, until it is restored or ended', async (fleet, a, b, c) => {
+  for (const id of ['cart', 'till']) await says(c, `start kv --id ${id} --durable --replicas 0`, 0)
+  const [, first = ''] = /wrote (\S+)/.exec(await says(a, 'backup run --to far', 0)) ?? []
+  await says(c, 'backup run --to lost-too', 0)
+  // The first backup may also stay as a base, so only a dry run tells whether it is wanted.
+  const unwanted = (): Promise<string> => says(a, 'backup run --to far --keep 1 --dry-run', 0)
+  fleet.giveUp(c)
+  await fleet.simulation.sleep(25_000)
+  await says(a, 'cluster remove n2 --force', 0)
+  expect(await unwanted()).not.toContain(first)
+  await says(a, 'cluster bury n2 --force', 0)
+  for (const on of [a, b]) await says(on, 'fleet --check', 1, /till +n2 .*lost[^]*! till is lost: .*give it up \(dwcp end till\)/)
+  await says(b, 'explain till', 0, 'its state is lost')
+  await says(a, 'backup run --to far --keep 1', 0, 'left out: the workload till, which is lost')
+  await restart(fleet, a, b)
+  expect(await unwanted()).not.toContain(first)
+  await says(b, 'ps --check', 1, /till +lost/)
+  const { name } = await fleet.addSpare()
+  expect(await says(a, `cluster replace n2 ${name}`, 0, /lost before.*: cart, till/)).not.toContain('no workload is lost')
+
+  await says(a, `backup restore --from far --workload till --at ${first} --yes`, 0)
+  await says(b, 'end cart', 0, 'gives up the lost state of cart')
+  await fleet.simulation.sleep(5000)
+  await says(a, 'fleet --check', 0)
+  expect(await unwanted()).toContain(first)
+})
+
+inGroup('a survivor that was cut off says how old its copy is, and what may be lost', async (fleet, a, b, c) => {
+  await says(a, 'start kv --id till --durable', 0)
+  await fleet.simulation.sleep(2000)
+  await says(a, 'copies till', 0, /till +n0 +owner +0 s/)
+  sever(fleet, a, b, c)
+  await fleet.simulation.sleep(42_000)
+  for (const node of [b, c]) fleet.giveUp(node)
+  await says(a, 'copies till', 0, /till +n0 +owner +4\d s/)
+  expect(fleet.story.lines.join('\n')).toMatch(/asks a replica to take over.*its group does not answer/)
+  const doubt = /n1, n2 may have continued without the survivors.*\ntill may lack the answers since 20/
+  expect(await says(a, 'cluster recover --yes', 0, doubt)).not.toContain('no workload is lost')
+})
+
+inGroup('a name that never existed is refused, and that of a former member is not', async (fleet, a, b, c) => {
+  const spare = await fleet.addSpare()
+  await says(a, 'cluster add n3', 0)
+  fleet.giveUp(spare)
+  await fleet.simulation.sleep(25_000)
+  for (const line of ['replace n4 n2', 'replace n3 n4 --dry-run', 'remove n3 n4', 'bury n4', 'bury n4 --force'])
+    await says(a, `cluster ${line}`, 2, 'no node is called n4')
+  await says(a, 'cluster remove n3', 0)
+  await restart(fleet, a, b, c)
+  for (const line of ['remove n3', 'bury n3', 'replace n3 n2']) await says(b, `cluster ${line}`, 0)
+})
+
+inGroup('a drain does not offer to stop a voter that the majority needs', async (fleet, a, b, c) => {
+  await says(b, 'drain', 0, 'can be stopped')
+  fleet.giveUp(c)
+  await fleet.simulation.sleep(10_000)
+  await says(b, 'drain', 1, 'no majority without it while n2 cannot vote')
+  await says(a, 'cluster remove n2', 0)
+  await says(b, 'drain', 0, 'too few voters to keep a majority')
+})
+
+inGroup('a drain keeps a copy that nobody can take, and names one that was dropped', async (fleet, a, b, c) => {
+  await says(a, 'start kv --id everywhere --durable --replicas 2', 0)
+  await says(a, 'start kv --id movable --durable', 0)
+  await fleet.simulation.sleep(2000)
+  const [keeper, other] = keepersOf(a, 'movable').includes('n1') ? [b, c] : [c, b]
+  await says(keeper, 'drain', 1, 'still needed for everywhere')
+  await fleet.simulation.sleep(3000)
+  expect([keepersOf(a, 'everywhere').length, keepersOf(a, 'movable')[1]]).toEqual([3, other.name])
+
+  await says(keeper, 'drain --undo', 0)
+  await says(a, 'end everywhere', 0)
+  await fleet.simulation.sleep(2000)
+  sever(fleet, a, keeper)
+  await says(other, 'drain', 1, 'movable lost a copy')
+})
+
+inGroup('a leader reports within seconds that a voter no longer answers it', async (fleet, a, b) => {
+  const leader = fleet.named(a.peek(({ group }) => group.status().leader) ?? '')
+  const voter = leader === a ? b : a
+  sever(fleet, leader, voter)
+  await fleet.simulation.sleep(8000)
+  await says(leader, 'fleet --check', 1, `member ${voter.name} does not answer`)
+})

@@ -83,7 +83,9 @@ test('each holder of the authority admits, and each refusal names its cause', LO
   const b = await start('b', '--join', a.address)
   const refusal = async (token: string, node: Node) => (await enter('c', token, node)).stderr
   expect(await refusal(await invite('a'), b)).toContain('does not hold the authority')
-  expect((await run('trust', 'invite', ...at('b'))).stderr).toContain('does not hold the authority')
+  const invitation = await run('trust', 'invite', ...at('b'))
+  expect(invitation).toMatchObject({ stdout: '', stderr: expect.stringMatching(/does not hold the authority.*dwcp backup restore/) })
+  expect(invitation.status).not.toBe(0)
   await share('b')
   expect(await refusal(await invite('a'), b)).toContain('was made on another host')
   expect(hasIdentity(join(home, 'c.identity'))).toBe(false)

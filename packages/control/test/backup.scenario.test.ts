@@ -211,7 +211,13 @@ test('each damage to a backup is refused before anything changes, and the author
   expect(readdirSync(linked).sort()).toEqual(['empty', 'link'])
   expect(await restoreAuthority(other, { from: to, passphraseFile })).toEqual({ id, node: 'a' })
   expect(hasAuthority(other)).toBe(true)
-  await fails(restoreAuthority(other, { from: to, passphraseFile }), 'is not empty')
+  await fails(restoreAuthority(linked, { from: to, passphraseFile }), 'is not empty')
+  expect(await restoreAuthority(other, { from: to, passphraseFile })).toEqual({ id, node: 'a' })
+  const stranger = join(members.home, 'stranger')
+  await foundCluster(stranger, { cluster: trust.cluster, nodeId: 'a' })
+  const files = readdirSync(stranger)
+  await fails(restoreAuthority(stranger, { from: to, passphraseFile }), 'is a member of another cluster')
+  expect(readdirSync(stranger)).toEqual(files)
 })
 
 test('a schedule that leaves the authority out says so, and fails the audit if it has a passphrase', LONG, async () => {

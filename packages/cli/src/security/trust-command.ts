@@ -1,6 +1,7 @@
 import { access, constants, stat } from 'node:fs/promises'
 import { dirname } from 'node:path'
 import { messageOf, withoutUndefined } from '@dwcp/base'
+import { DwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { asUsageError, usageError } from '../errors.js'
 import { parseAddress } from '../flag-values.js'
@@ -56,7 +57,7 @@ export function addTrustCommand(program: Command): void {
   withCommon(trust.command('list')).description('Lists the members, the open invitations, and the revoked keys.').action(list)
   withCommon(trust.command('revoke'))
     .description(
-      'Revokes a member permanently. Nodes that use this directory refuse it at once. For other nodes, pass the printed statements to "dwcp trust add" there.',
+      'Revokes a member permanently. Nodes that use this directory refuse it at once. With the authority, a node that runs here tells the other nodes and the clients. Otherwise pass the printed statements to "dwcp trust add" there.',
     )
     .argument('<node>', 'its name or key id')
     .action(revoke)
@@ -95,10 +96,14 @@ async function invite(flags: RightsFlags & { readonly nodeId?: string; readonly 
   const { hasAuthority, openTrustStore } = await import('@dwcp/core')
   const directory = identityDirectory(flags)
   using trust = await openTrustStore(directory)
+  if (!hasAuthority(directory))
+    throw new DwcpError(
+      'ERR_SECURITY_MISSING',
+      `${directory} does not hold the authority, so its tokens admit nobody. ${findAuthority(directory)}`,
+    )
   const { token, expiresAtMs } = await trust
     .invite({ roles, ...withoutUndefined({ nodeId, domain, group, lifetimeMs }) })
     .catch(asUsageError)
-  if (!hasAuthority(directory)) printNotice(`dwcp: ${directory} does not hold the authority, so this token admits nobody until it does`)
   output.line(token)
   if (!output.json)
     printNotice(
@@ -184,8 +189,10 @@ async function list(flags: IdentityFlag, { output }: Command): Promise<void> {
 
 async function revoke(who: string, flags: IdentityFlag, { output }: Command): Promise<void> {
   const { revokeMember } = await import('@dwcp/core')
-  const statements = await revokeMember(identityDirectory(flags), who)
-  if (!output.json) printNotice(`${who} is revoked`)
+  const directory = identityDirectory(flags)
+  const statements = await revokeMember(directory, who)
+  const limit = statements.length > 0 ? '' : ` only in ${directory}, which does not hold the authority. ${findAuthority(directory)}`
+  if (!output.json) printNotice(`${who} is revoked${limit}`)
   output.tell(statements, { revoked: who, statements })
 }
 
@@ -200,6 +207,9 @@ async function share(who: string, flags: IdentityFlag, { output }: Command): Pro
   const authority = await shareAuthority(identityDirectory(flags), who)
   output.tell(authority, { sharedWith: who, authority })
 }
+
+const findAuthority = (directory: string): string =>
+  `Run this on a host that does. If those are lost, take it from a backup: dwcp backup restore --from PLACE --identity ${directory} --passphrase-file FILE (docs/guides/recovery.md)`
 
 /** A node must not be admitted by a command that then fails to write its bundle. */
 async function requireWritable(path: string): Promise<void> {

@@ -80,7 +80,10 @@ export function addBackupCommand(program: Command): void {
     )
     .option('--workload <name>', 'restore only this workload')
     .option('--as <name>', 'under this name')
-    .option('--identity <directory>', 'restore only the authority and its identity, into this directory, before the first node starts')
+    .option(
+      '--identity <directory>',
+      'restore only the authority: into the identity of a member, or with its own identity into an empty directory',
+    )
     .option('--in-place', 'replace the present state of --workload, or else the state and the keys of --tenant')
     .conflicts('as', 'identity', 'passphraseFile')
     .option('--dry-run', 'with --in-place: only print what would be replaced')
@@ -111,7 +114,8 @@ async function restore(flags: BackupFlags): Promise<void> {
   }
   if (from === undefined || passphraseFile === undefined || workload !== undefined)
     throw usageError('--identity needs --from and --passphrase-file, and excludes --workload')
-  await confirmRestore(flags)
+  // A member that gains the authority starts nothing a second time.
+  if (!(await import('@dwcp/core')).hasTrustStore(identity)) await confirmRestore(flags)
   using signal = listenForInterruption()
   const restored = await (await import('@dwcp/control')).restoreAuthority(identity, { at, from, passphraseFile, signal })
   const output = outputFor(flags.json)

@@ -4,6 +4,7 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
+import { acceptAuthority, enroll, hasTrustStore, installBundle, openIdentity, openTrustStore, shareAuthority } from '@dwcp/core'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
@@ -68,6 +69,7 @@ export interface RestoreAuthorityOptions {
 
 /**
  * Makes `directory` the identity of the node that wrote a backup, with the authority and the trust store. It needs no running node.
+ * If `directory` is a trusted member of that cluster already, it keeps its identity, and gains only the authority.
  *
  * @returns the backup, and the name that the node must have.
  * @throws `ERR_CONTROL_BACKUP`, `ERR_CONTROL_BACKUP_DAMAGED`
@@ -81,18 +83,41 @@ export async function restoreAuthority(
   const { at, from, passphraseFile, signal = new AbortController().signal } = options
   checkString('from', from)
   checkString('passphraseFile', passphraseFile)
-  if (existsSync(directory) && (await readdir(directory)).length > 0)
+  const isMember = hasTrustStore(directory)
+  if (!isMember && existsSync(directory) && (await readdir(directory)).length > 0)
     throw backupError(`${directory} is not empty: an identity is never replaced`)
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
   await using backup = await new Place(from, { work, signal }).open(at)
   const { id, node, parts } = backup.manifest
   if (!parts.some(({ name }) => name === 'authority'))
-    throw backupError(`the backup ${id} was taken without a passphrase, so it has no authority: use dwcp trust init`)
+    throw backupError(
+      `the backup ${id} was taken without a passphrase, so it has no authority: choose another one with --at, or make a new cluster with dwcp trust init`,
+    )
   for (const { name } of parts) await backup.file(name)
   const files = await openAuthority(await backup.file('authority'), passphraseFile)
+  if (isMember) return { id, node: await addAuthority(directory, files) }
   await writeIdentity(directory, files)
   return { id, node }
+}
+
+/** Lets the identity of a backup share its authority with the member in `directory`. @returns the name of that member. */
+async function addAuthority(directory: string, files: Readonly<Record<string, string>>): Promise<string> {
+  using trust = await openTrustStore(directory)
+  using identity = await openIdentity(directory)
+  // The keys are unpacked where they are going to be anyway, and what guards that directory guards them.
+  const holder = await mkdtemp(join(directory, '.holder-'))
+  await using _removed = { [Symbol.asyncDispose]: () => rm(holder, { recursive: true, force: true }) }
+  await writeIdentity(holder, files)
+  using former = await openTrustStore(holder)
+  if (!former.authorities().some((one) => trust.authorities().includes(one)))
+    throw backupError(`${directory} is a member of another cluster than the one of this backup: an identity is never replaced`)
+  // The member may have joined after the backup.
+  await former.accept(trust.statements())
+  await acceptAuthority(directory, await shareAuthority(holder, identity.keyId))
+  // A joiner believes only a certificate of the key that its token names, and the authority may have been rotated since the last one.
+  await installBundle(directory, (await enroll(directory, await identity.request())).bundle)
+  return identity.nodeId
 }
 
 /** A failure leaves none of the keys behind. */

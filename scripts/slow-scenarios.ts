@@ -42,6 +42,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/durable/bad-copies.scenario.test.ts',
   'packages/dwcp/test/durable/disks-come-back.scenario.test.ts',
   'packages/dwcp/test/fleet/hidden-nodes.scenario.test.ts',
+  'packages/dwcp/test/group/founded-once.scenario.test.ts',
   'packages/dwcp/test/group/ownership.scenario.test.ts',
   'packages/dwcp/test/journal-kills.scenario.test.ts',
   'packages/dwcp/test/machines/bad-copies.scenario.test.ts',

@@ -43,6 +43,7 @@ const CHECKS: ReadonlyMap<string, Check> = new Map([
   ...each(withMethods(), 'tls', 'limits', 'classes', 'logger', 'advisor', 'socket', 'listen', 'relay'),
   ...each(withMethods('nowMs', 'monotonicMs', 'after'), 'clock'),
   ...each(withMethods('authenticate', 'changes'), 'trust'),
+  ...each(withMethods('forRevoked', 'receive'), 'notices'),
   ...each(withMethods('enter', 'leave'), 'journal'),
   ...each((name, value) => checkSignal(value, name), 'signal'),
   ...each(oneOf(TRAFFIC_CLASSES), 'class'),

@@ -44,6 +44,7 @@ export interface ClientOptions {
    */
   readonly id?: string
   readonly tls?: TlsCredentials | CredentialSource
+  /** Decides which nodes are trusted. The client adds to a store of `openTrustStore` whom the authority admits and revokes later. */
   readonly trust?: PeerTrust
   readonly plaintext?: boolean | 'trusted-network'
   /** `'require'` allows only the post-quantum key exchange, as it does for a node. */

@@ -13,6 +13,7 @@ import {
   loadWorkload,
   type NodeIdentity,
   type NodeTrust,
+  openAuthority,
   openIdentity,
   openTrustStore,
   revokeMember,
@@ -99,12 +100,14 @@ test('nodes with identities move a workload; certificates change meanwhile and n
   await ask()
 })
 
-test('a client names the node that its trust store lacks, and reaches it once it has the statements', async () => {
+test('a client reaches a node that has joined later, even if it knows no other, but none that has only a certificate', async () => {
   const [op, client] = await createCluster('client')
   if (op === undefined || client === undefined) throw new RangeError('two')
   const home = join(op.home, '..', 'late')
   using identity = await openIdentity(home, { nodeId: 'late' })
-  await installBundle(home, (await enroll(op.home, await identity.request())).bundle)
+  const authority = await openAuthority(op.home)
+  const { certificate } = await authority.issue(await identity.request())
+  await installBundle(home, authority.bundle(certificate, op.trust.statements()))
   using tls = await openIdentity(home)
   using trust = await openTrustStore(home)
   await using late = await node({ home, identity: tls, trust })
@@ -114,6 +117,20 @@ test('a client names the node that its trust store lacks, and reaches it once it
     return await questions.request('chain', hashChain.status())
   }
   await expect(ask()).rejects.toThrow(/the trust store on this side lacks "late": .*dwcp trust export/)
-  await client.trust.accept(trust.statements())
+  await installBundle(home, (await enroll(op.home, await identity.request())).bundle)
   expect(await ask()).toHaveProperty('payload')
+})
+
+test('a client that runs learns of a revocation, and the revoked node cannot undo it with its admission', async () => {
+  const [op, b, client] = await createCluster('b', 'client')
+  if (op === undefined || b === undefined || client === undefined) throw new RangeError('three')
+  const [first, second] = await Promise.all([node(op), node(b)])
+  for (const one of [first, second]) await one.run(await loadWorkload('hash-chain'), { id: one.id })
+  const security = { tls: client.identity, trust: client.trust }
+  await using toFirst = await connectClient({ nodes: [first.address], ...security })
+  await toFirst.request('op', hashChain.status())
+  await revokeMember(op.home, 'b')
+  await expect.poll(() => client.trust.list().revoked, { timeout: 20_000 }).toMatchObject([{ nodeId: 'b' }])
+  await using toSecond = await connectClient({ nodes: [second.address], ...security })
+  await expect(toSecond.request('b', hashChain.status())).rejects.toThrow('"b" was revoked')
 })

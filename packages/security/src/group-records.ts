@@ -23,6 +23,8 @@ export interface GroupSettings {
   readonly members?: readonly NodeId[] | undefined
   /** The address of the member that adds this node. */
   readonly join?: string | undefined
+  /** The names of the groups in which this node has seen others than the first members. It never begins one of these again. */
+  readonly grown?: readonly string[] | undefined
 }
 
 /** A token's right to one place in the group. */
@@ -35,7 +37,12 @@ interface GroupInvitation {
 
 const SETTINGS_RECORD: RecordKind<GroupSettings> = {
   name: 'group',
-  schema: v.object({ cluster: v.optional(v.string()), members: v.optional(v.array(Name)), join: v.optional(v.string()) }),
+  schema: v.object({
+    cluster: v.optional(v.string()),
+    members: v.optional(v.array(Name)),
+    join: v.optional(v.string()),
+    grown: v.optional(v.array(v.string())),
+  }),
 }
 const INVITATIONS_RECORD: RecordKind<GroupInvitation[]> = {
   name: 'group-invitations',

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
-import { asError, codeOf, messageOf } from '@dwcp/base'
+import { asError, codeOf, messageOf, reportThrown } from '@dwcp/base'
 import { type Clock, type CredentialSource, isDwcpError, type Logger, type NodeId, type TlsCredentials } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
-import { checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/credentials.js'
+import { certifiedName, checkTrust, dateFault, fingerprint, tlsOptions } from '../protocol/credentials.js'
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { readHello } from '../protocol/read-handshake.js'
 import type { Stream } from '../streams/stream.js'
@@ -31,6 +31,7 @@ const ALERT_PROTOCOL_VERSION = Uint8Array.of(0x15, 0x03, 0x03, 0x00, 0x02, 0x02,
 const TLS_HANDSHAKE_RECORD = 0x16
 /** How long a refusal may take to reach the caller before the connection is cut. */
 const REFUSE_LINGER_MS = 1000
+const NOTICE_BYTES_MAX = 2048
 const WARN_EVERY_MS = 60_000
 
 /** Authenticates the callers of a listener and reads what they want. Unauthenticated ones are limited in number and time. */
@@ -144,7 +145,18 @@ export class ConnectionAcceptor {
       this.#unauthenticated.delete(keyOf(socket))
       if (dates !== undefined || codeOf(asError(error).cause) === 'ERR_SECURITY_EXPIRED')
         this.#warn(socket, error, 'a caller was refused for the dates of its certificate')
-      this.#refuse(socket, error)
+      this.#refuse(socket, error, codeOf(asError(error).cause) === 'ERR_SECURITY_REVOKED' ? this.#noticeFor(socket) : undefined)
+    }
+  }
+
+  #noticeFor(revoked: Socket): string | undefined {
+    const { logger, options } = this.#environment
+    try {
+      const notice = options.notices?.forRevoked(certifiedName(revoked))
+      return Buffer.byteLength(notice ?? '') <= NOTICE_BYTES_MAX ? notice : undefined
+    } catch (error) {
+      reportThrown(logger, { error }, 'notices.forRevoked threw')
+      return undefined
     }
   }
 
@@ -213,7 +225,7 @@ export class ConnectionAcceptor {
     })
   }
 
-  #refuse(socket: Socket, error: unknown): void {
+  #refuse(socket: Socket, error: unknown, notice?: string): void {
     const { clock, logger, options } = this.#environment
     const cause = asError(error).cause ? messageOf(asError(error).cause) : undefined
     logger.debug({ remote: socket.remoteAddress, error: messageOf(error), cause }, 'a caller was refused')
@@ -224,7 +236,9 @@ export class ConnectionAcceptor {
     socket.resume()
     const expectsTls = error.code === 'ERR_AMST_SECURITY_MISMATCH' && !options.tls
     socket.end(
-      expectsTls ? ALERT_PROTOCOL_VERSION : encodeHello({ kind: 'refuse', code: error.code, message: error.message.slice(0, 500) }),
+      expectsTls
+        ? ALERT_PROTOCOL_VERSION
+        : encodeHello({ kind: 'refuse', code: error.code, message: error.message.slice(0, 500), ...(notice && { notice }) }),
     )
   }
 }

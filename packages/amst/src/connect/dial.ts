@@ -17,7 +17,7 @@ import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange
 import { patientClock } from './patient-clock.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
-export interface DialSecurity extends Pick<SecurityOptions, 'trust'> {
+export interface DialSecurity extends Pick<SecurityOptions, 'trust' | 'notices'> {
   readonly tls?: SecurityOptions['tls'] | 'anonymous'
   readonly postQuantum?: 'require' | undefined
   readonly clock?: Clock

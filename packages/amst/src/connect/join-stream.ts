@@ -3,6 +3,7 @@ import { asError, codeOf, messageOf, writeAddress } from '@dwcp/base'
 import type { Address } from '@dwcp/interface'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { amstError } from '../errors.js'
+import { checkTrust } from '../protocol/credentials.js'
 import { encodeHello, type Hello, refusal } from '../protocol/handshake-messages.js'
 import { type ReceivedHello, readHello } from '../protocol/read-handshake.js'
 import type { Connection } from '../streams/tcp-carrier.js'
@@ -57,8 +58,11 @@ export async function exchangeHellos(
   try {
     socket.write(encodeHello(hello))
     const received = await readHello(socket, signal)
-    if (received.hello.kind === 'refuse') throw refusal(received.hello)
-    return received
+    if (received.hello.kind !== 'refuse') return received
+    const { notice } = received.hello
+    const sender = notice && checkTrust(socket, security)
+    if (sender) security.notices?.receive(sender, notice)
+    throw refusal(received.hello)
   } catch (error) {
     socket.destroy()
     const code = codeOf(error)

@@ -31,6 +31,13 @@ export interface SecurityOptions {
    * session ends when its peer is revoked. @defaultValue every peer with a valid certificate is trusted
    */
   readonly trust?: PeerTrust
+  /** Lets a listener say one thing to a caller that `trust` has revoked, and which gets no session. @defaultValue it is told nothing */
+  readonly notices?: {
+    /** The notice that goes with the refusal of that caller, if any. One of more than 2,048 bytes is not sent. */
+    forRevoked(caller: NodeId): string | undefined
+    /** Gets the notice of a listener that this end's `trust` accepts. */
+    receive(from: Principal, notice: string): void
+  }
   /**
    * Uses no TLS, so that peers only claim their names. `true` allows this for loopback addresses. `'trusted-network'` allows it anywhere,
    * and means that you trust everyone who can reach or read this network. Both ends must be configured alike: it is never negotiated.

@@ -71,7 +71,7 @@ export type Hello =
     })
   | { readonly kind: 'join'; readonly secret: Uint8Array; readonly index: number }
   | { readonly kind: 'joined' }
-  | { readonly kind: 'refuse'; readonly code: string; readonly message: string }
+  | { readonly kind: 'refuse'; readonly code: string; readonly message: string; readonly notice?: string }
   /**
    * Joins the TLS session with that tag on a connection without TLS. Everything after this hello is encrypted with keys of that session.
    */
@@ -167,7 +167,12 @@ export function decodeHello(bytes: Buffer): Hello {
     case 'joined':
       return { kind }
     case 'refuse':
-      return { kind, code: fields.text('code'), message: fields.text('message') }
+      return {
+        kind,
+        code: fields.text('code'),
+        message: fields.text('message'),
+        ...(fields.has('notice') && { notice: fields.text('notice') }),
+      }
     case 'seal':
       return { kind, tag: fields.bytes('tag', 8), index: fields.integer('index', 1), serial: fields.integer('serial', 1) }
     case 'enroll':

@@ -112,11 +112,12 @@ class SessionTransport implements AmstTransport {
   constructor(options: TransportOptions) {
     this.self = options.self
     this.#options = options
-    const { tls, trust, plaintext, postQuantum, domainOf, carriers, classes } = options
+    const { tls, trust, notices, plaintext, postQuantum, domainOf, carriers, classes } = options
     this.#common = {
       nodeId: options.self,
       ...(tls && { tls }),
       ...(trust && { trust }),
+      ...(notices && { notices }),
       ...(plaintext && { plaintext }),
       ...(postQuantum && { postQuantum }),
       ...(domainOf && { domainOf }),

@@ -1,8 +1,9 @@
 import { type ConnectOptions, connect, type Session } from '@dwcp/amst/sessions'
-import { LinkedAbort } from '@dwcp/base'
-import type { Address, NodeId } from '@dwcp/interface'
+import { codeOf, LinkedAbort, unlessAborted } from '@dwcp/base'
+import { type Address, type NodeId, type PeerTrust, silentLogger } from '@dwcp/interface'
 import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'
 import { refuseObjects } from '../links/refuse-objects.js'
+import { followStatements, hasStatements } from '../membership/client-statements.js'
 import { RESULTS_CHANNEL } from '../workloads/batch-messages.js'
 import { type NodePlace, WORKLOAD_CHANNEL } from '../workloads/request-messages.js'
 
@@ -33,7 +34,7 @@ export type OpenLink = (target: LinkTarget, signal: AbortSignal) => Promise<Node
 export function sessionLinks(options: ConnectOptions): OpenLink {
   const open = new Map<NodeId, Session>()
   return async (target, signal) => {
-    const session = await reach(target, { ...options, signal }, open)
+    const session = await reachTrusted(target, { ...options, signal }, open)
     const { nodeId } = session.peer
     open.set(nodeId, session)
     void session.closed.then(() => open.get(nodeId) === session && open.delete(nodeId))
@@ -54,6 +55,39 @@ export function sessionLinks(options: ConnectOptions): OpenLink {
       close: () => session.close(),
     }
   }
+}
+
+/**
+ * Opens a session that keeps the trust store up to date. A node that the authority has certified and the store lacks may have joined
+ * later, and may be the only one left. It gets one session in which to show its admission, and nothing else is sent on that.
+ */
+async function reachTrusted(target: LinkTarget, options: ConnectOptions, open: ReadonlyMap<NodeId, Session>): Promise<Session> {
+  const { trust, ...withoutTrust } = options
+  if (!hasStatements(trust)) return reach(target, options, open)
+  const { logger = silentLogger, signal } = options
+  // The error of a dial does not show this if the unknown node is one of several routes, such as a relay.
+  let hasMetUnknown = false
+  const watched: PeerTrust = {
+    changes: () => trust.changes(),
+    authenticate(chain, nowMs) {
+      try {
+        return trust.authenticate(chain, nowMs)
+      } catch (error) {
+        hasMetUnknown ||= codeOf(error) === 'ERR_SECURITY_NOT_ADMITTED'
+        throw error
+      }
+    },
+  }
+  const session = await reach(target, { ...options, trust: watched }, open).catch(async (error: unknown) => {
+    if (!hasMetUnknown) throw error
+    {
+      await using unproved = await reach(target, withoutTrust, open)
+      await unlessAborted(signal, followStatements(unproved, trust, logger))
+    }
+    return reach(target, options, open)
+  })
+  void followStatements(session, trust, logger)
+  return session
 }
 
 /** Opens a session, directly or through a home. A home is asked over the session in `open`, or else over one that ends with the link. */

@@ -77,6 +77,8 @@ export const CLIENT_NAME_PREFIX: string = 'client-'
 export const CLIENT_SERVICE: string = 'requests/2'
 /** The service of a client's session that serves only to reach a hidden node through this one. */
 export const RELAY_SERVICE: string = 'relay/1'
+/** A node that offers this service gives its clients the statements of its trust store. */
+export const TRUST_SERVICE: string = 'trust/1'
 
 /** A link with this rate carries pages about as fast as two nodes can copy them into images, so no baseline is worth keeping. */
 export const FASTER_THAN_PACKING_BYTES_PER_SECOND: number = 400e6

@@ -19,6 +19,7 @@ import {
 } from '@dwcp/interface'
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
+import { hasStatements } from '../membership/client-statements.js'
 import type { Own } from '../owned.js'
 import type { AddressBook } from './address-book.js'
 import {
@@ -34,7 +35,7 @@ import {
 import { watchClocks } from './clock-watch.js'
 import { exchangeGreetings, type Greetings } from './greetings.js'
 import { Homes } from './homes.js'
-import { CLIENT_SERVICE, createLinks, type Links, RELAY_SERVICE } from './link-monitor.js'
+import { CLIENT_SERVICE, createLinks, type Links, RELAY_SERVICE, TRUST_SERVICE } from './link-monitor.js'
 import { OwnAddress } from './own-address.js'
 import { createPeerList, formatAddress, type PeerList, parseAddress } from './peer-directory.js'
 import { nameAt } from './peer-names.js'
@@ -77,7 +78,7 @@ interface NetworkOptions extends Pick<TransportOptions, 'listen'> {
 
 interface NetworkParts {
   readonly fleet: string
-  readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'plaintext' | 'postQuantum' | 'domainOf'>
+  readonly security: Pick<TransportOptions, 'tls' | 'trust' | 'notices' | 'plaintext' | 'postQuantum' | 'domainOf'>
   readonly addresses: AddressBook
   /** Whether a caller may be joined to a node. Undefined if relaying is switched off. */
   readonly mayRelay: ((caller: Principal, target: Principal) => boolean) | undefined
@@ -144,6 +145,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
         carriers: ({ domain }) => ((domain === 'trusted' || !security.tls) && !isV1('transport') ? carriers : []),
         services: {
           [CLIENT_SERVICE]: (session) => serveClient(session),
+          ...(hasStatements(security.trust) && { [TRUST_SERVICE]: (session) => serveClient(session) }),
           ...(security.tls && { [RELAY_SERVICE]: (session) => void refuseObjects(session) }),
         },
         relay: { homesOf: (peer) => peers.homes(peer), ...(relays && { allows }) },

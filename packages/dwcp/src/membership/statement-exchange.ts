@@ -4,19 +4,28 @@ import type { NodeId } from '@dwcp/interface'
 import { type MembershipContext, readText } from './membership-transport.js'
 
 export const STATE_CHANNEL = 'trust-state'
-const STATEMENTS_CHANNEL = 'trust-statements'
+export const STATEMENTS_CHANNEL = 'trust-statements'
 /** Nodes of former versions ignore this channel, and get the statements when they have answered the digest that follows. */
 const NEWS_CHANNEL = 'trust-news'
 const NEWS_BYTES_MAX = 8192
 /** How many messages with news of one peer may wait. The comparison of the digests makes up for further ones. */
 const NEWS_WAITING_MAX = 8
 /** The most bytes and statements of one object. */
-const MAX_BYTES = 8 << 20
+export const MAX_BYTES: number = 8 << 20
 const MAX_STATEMENTS = 20_000
 /** How many changes are remembered, so that a peer which is that far behind gets only what is new. */
 const CHANGES_MAX = 16
 /** Stores that still differ after this time may never agree. */
 const EXCHANGE_MS = 10_000
+
+export const digestOf = (statements: readonly string[]): Buffer => createHash('sha256').update(statements.toSorted().join('\n')).digest()
+
+/** Splits what a peer has sent. @throws RangeError if that is too much */
+export function statementsIn(text: string): readonly string[] {
+  const statements = text === '' ? [] : text.split('\n')
+  if (statements.length > MAX_STATEMENTS) throw new RangeError(`${statements.length} statements are more than ${MAX_STATEMENTS}`)
+  return statements
+}
 
 /**
  * Exchanges the statements of trust stores. Each node tells its peers the digest of what it knows. A node whose own digest differs
@@ -55,7 +64,7 @@ export class StatementExchange {
       if (this.#changes.push({ before: former.digest, added: statements.filter((text) => !known.has(text)) }) > CHANGES_MAX)
         this.#changes.shift()
     }
-    this.#computed = { digest: createHash('sha256').update(statements.toSorted().join('\n')).digest('hex'), statements }
+    this.#computed = { digest: digestOf(statements).toString('hex'), statements }
     return this.#computed.digest
   }
 
@@ -151,8 +160,7 @@ export class StatementExchange {
   }
 
   async #accept(peer: NodeId, text: string): Promise<void> {
-    const statements = text === '' ? [] : text.split('\n')
-    if (statements.length > MAX_STATEMENTS) throw new RangeError(`${statements.length} statements are more than ${MAX_STATEMENTS}`)
+    const statements = statementsIn(text)
     const before = this.digest
     const { logger, signal } = this.#context
     const onFull = (error: unknown): void => logger.error({ peer, error }, 'new members and revocations wait until the disk has room')

@@ -13,7 +13,9 @@ import {
   type TlsCredentials,
   type WorkloadId,
 } from '@dwcp/interface'
+import { clusterOf } from '../durable/stored-cluster.js'
 import { RETRY_MS } from '../limits.js'
+import { grownGroups, noteGrowth } from '../membership/group-growth.js'
 import { membersOf } from '../membership/group-members.js'
 import { endLostWorkloads } from '../workloads/group-recovery.js'
 
@@ -52,6 +54,8 @@ export interface NodeGroup extends AsyncDisposable {
 
 interface GroupPlace {
   readonly dataDirectory: string
+  /** The directory of the identity, if the node keeps one. */
+  readonly membership: string | undefined
   readonly tls: TlsCredentials | CredentialSource | undefined
   readonly transport: MessageTransport
   /** The workloads that have outlived an earlier process of this node. */
@@ -62,17 +66,23 @@ interface GroupPlace {
 
 /** A file of authorities may have hundreds, and the members' messages name all operators. */
 const AUTHORITIES_MAX = 8
+const WAITS_FOR_OTHERS =
+  'this node has lost the data of its group, and waits for the other members. If all of them have lost theirs, start each with a new name in --cluster, and restore a backup'
 
 /** Joins the group over the node's own transport. The write-ahead log is in `consensus` of the data directory. */
 export async function openNodeGroup({ ownership: ownershipOptions, ...options }: NodeGroupOptions, place: GroupPlace): Promise<NodeGroup> {
   // The package is loaded only by nodes that are in a group.
   const { joinGroup, openKv, openWal, ownershipOf } = await import('@dwcp/acp')
-  const { dataDirectory, tls, survivors: _, ...environment } = place
+  const { dataDirectory, membership: directory, tls, survivors: _, ...environment } = place
+  const { logger } = place
+  const cluster = clusterOf(options)
+  const hasGrown = directory !== undefined && grownGroups(directory).includes(cluster)
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
     // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.
     const { recoverFromCluster: _former, successorOf: _formerByOldName, ...waiting } = options
     const group = await joinGroup({
+      hasGrown,
       ...(options.members.length === 0 ? waiting : options),
       operators: options.operators ?? authoritiesOf(tls),
       ...environment,
@@ -84,6 +94,9 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
     const ownership = ownershipOf(group, group.id, { ...ownershipOptions, clock: place.clock })
     const opened = kv.catch(() => undefined)
     const closing = new AbortController()
+    if (hasGrown && membersOf(group).length === 0) logger.warn({ cluster, dataDirectory }, WAITS_FOR_OTHERS)
+    const growth = { cluster, firstMembers: options.members, logger, signal: closing.signal }
+    const noted = directory === undefined || hasGrown ? undefined : noteGrowth(group, { ...growth, directory })
     const recovered = reportRestart(ownership, place, closing.signal)
     recovered.catch(() => undefined)
     const requireMember = (node: NodeId): void => {
@@ -101,6 +114,7 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
         closing.abort(new DwcpError('ERR_CORE_CLOSED', 'this node is closing'))
         // The group is closed first, so that calls that still wait for the store are rejected.
         await group.close()
+        await noted
         await (await opened)?.close()
         await storage.close()
       },

@@ -1,6 +1,7 @@
 import type { HostedWorkload, NodeId, WorkloadId } from '@dwcp/interface'
 import { NodeClient } from '../client/node-client.js'
 import type { Requester } from '../client/requester.js'
+import { hasStatements, serveStatements } from '../membership/client-statements.js'
 import { membersOf } from '../membership/group-members.js'
 import { ProgramErrors } from '../workloads/program-errors.js'
 import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
@@ -9,7 +10,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
 export function serveRequests(
-  { clock, closing, counter, group, network, own, rights, rules, warnings }: NodeContext,
+  { clock, closing, counter, group, network, options, own, rights, rules, warnings }: NodeContext,
   runtime: Runtime,
   { locate, view }: FleetParts,
 ): Requester {
@@ -62,7 +63,10 @@ export function serveRequests(
       isAgreed: group !== undefined,
     }),
   )
-  network.serveClients((session) => server.serve(session))
+  network.serveClients((session) => {
+    if (hasStatements(options.trust)) serveStatements(session, options.trust)
+    server.serve(session)
+  })
   // Clients are told as soon as the workload runs on its new node. Those that were not are told when the migration is over.
   phases.follow(({ workload, phase }) => (phase === undefined || phase === 'done') && server.notifyMoved(workload))
   return client.requester

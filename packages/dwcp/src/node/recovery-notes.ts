@@ -5,6 +5,7 @@ import { Deferred, disposable, readFileLimited, replaceFile, SerialQueue } from 
 import { DwcpError, type Logger, type MessageTransport, type NodeId, type Principal } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import * as v from 'valibot'
+import { Broadcast } from '../broadcast.js'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { messageParser, Name } from '../links/message-parser.js'
 import { membersOf } from '../membership/group-members.js'
@@ -27,19 +28,24 @@ const FILE = 'recovery.json'
 const MAX_BYTES = 1 << 20
 const Sent = v.object({ cluster: Name, epoch: v.pipe(v.number(), v.safeInteger()), lost: v.array(Name) })
 const Stored = v.pipe(v.string(), v.parseJson(), v.object({ ...Sent.entries, voters: v.exactOptional(v.array(Name)) }))
+const Notice = v.pipe(v.string(), v.parseJson(), v.omit(Sent, ['lost']))
 const parseNote = messageParser(Sent)
 
 /**
  * Keeps members that were left out of a recovery from going on as a group of their own, which they could if they were a majority. Each
  * survivor tells them as soon as they connect. That is before they can elect a leader, since a restarted member waits an election timeout
- * for the voters that it does not hear. They then leave the group, and refuse each further start.
+ * for the voters that it does not hear. They then leave the group, and refuse each further start. One whose key is revoked gets no
+ * session, and is told with the refusal.
  */
 export class RecoveryNotes {
+  /** Reports each call of a member that was given up and whose key is revoked. */
+  readonly returns: Broadcast<NodeId> = new Broadcast()
   readonly #options: NodeOptions
   readonly #logger: Logger
   readonly #leftOut = new Deferred<string>()
   readonly #writes = new SerialQueue()
   #note: RecoveryNote | undefined
+  #group: Group | undefined
   #tellAll = (): void => undefined
 
   private constructor(options: NodeOptions, logger: Logger, note: RecoveryNote | undefined) {
@@ -75,8 +81,38 @@ export class RecoveryNotes {
     this.#tellAll()
   }
 
+  /** The notice that the group goes on without a caller whose key is revoked. It names nobody else. */
+  forRevoked(caller: NodeId): string | undefined {
+    const group = this.#group
+    if (group === undefined) return undefined
+    const { epoch, leader } = group.status()
+    const members = membersOf(group)
+    const note = this.#note
+    const isLost = note !== undefined && epoch >= note.epoch && note.lost.includes(caller)
+    // Without a leader, this node may not know who the members are today.
+    const isOutside = leader !== undefined && members.includes(group.id) && !members.includes(caller)
+    if (isLost) this.returns.send(caller)
+    return isLost || isOutside ? JSON.stringify({ cluster: clusterOf(this.#options.group), epoch: isLost ? note.epoch : epoch }) : undefined
+  }
+
+  /** Takes the notice of a node that has refused this one's key. */
+  receive(from: Principal, text: string): void {
+    const group = this.#group
+    const { output: notice, success } = v.safeParse(Notice, text)
+    if (group === undefined || !success || !isBelieved(group, from)) return
+    const cluster = clusterOf(this.#options.group)
+    const { epoch } = group.status()
+    if (notice.cluster === cluster && notice.epoch < epoch) return
+    // Only a recovery or a restore leaves a majority behind. A member that was just removed may bring its copies back with a new key.
+    const isLost = notice.cluster !== cluster || notice.epoch > epoch
+    this.#leave(group, isLost ? { cluster, epoch: epoch + 1, lost: [group.id] } : undefined).catch((error: unknown) =>
+      this.#logger.error({ error }, 'the note on the last recovery of the group could not be stored'),
+    )
+  }
+
   /** Tells each node that connects, and listens to the other members. */
   exchange(group: Group, transport: MessageTransport): Disposable {
+    this.#group = group
     const closing = new AbortController()
     const linked = new Set<NodeId>()
     const tell = (peer: NodeId): void => {
@@ -93,7 +129,7 @@ export class RecoveryNotes {
     }
     const receiver = transport.receive(CHANNEL, (from, bytes) => {
       if (bytes.length === 0) tell(from.nodeId)
-      else this.#receive(group, from, parseNote(bytes)).catch(report)
+      else this.#receiveNote(group, from, parseNote(bytes)).catch(report)
     })
     const follow = async (): Promise<void> => {
       for await (const { kind, peer } of transport.peers({ signal: closing.signal })) {
@@ -107,26 +143,38 @@ export class RecoveryNotes {
     }
     follow().catch(report)
     return disposable(() => {
+      this.#group = undefined
       closing.abort()
       receiver[Symbol.dispose]()
     })
   }
 
-  async #receive(group: Group, { domain, nodeId }: Principal, note: RecoveryNote | undefined): Promise<void> {
-    const { commitIndex, epoch, protocol, term } = group.status()
-    // Under PBFT the word of one member counts for nothing.
-    const isBelieved = protocol === 'raft' && domain === 'trusted' && membersOf(group).includes(nodeId)
-    if (!isBelieved || note?.cluster !== clusterOf(this.#options.group)) return
+  async #receiveNote(group: Group, from: Principal, note: RecoveryNote | undefined): Promise<void> {
+    const { commitIndex, epoch, term } = group.status()
+    if (!isBelieved(group, from) || note?.cluster !== clusterOf(this.#options.group)) return
     if (!note.lost.includes(group.id)) return note.epoch > (this.#note?.epoch ?? 0) ? this.write(note) : undefined
     // With an empty directory, this is a new node of the same name.
     if (epoch >= note.epoch || (term === 0 && commitIndex === 0)) return
+    await this.#leave(group, note)
+  }
+
+  /** @param note - Is stored, so that the node refuses each further start. */
+  async #leave(group: Group, note: RecoveryNote | undefined): Promise<void> {
+    this.#group = undefined
     try {
-      await Promise.all([group.close(), this.write(note)])
+      await Promise.all([group.close(), note && this.write(note)])
     } finally {
-      this.#leftOut.resolve(whyLeftOut(this.#options))
+      this.#leftOut.resolve(note ? whyLeftOut(this.#options) : REMOVED)
     }
   }
 }
 
+/** Under PBFT the word of one member counts for nothing. */
+const isBelieved = (group: Group, { domain, nodeId }: Principal): boolean =>
+  group.status().protocol === 'raft' && domain === 'trusted' && membersOf(group).includes(nodeId)
+
+const REMOVED =
+  'was removed from its group, and its key is revoked. To add this host again, move its identity directory away, and join with a new token (docs/guides/recovery.md)'
+
 const whyLeftOut = ({ dataDirectory }: NodeOptions): string =>
-  `was given up as lost when its group was recovered, and would run workloads twice. Its copies stay in ${dataDirectory}: keep that directory if it may have the last copy of a workload (docs/guides/recovery.md). To add this host again, start it with an empty directory and --group -`
+  `was given up as lost when its group was recovered, and would run workloads twice. Its copies stay in ${dataDirectory}: keep that directory if it may have the last copy of a workload (docs/guides/recovery.md). To add this host again, start it with an empty directory and --group -, and with a new identity if its key is revoked`

@@ -28,6 +28,7 @@ import { loadDispatcher } from '../load-operations.js'
 import { admitToGroup, type GroupAdmission } from '../membership/group-admission.js'
 import { membersOf } from '../membership/group-members.js'
 import { nodeSigner } from '../membership/node-signer.js'
+import { watchSplits } from '../membership/split-watch.js'
 import { keepMembership, type Membership } from '../membership/sync-membership.js'
 import type { Own } from '../owned.js'
 import { Rulebook } from '../rulebook.js'
@@ -154,6 +155,7 @@ async function openParts(
     fleet: name,
     security: {
       ...withoutUndefined({ tls, trust, plaintext, postQuantum }),
+      notices: recoveries,
       ...(options.group && !trust ? { domainOf: () => 'trusted' } : {}),
     },
     addresses,
@@ -172,7 +174,7 @@ async function openParts(
     certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, postQuantum, clock, logger }))
   const warnings = own(watchWarnings(options, network, { clock, logger }))
   own(warnings.add(() => diskWatch.problems()))
-  const place = { dataDirectory, tls, transport, survivors: survivors.names, clock, logger }
+  const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
   const formerContacts = chooseFormerContacts(addresses.formerNodes)
@@ -214,6 +216,7 @@ async function openParts(
   await local.readAll()
   runtime.durable.disks = local
   const fleet = own(openFleet(context, runtime, { membership, reputation, shared: published, state: shared.state, local, reach }))
+  if (group) own(warnings.add(watchSplits({ group: group.group, view: fleet.view, recoveries, clock })))
   const requester = serveRequests(context, runtime, fleet)
   const router = new ShardRouter(requester, clock)
   // These two close before the request server, so that clients are answered until the last migration is settled.

@@ -25,7 +25,7 @@ const RECORD = '#members'
  */
 export async function firstMembers(
   storage: Wal,
-  { cluster, name, self }: { readonly cluster: string; readonly name: string; readonly self: NodeId },
+  { cluster, name, self, hasGrown }: { readonly cluster: string; readonly name: string; readonly self: NodeId; readonly hasGrown: boolean },
   { hardState, entries, storedSnapshot }: StoredMember,
   given: readonly NodeId[],
 ): Promise<readonly NodeId[]> {
@@ -34,13 +34,14 @@ export async function firstMembers(
   const known = stored && readNames(stored)
   const isBegun = storedSnapshot !== undefined || entries.length > 0 || hardState.bootstrapId !== undefined
   if (known && isBegun) return known
+  const founders = hasGrown && !isBegun ? [] : given
   const isDecidedBy = storedSnapshot !== undefined || entries.some(({ payload }) => payload.kind === 'configuration') ? 'the log' : 'them'
   const { vote } = hardState
-  if (isDecidedBy === 'them' && given.length > 0 && vote !== undefined && !given.includes(vote)) {
+  if (isDecidedBy === 'them' && founders.length > 0 && vote !== undefined && !given.includes(vote)) {
     const message = `"${self}" is to be a member of ${given.join(', ')}, and its group "${name}" has "${vote}" too: start it with the members that the group began with, or name another \`cluster\` to begin anew`
     throw groupError('ERR_ACP_OTHER_MEMBERS', message)
   }
-  const first = storedSnapshot ? [...storedSnapshot.mark.configuration.voters.incoming] : given
+  const first = storedSnapshot ? [...storedSnapshot.mark.configuration.voters.incoming] : founders
   if (!known || !isSame(known, first)) await record.write({ ballot: writeNames(first) })
   return first
 }

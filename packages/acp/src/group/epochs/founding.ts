@@ -11,6 +11,7 @@ import { groupError } from '../state/group-errors.js'
 interface FoundingHost extends ProtocolHost {
   readonly members: readonly NodeId[]
   readonly protocol: 'pbft' | 'auto'
+  readonly hasGrown: boolean
   readonly introductions: Introductions
 }
 
@@ -40,7 +41,7 @@ export class Founding implements Protocol {
 
   constructor(host: FoundingHost) {
     this.#host = host
-    if (!host.members.includes(host.transport.self)) return
+    if (host.hasGrown || !host.members.includes(host.transport.self)) return
     this.#problem = 'the group begins when all its first members are up'
     // The others are asked once this member listens for their answers.
     host.clock.after(0, () => void this.#found().catch((error: unknown) => host.fail(error)))

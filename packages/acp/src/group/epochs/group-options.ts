@@ -14,6 +14,11 @@ export interface GroupOptions extends Partial<RaftOptions> {
    */
   readonly members: readonly NodeId[]
   /**
+   * Says that the group has begun and has added members since. First members that have all lost their storage cannot know that, and would
+   * begin a second group. With this they wait for the others. @defaultValue false
+   */
+  readonly hasGrown?: boolean
+  /**
    * The protocol of a new group; one that has begun keeps its own. PBFT needs 4 to 16 members, of which less than a third may lie. `auto`
    * takes Raft if all members are of the trusted domain, and else PBFT. It switches to PBFT when a member is no longer trusted, and never
    * back. A member that is added to a PBFT group names its present members in `members`, unless they are of the trusted domain.

@@ -45,8 +45,8 @@ export async function joinGroup(options: GroupOptions): Promise<Group> {
 }
 
 /** A cluster that replaces another one begins with one member, and so with Raft. One that waits to be added listens to either protocol. */
-function openFirst({ members, protocol, recoverFromCluster, transport }: GroupSettings, opener: EpochOpener): Promise<Epoch> {
-  const isFirst = members.includes(transport.self)
+function openFirst({ hasGrown, members, protocol, recoverFromCluster, transport }: GroupSettings, opener: EpochOpener): Promise<Epoch> {
+  const isFirst = !hasGrown && members.includes(transport.self)
   if (protocol === 'raft' || recoverFromCluster !== undefined || (protocol === 'auto' && !isFirst)) return opener.open(1)
   if (protocol === 'pbft' && isFirst) checkPbftMembers([...new Set(members)])
   return opener.found(protocol)

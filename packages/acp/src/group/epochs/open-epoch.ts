@@ -73,9 +73,9 @@ export class EpochOpener {
 
   /** Epoch 0, which stores nothing. */
   async found(protocol: 'pbft' | 'auto'): Promise<Epoch> {
-    const { cluster, members, name } = this.#settings
+    const { cluster, hasGrown = false, members, name } = this.#settings
     const environment = this.#environment(0, this.#storage.log({ cluster, group: name, epoch: 1 }))
-    const own = { members: [...new Set(members)].sort(), protocol, introductions: this.#introductions }
+    const own = { members: [...new Set(members)].sort(), protocol, hasGrown, introductions: this.#introductions }
     const group = await start(environment, (host) => new Founding({ ...host, ...own }))
     return { number: 0, group, pbft: undefined, end: () => group.close() }
   }
@@ -100,13 +100,13 @@ export class EpochOpener {
 
   async #openRaft(number: number, wal: WalLog, { commitIndex, end, recovered }: EpochOrigin): Promise<EpochDriver> {
     const settings = this.#settings
-    const { cluster, clusterBytes, logger, members, name, snapshotEntries, transport } = settings
+    const { cluster, clusterBytes, hasGrown = false, logger, members, name, snapshotEntries, transport } = settings
     const id = transport.self
     const log = new MemberLog(wal)
     if (end && number > 1) await beginEpoch(log, { cluster, name, number }, end)
     const stored = await recoverRaft(settings, this.#storage, log, { number, recovered })
     const { hardState, entries, storedSnapshot } = stored
-    const voters = number === 1 ? await firstMembers(this.#storage, { cluster, name, self: id }, stored, members) : []
+    const voters = number === 1 ? await firstMembers(this.#storage, { cluster, name, self: id, hasGrown }, stored, members) : []
     const first = voters.includes(id) ? configurationFrom(votersOnly(voters)) : NO_MEMBERS
     const snapshot = storedSnapshot?.mark ?? { index: 0, term: 0, configuration: first }
     const appendBytes = Math.min(settings.appendBytes ?? Number.POSITIVE_INFINITY, transport.maxMessageBytes / 2)

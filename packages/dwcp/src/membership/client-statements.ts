@@ -1,0 +1,60 @@
+// Keeps the trust store of a client up to date. Statements flow only from nodes to clients, and only the authority's signature counts, so
+// it does not matter which node gives them. The format is in docs/reference/security.md.
+
+import type { Session } from '@dwcp/amst/sessions'
+import type { Logger, PeerTrust } from '@dwcp/interface'
+import type { NodeTrust } from '@dwcp/security'
+import { TRUST_SERVICE } from '../links/link-monitor.js'
+import { readText } from './membership-transport.js'
+import { digestOf, MAX_BYTES, STATE_CHANNEL, STATEMENTS_CHANNEL, statementsIn } from './statement-exchange.js'
+
+const METHODS = ['accept', 'statements', 'statementChanges'] as const
+const ANSWER_MS = 10_000
+
+type StatementStore = PeerTrust & Pick<NodeTrust, (typeof METHODS)[number]>
+
+/** A trust store of the user's own need not know statements. */
+export const hasStatements = (trust: PeerTrust | undefined): trust is StatementStore =>
+  !!trust && METHODS.every((name) => typeof Reflect.get(trust, name) === 'function')
+
+/** Gives a client this node's statements when it asks with another digest, and tells it when they change. */
+export function serveStatements(session: Session, trust: StatementStore): void {
+  let sent: Buffer | undefined
+  let isFollowed = false
+  const announceChanges = async (): Promise<void> => {
+    isFollowed = true
+    const changes = trust.statementChanges()[Symbol.asyncIterator]()
+    void session.closed.then(() => changes.return?.())
+    while (!(await changes.next()).done) session.notify(STATE_CHANNEL, new Uint8Array())
+  }
+  session.handle(STATE_CHANNEL, async (theirs) => {
+    // A client that would miss a revocation has to connect again.
+    if (!isFollowed) announceChanges().catch(() => session.destroy())
+    const statements = trust.statements()
+    const digest = digestOf(statements)
+    if (digest.equals(theirs) || sent?.equals(digest)) return undefined
+    sent = digest
+    await session.send(Buffer.from(statements.join('\n')), { name: STATEMENTS_CHANNEL, class: 'sync' })
+    return undefined
+  })
+}
+
+/** Stores a node's statements, now and whenever they change. Resolves when the first ones are stored, or cannot be. It never rejects. */
+export async function followStatements(session: Session, trust: StatementStore, logger: Logger): Promise<void> {
+  if (!session.stats().services?.includes(TRUST_SERVICE)) return
+  const peer = session.peer.nodeId
+  const ask = async (): Promise<undefined> => {
+    try {
+      await session.request(STATE_CHANNEL, digestOf(trust.statements()), { timeoutMs: ANSWER_MS })
+    } catch (error) {
+      logger.debug({ peer, error }, 'a node has not said who is admitted')
+    }
+  }
+  session.receiveObject(STATEMENTS_CHANNEL, async ({ stream }) => {
+    await trust
+      .accept(statementsIn(await readText({ stream }, MAX_BYTES)))
+      .catch((error: unknown) => logger.warn({ peer, error }, 'the trust store has not taken the news of admitted and revoked nodes'))
+  })
+  session.handle(STATE_CHANNEL, ask)
+  await ask()
+}

@@ -1,0 +1,35 @@
+// A group begins when all its first members agree, so those cannot tell a first start from the loss of all their data. The identity outlives
+// the data directory, and remembers that there are other members.
+
+import type { Group } from '@dwcp/acp'
+import { untilRoom } from '@dwcp/base'
+import type { Logger, NodeId } from '@dwcp/interface'
+import { readGroupSettings, updateGroupSettings } from '@dwcp/security'
+import { membersOf } from './group-members.js'
+
+interface GrowthParts {
+  /** The directory of the identity. */
+  readonly directory: string
+  readonly cluster: string
+  readonly firstMembers: readonly NodeId[]
+  readonly logger: Logger
+  readonly signal: AbortSignal
+}
+
+/** The names of the groups that the identity in `directory` must not begin again. */
+export const grownGroups = (directory: string): readonly string[] => readGroupSettings(directory).grown ?? []
+
+/** Notes in the identity when the group has a member that was added. Resolves then, or when the group closes. It never rejects. */
+export async function noteGrowth(group: Group, { cluster, directory, firstMembers, logger, signal }: GrowthParts): Promise<void> {
+  const warn = (error: unknown): void =>
+    logger.warn({ directory, error }, 'the identity cannot note its group: if this node loses its data, start it with --group -')
+  try {
+    for await (const _ of group.changes()) {
+      if (membersOf(group).every((member) => firstMembers.includes(member))) continue
+      const note = (): Promise<void> => updateGroupSettings(directory, { grown: [...grownGroups(directory), cluster] })
+      return await untilRoom(note, { signal, onFull: warn })
+    }
+  } catch (error) {
+    if (!signal.aborted) warn(error)
+  }
+}

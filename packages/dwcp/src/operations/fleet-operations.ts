@@ -2,6 +2,8 @@ import { isDeepStrictEqual } from 'node:util'
 import { LinkedAbort, sleep, unlessAborted } from '@dwcp/base'
 import * as v from 'valibot'
 import { isUnrelated } from '../fleet/disk-records.js'
+import type { FleetMember } from '../fleet/fleet-types.js'
+import { membersOf } from '../membership/group-members.js'
 import { type OperationParts, type Operations, operation, VIEW } from './entry/operation.js'
 import { Count, Described, NoArguments, NoResult, Text } from './entry/schemas.js'
 import { HEALTH_FIELDS, healthOf } from './health.js'
@@ -66,6 +68,11 @@ export const FLEET_OPERATIONS: Operations = {
   }),
 }
 
+/** Whether a node is gone and the group no longer counts on it, as after a replacement. Gossip still knows it for an hour. */
+function hasLeft({ id, state }: FleetMember, { context: { group }, fleet }: OperationParts): boolean {
+  return state === 'gone' && group !== undefined && fleet.view.metadata(id)?.isInGroup === true && !membersOf(group.group).includes(id)
+}
+
 async function viewOf(parts: OperationParts) {
   const { fleet, id } = parts.node
   const { group, down, problems } = await healthOf(parts, 'fleet')
@@ -83,7 +90,7 @@ async function viewOf(parts: OperationParts) {
   return {
     name: fleet.name,
     self: id,
-    nodes: fleet.nodes(),
+    nodes: fleet.nodes().filter((one) => !hasLeft(one, parts) || down.some(({ node }) => node === one.id)),
     workloads,
     unloaded,
     off: fleet.off().filter((one) => !lost.has(one.id)),

@@ -2,6 +2,7 @@ import { join } from 'node:path'
 import { hasIdentity } from '@dwcp/core'
 import { reservePort } from '@dwcp/sim'
 import { expect, test } from 'vitest'
+import { firstMembersOf } from '../src/kube/pod-identity.ts'
 import { lastObject, run } from './command-line.ts'
 import { LONG, openHome, startIn, WAIT } from './durable-nodes.ts'
 
@@ -74,6 +75,15 @@ test('a holder that does not lead has its joiner added too', LONG, async () => {
   await start('c')
   await b.prints('c was added to the group')
   expect(await membersOf(a)).toEqual(['a', 'b', 'c'])
+})
+
+test('a pod that is the only founder begins no group once it has had to join one', LONG, async () => {
+  const { enter, home, invite, start } = await openCluster('--group')
+  const pod = (nodeId: string) => ({ nodeId, identity: join(home, `${nodeId}.identity`) })
+  await enter('b', await invite('a'), await start('a'))
+  expect(firstMembersOf(pod('a'), ['a'])).toEqual(['a'])
+  expect(firstMembersOf(pod('b'), ['a', 'b'])).toEqual(['a', 'b'])
+  expect(firstMembersOf(pod('b'), ['b'])).toEqual([])
 })
 
 test('each holder of the authority admits, and each refusal names its cause', LONG, async () => {

@@ -23,8 +23,8 @@ export interface GroupSettings {
   readonly members?: readonly NodeId[] | undefined
   /** The address of the member that adds this node. */
   readonly join?: string | undefined
-  /** The names of the groups in which this node has seen others than the first members. It never begins one of these again. */
-  readonly grown?: readonly string[] | undefined
+  /** For each group of this node that has grown, a member that was added. The node never begins that group again without it. */
+  readonly added?: readonly { readonly cluster: string; readonly member: NodeId }[] | undefined
 }
 
 /** A token's right to one place in the group. */
@@ -41,7 +41,7 @@ const SETTINGS_RECORD: RecordKind<GroupSettings> = {
     cluster: v.optional(v.string()),
     members: v.optional(v.array(Name)),
     join: v.optional(v.string()),
-    grown: v.optional(v.array(v.string())),
+    added: v.optional(v.array(v.object({ cluster: v.string(), member: v.string() }))),
   }),
 }
 const INVITATIONS_RECORD: RecordKind<GroupInvitation[]> = {

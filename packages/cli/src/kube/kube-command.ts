@@ -46,7 +46,10 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
   if (nodeId === undefined || identity === undefined || group === undefined || typeof address !== 'string')
     throw usageError('a pod needs --node-id, --identity, --group and --advertise')
   parseAddress(address, '--advertise')
-  const [{ KubeApi }, { invitePods, obtainIdentity }] = await Promise.all([import('./kube-api.js'), import('./pod-identity.js')])
+  const [{ KubeApi }, { firstMembersOf, invitePods, obtainIdentity }] = await Promise.all([
+    import('./kube-api.js'),
+    import('./pod-identity.js'),
+  ])
   using interruption = listenForInterruption()
   using ended = new LinkedAbort(interruption)
   using _ended = disposable(() => ended.abort())
@@ -59,7 +62,7 @@ async function runPod(flags: NodeFlags & ApiFlag & { readonly secret: string }):
   void invitePods(pod)
   // All pods of a StatefulSet get the same flags.
   const peer = Object.fromEntries(Object.entries(flags.peer).filter(([id]) => id !== nodeId))
-  await startForeground({ ...flags, peer, group: group.includes(nodeId) ? group : [] }, NODE_PORT)
+  await startForeground({ ...flags, peer, group: firstMembersOf(pod, group) }, NODE_PORT)
 }
 
 async function runExtender({ kubeApi, listen, objectives }: ExtenderFlags, { output }: Command): Promise<void> {

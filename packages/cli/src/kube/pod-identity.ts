@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 import { messageOf } from '@dwcp/base'
 import { foundCluster, hasAuthority, hasIdentity, joinCluster, openIdentity, openTrustStore } from '@dwcp/core'
+import { readGroupSettings } from '@dwcp/core/security'
 import { isDwcpError } from '@dwcp/interface'
 import { printNotice } from '../output.js'
 import type { PostQuantumFlag } from '../security-flags.js'
@@ -47,6 +48,12 @@ export async function obtainIdentity(pod: Pod, founds: string | undefined): Prom
     }
   }
   throw signal.reason
+}
+
+/** What a pod names as the first members. An only founder that has joined at another pod has lost its volume, and its group exists. */
+export function firstMembersOf({ identity, nodeId }: Pick<Pod, 'identity' | 'nodeId'>, founders: readonly string[]): readonly string[] {
+  const hasRejoined = founders.length === 1 && readGroupSettings(identity).cluster !== undefined
+  return founders.includes(nodeId) && !hasRejoined ? founders : []
 }
 
 function remedyFor(error: unknown, nodeId: string): string {

@@ -16,8 +16,11 @@ interface GrowthParts {
   readonly signal: AbortSignal
 }
 
-/** The names of the groups that the identity in `directory` must not begin again. */
-export const grownGroups = (directory: string): readonly string[] => readGroupSettings(directory).grown ?? []
+/** Whether the identity knows of a member that would not be asked if these began the group again. */
+export function knowsOfGrowth(directory: string, cluster: string, firstMembers: readonly NodeId[]): boolean {
+  const { added = [] } = readGroupSettings(directory)
+  return added.some((one) => one.cluster === cluster && !firstMembers.includes(one.member))
+}
 
 /** Notes in the identity when the group has a member that was added. Resolves then, or when the group closes. It never rejects. */
 export async function noteGrowth(group: Group, { cluster, directory, firstMembers, logger, signal }: GrowthParts): Promise<void> {
@@ -25,8 +28,10 @@ export async function noteGrowth(group: Group, { cluster, directory, firstMember
     logger.warn({ directory, error }, 'the identity cannot note its group: if this node loses its data, start it with --group -')
   try {
     for await (const _ of group.changes()) {
-      if (membersOf(group).every((member) => firstMembers.includes(member))) continue
-      const note = (): Promise<void> => updateGroupSettings(directory, { grown: [...grownGroups(directory), cluster] })
+      const member = membersOf(group).find((one) => one !== group.id && !firstMembers.includes(one))
+      if (member === undefined) continue
+      const { added = [] } = readGroupSettings(directory)
+      const note = (): Promise<void> => updateGroupSettings(directory, { added: [...added, { cluster, member }] })
       return await untilRoom(note, { signal, onFull: warn })
     }
   } catch (error) {

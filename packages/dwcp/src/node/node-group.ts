@@ -15,7 +15,7 @@ import {
 } from '@dwcp/interface'
 import { clusterOf } from '../durable/stored-cluster.js'
 import { RETRY_MS } from '../limits.js'
-import { grownGroups, noteGrowth } from '../membership/group-growth.js'
+import { knowsOfGrowth, noteGrowth } from '../membership/group-growth.js'
 import { membersOf } from '../membership/group-members.js'
 import { endLostWorkloads } from '../workloads/group-recovery.js'
 
@@ -76,7 +76,7 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
   const { dataDirectory, membership: directory, tls, survivors: _, ...environment } = place
   const { logger } = place
   const cluster = clusterOf(options)
-  const hasGrown = directory !== undefined && grownGroups(directory).includes(cluster)
+  const hasGrown = directory !== undefined && knowsOfGrowth(directory, cluster, options.members)
   const storage = await openWal(join(dataDirectory, 'consensus'))
   try {
     // A survivor that waits to be added only brings its workloads along. If it began a log too, there would be two groups of one name.

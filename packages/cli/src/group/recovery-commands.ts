@@ -126,7 +126,9 @@ async function requireBurial(old: string, next: string, check: () => Promise<unk
     await check()
   } catch (error) {
     if (!isDwcpError(error, 'ERR_CLI_NODE_RUNNING')) throw error
-    throw usageError(`${old} still runs: run "dwcp cluster add ${next}", then "dwcp drain" on ${old}, stop it, and run this command again`)
+    throw usageError(
+      `${old} still runs: run "dwcp cluster add ${next}", then "dwcp drain" on ${old}, stop it, and run this command again. If its host has just gone off, its link is not down yet: try again in half a minute`,
+    )
   }
 }
 

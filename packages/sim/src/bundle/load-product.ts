@@ -55,12 +55,13 @@ const LEFT_OUT = ['esbuild', 'highs', '@automerge/automerge', '@aws-sdk/*', '@az
 
 /** These calls go through the simulator, which so can set options that no flag of `dwcp node` sets, and look at the node. */
 const HOOKS: readonly Edit[] = [
-  ['packages/dwcp/src/node/start-node.ts', 'startNode'],
-  ['packages/acp/src/wal/open-wal.ts', 'openWal'],
-].map(([file = '', name]) => ({
+  ['packages/dwcp/src/node/start-node.ts', 'async function', 'startNode'],
+  ['packages/acp/src/wal/open-wal.ts', 'async function', 'openWal'],
+  ['packages/dwcp/src/durable/keeper-options.ts', 'function', 'keeperOptions'],
+].map(([file = '', keyword, name]) => ({
   file,
-  from: `export async function ${name}(`,
-  to: `export const ${name} = (...values) => simulated.hooks.${name}(${name}Itself, ...values)\nasync function ${name}Itself(`,
+  from: `export ${keyword} ${name}(`,
+  to: `export const ${name} = (...values) => simulated.hooks.${name}(${name}Itself, ...values)\n${keyword} ${name}Itself(`,
 }))
 
 /** Bundles the sources of a checkout. That takes some seconds, so the result is kept until one of them changes. */
@@ -71,7 +72,9 @@ export async function loadProduct({ root = THIS_CHECKOUT, edits = [], isShared =
     ? JSON.parse(readFileSync(`${file}on`, 'utf8'))
     : undefined
   if (kept === undefined || kept.stamp !== stampOf(kept.inputs)) {
-    const [{ text, sources }, { shareCode }] = await Promise.all([bundle(root, [...HOOKS, ...edits]), import('./share-code.js')])
+    // An old release lacks some of these files.
+    const hooks = HOOKS.filter((hook) => root === THIS_CHECKOUT || existsSync(join(root, hook.file)))
+    const [{ text, sources }, { shareCode }] = await Promise.all([bundle(root, [...hooks, ...edits]), import('./share-code.js')])
     const inputs = [...sources, ...['share-code.ts', 'load-product.ts'].map((name) => join(THIS_CHECKOUT, 'packages/sim/src/bundle', name))]
     keep(file, shareCode(text, isShared))
     keep(`${file}on`, JSON.stringify({ inputs, stamp: stampOf(inputs) }))

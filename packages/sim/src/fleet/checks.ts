@@ -1,5 +1,6 @@
 // What a run demands of the fleet, beside the answers that each workload's ledger judges.
 import type { Caller } from './application.js'
+import { storedCount } from './machine-driver.js'
 import type { NodeHost } from './node-host.js'
 import type { Run, Scene } from './run-state.js'
 
@@ -108,6 +109,20 @@ export async function watchStatus({ callers, fleet }: Run): Promise<never> {
       if (caller.waitsSinceMs === undefined || simulation.nowMs - caller.waitsSinceMs < 5000 || watched.has(caller)) continue
       watched.add(caller)
       void watch(caller, caller.waitsSinceMs).then(() => watched.delete(caller))
+    }
+  }
+}
+
+/** For as long as the run lasts, demands that each node which may take a machine over has all its answers, whether or not it ever must. */
+export async function watchCopies({ fleet: { simulation }, workloads }: Run): Promise<never> {
+  // It ends with the run.
+  for (;;) {
+    await simulation.sleep(100)
+    for (const workload of workloads.values()) {
+      const { id, ledger, options } = workload
+      if (options.kind !== 'machine' || ledger.mayLose) continue
+      const lacking = workload.agreedKeepers().find(({ hasGoneBack, host }) => !hasGoneBack && storedCount(host.disk, id) < ledger.acknowledged)
+      if (lacking) simulation.fail('each keeper has all answers', `${lacking.name} may take ${id} over, and lacks an answer`)
     }
   }
 }

@@ -2,7 +2,7 @@
 import { SeededRandom } from '../seeded-random.js'
 import { FAULTS } from './faults.js'
 import { OPERATIONS } from './operations.js'
-import type { FleetOptions, Schedule, Step, WorkloadKind } from './schedule.js'
+import type { FleetOptions, Schedule, Step, WorkloadKind, WorkloadOptions } from './schedule.js'
 
 export interface DrawOptions {
   /** @defaultValue drawn, by the weights of the plans */
@@ -15,7 +15,7 @@ const STORM_MS = 25_000
 const SETTLE: Step = { do: 'settle' }
 
 const faultsWith = (has: (fault: (typeof FAULTS)[string]) => boolean | undefined): readonly string[] =>
-  Object.entries(FAULTS).flatMap(([name, fault]) => (has(fault) ? [name] : []))
+  Object.entries(FAULTS).flatMap(([name, fault]) => (has(fault) && !fault.isOfReplication ? [name] : []))
 const operationsFor = (when: string): readonly string[] => Object.keys(OPERATIONS).filter((name) => OPERATIONS[name]?.when === when)
 
 class Dice {
@@ -79,8 +79,23 @@ function lasting(dice: Dice): readonly Step[] {
   ]
 }
 
-/** Each gives the steps that follow the start of the workloads. */
-export const PLANS: Readonly<Record<string, { readonly weight: number; readonly draw: (dice: Dice) => readonly Step[] }>> = {
+/** Many faults in quick succession, at the pace of heartbeats and take-overs. */
+function replication(dice: Dice): readonly Step[] {
+  const kinds = ['kill', 'power cut', 'freeze', 'full disk', 'failed sync', 'old copies', 'cut one way', 'cut replication', 'cut group']
+  const fault = (): Step => dice.step(dice.name(kinds), { afterMs: dice.one(5, 320, 1200, 3100), forMs: dice.ms(300, 6000) })
+  return [SETTLE, ...(dice.random.chance(0.7) ? [dice.step('unreliable messages')] : []), ...Array.from({ length: 30 }, fault)]
+}
+
+interface Plan {
+  readonly weight: number
+  /** The steps that follow the start of the workloads. */
+  readonly draw: (dice: Dice) => readonly Step[]
+  /** What it needs otherwise than it was drawn. */
+  readonly fleet?: (dice: Dice) => Partial<FleetOptions>
+  readonly workload?: (dice: Dice) => Partial<WorkloadOptions>
+}
+
+export const PLANS: Readonly<Record<string, Plan>> = {
   storm: { weight: 8, draw: (dice) => [...(dice.random.chance(0.7) ? [SETTLE] : []), ...storm(dice)] },
   lasting: { weight: 6, draw: (dice) => [SETTLE, ...lasting(dice), ...lasting(dice)] },
   // Two hosts fail for so long that the status must say so.
@@ -108,12 +123,18 @@ export const PLANS: Readonly<Record<string, { readonly weight: number; readonly 
     weight: 4,
     draw: (dice) => [SETTLE, dice.step(dice.name(operationsFor('healthy'))), SETTLE, ...storm(dice, STORM_MS / 3)],
   },
+  replication: {
+    weight: 4,
+    draw: replication,
+    fleet: (dice) => (dice.random.chance(0.3) ? { pacesHealing: true, sleepAfterMs: 2000 } : {}),
+    workload: (dice) => ({ isDeclared: false, durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') } }),
+  },
 }
 
 export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOptions = {}): Schedule {
   const dice = new Dice(seed)
   const drawn = dice.name(Object.entries(PLANS).flatMap(([name, { weight }]) => Array.from({ length: weight }, () => name)))
-  const { draw } = PLANS[plan ?? drawn] ?? {}
+  const { draw, fleet: fleetOf, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
   if (draw === undefined) throw new RangeError(`there is no plan "${plan}", but ${Object.keys(PLANS).join(', ')}`)
   const nodes = dice.one(3, 3, 3, 3, 4, 5)
   const names = Array.from({ length: nodes }, (_, index) => `n${index}`)
@@ -125,6 +146,7 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
     ...(dice.random.chance(0.05) && { flags: '--mode auto' }),
     ...(dice.random.chance(0.3) && { segmentBytes: 8192 }),
     ...(dice.random.chance(0.4) && { sleepAfterMs: 2000 }),
+    ...fleetOf?.(dice),
   }
   dice.workloads = dice.one(['a'], ['a'], ['a', 'b'])
   const starts = dice.workloads.map((workload): Step => {
@@ -147,6 +169,7 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
       ...(isDeclared && { isDeclared }),
       ...logBytes,
       ...requestBytes,
+      ...workloadOf?.(dice),
     }
     return { do: 'start', workload, as, inBackground: true }
   })

@@ -2,6 +2,7 @@
 import type { Host } from '../system/host.js'
 import type { Impairment } from '../system/network.js'
 import type { NodeHost } from './node-host.js'
+import type { MessageFault, Protocol } from './replication-tap.js'
 import type { Scene } from './run-state.js'
 
 /** Begins a fault, and returns what ends it. */
@@ -15,6 +16,8 @@ export interface Fault {
   readonly isDestructive?: boolean
   /** Set if the last release is known not to survive it, so that its nodes are spared. */
   readonly sparesReleased?: boolean
+  /** Set if only the plan `replication` draws it. */
+  readonly isOfReplication?: boolean
 }
 
 function set<Target, Key extends keyof Target>(target: Target, key: Key, value: Target[Key]): () => void {
@@ -49,6 +52,17 @@ function hang({ on: { host } }: Scene, what: 'syncs' | 'writes'): () => void {
   host.disk.hangs = what
   return () => host.disk.resume()
 }
+
+function disturb(nodes: readonly NodeHost[], fault: MessageFault): () => void {
+  for (const { messageFaults } of nodes) messageFaults.add(fault)
+  return () => nodes.forEach(({ messageFaults }) => messageFaults.delete(fault))
+}
+
+/** One way loses the messages of one protocol. */
+const cutOf = (cut: Protocol): Fault => ({
+  isOfReplication: true,
+  begin: ({ on, to }) => disturb([on], (name, protocol) => (name === to.name && protocol === cut ? [] : undefined)),
+})
 
 export const FAULTS: Readonly<Record<string, Fault>> = {
   kill: { isSurvivable: true, begin: ({ on }) => on.stop('SIGKILL') },
@@ -149,6 +163,32 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
     },
   },
 
+  /** At its end the host restarts with the copies that it had at its beginning, if another host is sure to have each answer. */
+  'old copies': {
+    isOfReplication: true,
+    begin({ fleet, on, run }) {
+      const goBack = on.snapshotCopies()
+      return () => {
+        const isSafe = [...run.workloads.values()].every((workload) =>
+          workload.agreedKeepers().some(({ name }) => name !== on.name && workload.owners()[0]?.durable?.keepers.includes(name)),
+        )
+        if (!isSafe || fleet.nodes.some(({ hasGoneBack }) => hasGoneBack)) return undefined
+        const switchOn = on.cutPower()
+        goBack()
+        return switchOn()
+      }
+    },
+  },
+
+  'cut replication': cutOf('replication'),
+  'cut group': cutOf('group'),
+  'unreliable messages': {
+    isOfReplication: true,
+    begin: ({ between, fleet: { nodes, random } }) =>
+      disturb(nodes, () =>
+        random.chance(between(0.001, 0.1)) ? [] : [between(2, 200), ...(random.chance(0.3) ? [3000] : [])].map((ms) => ms * random.unit()),
+      ),
+  },
   isolate: { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], worldOf(scene), { ...CUT, both: true }) },
   mute: { isSurvivable: true, begin: (scene) => impair(scene, [scene.on], othersOf(scene), CUT) },
   deafen: { isSurvivable: true, begin: (scene) => impair(scene, othersOf(scene), [scene.on], CUT) },

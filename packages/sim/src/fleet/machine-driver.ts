@@ -20,6 +20,8 @@ import {
   type StoredWorkload,
   type WorkloadManifest,
 } from '@dwcp/interface'
+import type { Disk } from '../system/disk.js'
+import { HOME } from '../system/file-table.js'
 import type { Inside } from '../system/process.js'
 
 export const MACHINE_KIND = 'sim-machine'
@@ -59,6 +61,13 @@ const encode = (state: State): Buffer => Buffer.concat([Buffer.of(FIRST_BYTE), B
 const decode = (bytes: Uint8Array): State => JSON.parse(Buffer.from(bytes.subarray(1)).toString())
 const digestOf = (bytes: Uint8Array): Digest => `sha-256:${hash('sha256', bytes)}`
 const stopped = (id: string): DwcpError => new DwcpError('ERR_WORKLOAD_STOPPED', `${id} has stopped here; ask again`, { retryable: true })
+
+/** How many entries the copy of a machine on this disk has. */
+export function storedCount(disk: Disk, id: string): number {
+  const { inode } = disk.place(`${HOME}/${DIRECTORY}/${id}`, 'open')
+  const bytes = Buffer.alloc(inode?.sizeBytes ?? 0)
+  return inode?.read(bytes, 0) ? decode(bytes).count : 0
+}
 
 async function* piecesOf(state: State): AsyncGenerator<Uint8Array> {
   yield encode(state)

@@ -5,6 +5,7 @@ import type { Host } from '../system/host.js'
 import type { Network } from '../system/network.js'
 import { type Inside, Process } from '../system/process.js'
 import { type Hypervisor, machineDriver } from './machine-driver.js'
+import { type KeeperParts, type MessageFault, tapMessages } from './replication-tap.js'
 import type { FleetOptions } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -22,7 +23,7 @@ export interface WorkloadView {
   readonly status: string
   readonly state: string
   readonly epoch: number
-  readonly durable?: { readonly condition: string; readonly keepers: readonly string[]; readonly wanted: number }
+  readonly durable?: { readonly condition: string; readonly keepers: readonly string[]; readonly wanted: number; readonly waitsFor?: string; readonly waitsForKeeper?: boolean }
 }
 
 /** How a command has ended. `code` is undefined if its process was killed. */
@@ -40,6 +41,7 @@ export interface HostParts {
   readonly hasMachines: boolean
 }
 
+const COPIES = /\/(durable|machines)\/(?!lock)/
 const NODE_PORT = 7400
 /** As in the unit that `dwcp service` writes. */
 const RESTART_MS = 2000
@@ -56,6 +58,11 @@ export class NodeHost {
   /** The process of its node, and once that has started the node itself. */
   process: Process | undefined
   node: NodeView | undefined
+  /** Present once its node has begun to keep copies. */
+  keeperParts: KeeperParts | undefined
+  readonly messageFaults: Set<MessageFault> = new Set()
+  /** Whether its copies have ever gone back to an earlier state, or were erased. */
+  hasGoneBack = false
   readonly #parts: HostParts
   #holds = 0
   #powerCuts = 0
@@ -115,6 +122,11 @@ export class NodeHost {
     let drivers: readonly HostingDriver[] = []
     const hooks = {
       openWal: (open: (directory: string, options: object) => unknown, directory: string) => open(directory, { segmentBytes }),
+      keeperOptions: (make: (...values: unknown[]) => KeeperParts, ...values: unknown[]) => {
+        this.keeperParts = { ...make(...values), ...(options.pacesHealing && { pacesHealing: () => true }) }
+        tapMessages(this.keeperParts, this.messageFaults)
+        return this.keeperParts
+      },
       startNode: async (start: (options: object) => Promise<NodeView>, given: object) => {
         // A restore tries its backup on a second node in the same process.
         if (this.node !== undefined) return start(given)
@@ -135,6 +147,7 @@ export class NodeHost {
       onEnd: () => {
         this.process = undefined
         this.node = undefined
+        this.keeperParts = undefined
       },
     })
     this.process = process
@@ -167,6 +180,15 @@ export class NodeHost {
     return () => {
       this.host.isOn = --this.#powerCuts === 0
       return start()
+    }
+  }
+
+  /** @returns the function that puts its copies of workloads back as they are now. Call that while it is off. */
+  snapshotCopies(): () => void {
+    const restore = this.host.disk.snapshot(COPIES)
+    return () => {
+      this.hasGoneBack = true
+      restore()
     }
   }
 

@@ -1,6 +1,6 @@
 import { type Failure, Simulation, type SimulationOptions } from '../system/simulation.js'
 import { Application } from './application.js'
-import { CHECKS, settle, stayCalm, watchStatus } from './checks.js'
+import { CHECKS, settle, stayCalm, watchCopies, watchStatus } from './checks.js'
 import { FAULTS } from './faults.js'
 import { Fleet, type Products } from './fleet.js'
 import { OPERATIONS } from './operations.js'
@@ -14,6 +14,8 @@ export interface RunOptions extends SimulationOptions {
   readonly seed?: number
   /** Gets each line of the story as it happens. */
   readonly print?: ((line: string) => void) | undefined
+  /** What follows the steps. @defaultValue the demand that all becomes healthy and stays so */
+  readonly ending?: (run: Run) => Promise<void>
 }
 
 export interface RunReport {
@@ -30,7 +32,7 @@ export interface RunReport {
 const RUN_MS_MAX = 1_800_000
 
 /** Forms a fleet, takes the steps, and then demands that all becomes healthy and stays so. */
-export async function runSchedule(schedule: Schedule, { print, products, seed = 1, ...options }: RunOptions): Promise<RunReport> {
+export async function runSchedule(schedule: Schedule, { ending, print, products, seed = 1, ...options }: RunOptions): Promise<RunReport> {
   const simulation = new Simulation(seed, options)
   const story = new Story(simulation, print)
   const fleet = new Fleet(simulation, story, schedule, products)
@@ -40,6 +42,7 @@ export async function runSchedule(schedule: Schedule, { print, products, seed = 
     await fleet.form()
     const applications = fleet.applications.map((host) => new Application(fleet, host))
     void watchStatus(run)
+    void watchCopies(run)
     for (const step of schedule.steps) {
       await simulation.sleep(step.afterMs)
       const taken = take(run, step)
@@ -47,6 +50,7 @@ export async function runSchedule(schedule: Schedule, { print, products, seed = 
         if (!run.callers.some((caller) => caller.workload === workload)) run.callers.push(...applications.map((one) => one.call(workload)))
       await taken
     }
+    if (ending) return ending(run)
     await settle(run)
     await stayCalm(run)
   })
@@ -56,7 +60,7 @@ export async function runSchedule(schedule: Schedule, { print, products, seed = 
   return { failure, story: story.lines, digest: simulation.digest, virtualMs: simulation.nowMs, events: simulation.events, answers }
 }
 
-async function take(run: Run, step: Step): Promise<void> {
+export async function take(run: Run, step: Step): Promise<void> {
   const scene = sceneOf(run, step)
   const check = CHECKS[step.do]
   const operation = OPERATIONS[step.do]

@@ -21,6 +21,8 @@ export interface FleetOptions {
   readonly segmentBytes?: number
   /** @defaultValue the product's minute */
   readonly sleepAfterMs?: number
+  /** Lets the members replace replicas as slowly as those of a large group do. */
+  readonly pacesHealing?: boolean
 }
 
 export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'
@@ -65,6 +67,8 @@ export interface WorkloadOptions {
   readonly requestBytes?: number
   /** How much its log grows between two checkpoints, if no spec declares it. */
   readonly logBytes?: number
+  /** Further settings of its durability, if no spec declares it. */
+  readonly durable?: { readonly takeOverMs?: number; readonly whenFewer?: 'go on' | 'wait' }
 }
 
 /** JSON with one line for each step. */

@@ -58,16 +58,23 @@ export class Workload {
     return owners.toSorted((one, other) => other.epoch - one.epoch)
   }
 
+  /** The nodes that each member takes for its keepers. There are none while a member cannot be asked. */
+  agreedKeepers(): readonly NodeHost[] {
+    const { members } = this.#fleet
+    const grants = members.map((member) => member.peek(() => member.keeperParts?.ownership.known(this.id)))
+    return members.filter(({ name }) => grants.every((grant) => grant?.active && !grant.ended && grant.keepers?.includes(name)))
+  }
+
   /** Starts it, or does nothing if it runs. @returns whether that has succeeded */
   async start(on: NodeHost): Promise<boolean> {
-    const { isDeclared, kind, logBytes, replicas = 1 } = this.options
+    const { durable, isDeclared, kind, logBytes, replicas = 1 } = this.options
     if (isDeclared) return this.apply(on)
-    if (kind !== 'machine' && logBytes === undefined)
+    if (kind !== 'machine' && logBytes === undefined && durable === undefined)
       return (await on.dwcp(`start ${this.#program(on)} --id ${this.id} --durable --replicas ${replicas}`)).code === 0
     // No command sets `logBytes`, or starts a kind of an application's own.
     const what = kind === 'machine' ? { kind: MACHINE_KIND } : this.#module()
     this.#fleet.story.tell(`node.run of ${this.id}`, on.name)
-    const started = on.call((node) => node.run(what, { id: this.id, durable: { replicas, ...(logBytes && { logBytes }) } }))
+    const started = on.call((node) => node.run(what, { id: this.id, durable: { replicas, ...durable, ...(logBytes && { logBytes }) } }))
     return started.then(
       () => true,
       (error: unknown) => (this.#fleet.story.tell(String(error), on.name), false),

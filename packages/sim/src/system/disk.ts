@@ -187,6 +187,29 @@ export class Disk {
     this.#journal.pop()
   }
 
+  /** Deletes all whose path matches, as if that had been long ago. */
+  erase(paths: RegExp): void {
+    for (const [path] of [...this.walk('/')].filter(([each]) => paths.test(each)).toReversed()) {
+      this.rename([this.place(path, 'unlink'), undefined])
+      this.#journal.pop()
+    }
+  }
+
+  /** @returns the function that puts back all whose path matches, as it is now. Call that while the host is off. */
+  snapshot(paths: RegExp): () => void {
+    const saved = [...this.walk('/')]
+      .filter(([path]) => paths.test(path))
+      .map(([path, inode]) => {
+        const content = inode.entries ? undefined : Buffer.alloc(inode.sizeBytes)
+        if (content) inode.read(content, 0)
+        return { path, content }
+      })
+    return () => {
+      this.erase(paths)
+      for (const { content, path } of saved) this.install(path, content)
+    }
+  }
+
   #mayFail(inode: Inode): boolean {
     const files = this.failingFiles
     return !inode.entries && (files === undefined || [...this.walk('/')].some(([path, one]) => one === inode && files.test(path)))

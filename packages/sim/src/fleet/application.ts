@@ -120,6 +120,7 @@ export class Application {
     } catch (error) {
       simulation.fail('no answer is lost or doubled', `${id}: ${Object(error).message}`)
     }
+    caller.workload.history.push({ atMs: simulation.nowMs, count: ledger.acknowledged })
     const waitedMs = simulation.nowMs - (caller.waitsSinceMs ?? startMs)
     if (waitedMs > 1000) story.tell(`${id} answers after ${(waitedMs / 1000).toFixed(1)} s`, caller.application)
     Object.assign(caller, { answeredSinceMs: startMs, waitsSinceMs: undefined, answers: caller.answers + 1 })

@@ -22,16 +22,8 @@ const STATUS_SAMPLES = [0.3, 0.5, 0.75, 1]
 /** The checks that a schedule can name as a step. */
 export const CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   settle: ({ run }) => settle(run),
-  async 'expect answers'({ fleet, run }) {
-    const sinceMs = fleet.simulation.nowMs
-    await fleet.until('each workload answers', LIMITS.failoverMs, () => whySilent(run, sinceMs))
-  },
-  async 'expect a problem'({ fleet, step: { says = '' } }) {
-    await fleet.until(`"dwcp fleet --check" says ${says}`, LIMITS.statusMs, async () => {
-      const { code, text } = await fleet.anyMember().dwcp('fleet --check')
-      return code !== 0 && new RegExp(says).test(text) ? undefined : fleet.simulation.sleep(5000).then(() => text)
-    })
-  },
+  'expect answers': ({ run }) => expectAnswers(run),
+  'expect a problem': ({ run, step: { says = '' } }) => expectProblem(run, says),
   /** After a restart or a failover, the workload runs again while most others still wait. */
   async 'expect it early'({ fleet, run, workload }) {
     await fleet.until(`${workload?.id} runs`, LIMITS.failoverMs, () => workload?.owners().length === 0 && 'it does not')
@@ -39,6 +31,19 @@ export const CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void>>> =
     if (earlier.length > run.workloads.size / 2)
       throw fleet.simulation.fail('it runs early', `${workload?.id} runs only after ${earlier.length} others`)
   },
+}
+
+export async function expectAnswers(run: Run): Promise<void> {
+  const sinceMs = run.fleet.simulation.nowMs
+  await run.fleet.until('each workload answers', LIMITS.failoverMs, () => whySilent(run, sinceMs))
+}
+
+/** @param says - A regular expression for the problem's words. */
+export async function expectProblem({ fleet }: Run, says: string): Promise<void> {
+  await fleet.until(`"dwcp fleet --check" says ${says}`, LIMITS.statusMs, async () => {
+    const { code, text } = await fleet.anyMember().dwcp('fleet --check')
+    return code !== 0 && new RegExp(says).test(text) ? undefined : fleet.simulation.sleep(5000).then(() => text)
+  })
 }
 
 /** Ends all faults, lets the operator finish, and demands that all becomes healthy. */
@@ -121,7 +126,9 @@ export async function watchCopies({ fleet: { simulation }, workloads }: Run): Pr
     for (const workload of workloads.values()) {
       const { id, ledger, options } = workload
       if (options.kind !== 'machine' || ledger.mayLose) continue
-      const lacking = workload.agreedKeepers().find(({ hasGoneBack, host }) => !hasGoneBack && storedCount(host.disk, id) < ledger.acknowledged)
+      const lacking = workload
+        .agreedKeepers()
+        .find(({ hasGoneBack, host }) => !hasGoneBack && storedCount(host.disk, id) < ledger.acknowledged)
       if (lacking) simulation.fail('each keeper has all answers', `${lacking.name} may take ${id} over, and lacks an answer`)
     }
   }
@@ -131,6 +138,12 @@ export async function watchCopies({ fleet: { simulation }, workloads }: Run): Pr
 function whyUnhealthy({ fleet, workloads }: Run): string | undefined {
   const down = fleet.nodes.find(({ isUp }) => !isUp)
   if (down) return `${down.name} has not started`
+  for (const member of fleet.members) {
+    const { members, newcomers = [] } = member.peek(({ group }) => group.status()) ?? {}
+    const isWhole = members?.outgoing.length === 0 && members.incoming.length >= Math.min(3, fleet.members.length)
+    if (!isWhole || newcomers.length > 0)
+      return `${member.name} knows of members that cannot vote yet: ${JSON.stringify({ members, newcomers })}`
+  }
   for (const workload of workloads.values()) {
     const owners = workload.owners()
     const [{ durable, on, status } = { durable: undefined, on: undefined, status: undefined }] = owners
@@ -157,7 +170,7 @@ function whySilent({ callers }: Run, sinceMs: number): string | undefined {
 }
 
 /** Each member must take a write, and have each key that was ever confirmed. */
-function whyNoStore({ fleet, keys }: Run, unchecked: Set<NodeHost>): Promise<string | undefined> {
+export function whyNoStore({ fleet, keys }: Run, unchecked: Set<NodeHost>): Promise<string | undefined> {
   return firstOf([...unchecked], async (member) => {
     const confirmed = [...keys]
     const key = `key-${member.name}-${fleet.simulation.nowMs}`

@@ -86,7 +86,34 @@ function replication(dice: Dice): readonly Step[] {
   return [SETTLE, ...(dice.random.chance(0.7) ? [dice.step('unreliable messages')] : []), ...Array.from({ length: 30 }, fault)]
 }
 
+/** A clumsy operator has a bad day. The fleet is healthy again between any two of its events. */
+function operator(dice: Dice): readonly Step[] {
+  const step = (name: string, fields: Partial<Step> = {}): Step =>
+    dice.step(name, { isClumsy: true, ...(dice.random.chance(0.3) && { on: 'first' }), ...fields })
+  const loss = (name: string) => (): readonly Step[] => [
+    step('backup'),
+    step(name),
+    step('expect losses to stay'),
+    SETTLE,
+    step('expect lost hosts to stop'),
+    step('expect answers from the newest host'),
+  ]
+  const events = [
+    loss('replace'),
+    loss('recover'),
+    loss('recover after a cut'),
+    () => [step('wipe')],
+    () => [step('mistype'), step(dice.name(['restore', 'add a member', 'remove a member', ...operationsFor('any time')]))],
+    () => [step('expect a true drain')],
+    () => [step('power cut', { on: 'replica' }), step('follow advice', { afterMs: 10_000 }), step('expect a true drain', { on: 'owner' })],
+    () => [step('expect backups beside a silent place')],
+  ] as const
+  return Array.from({ length: 3 }, () => [SETTLE, ...dice.one(...events)()]).flat()
+}
+
 interface Plan {
+  /** Set if the last release does not keep the rules that it checks. */
+  readonly needsToday?: boolean
   readonly weight: number
   /** The steps that follow the start of the workloads. */
   readonly draw: (dice: Dice) => readonly Step[]
@@ -123,17 +150,22 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     weight: 4,
     draw: (dice) => [SETTLE, dice.step(dice.name(operationsFor('healthy'))), SETTLE, ...storm(dice, STORM_MS / 3)],
   },
+  operator: { weight: 4, needsToday: true, draw: operator, fleet: (dice) => ({ identities: dice.random.chance(0.7) }) },
   replication: {
     weight: 4,
     draw: replication,
     fleet: (dice) => (dice.random.chance(0.3) ? { pacesHealing: true, sleepAfterMs: 2000 } : {}),
-    workload: (dice) => ({ isDeclared: false, durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') } }),
+    workload: (dice) => ({
+      isDeclared: false,
+      durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },
+    }),
   },
 }
 
 export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOptions = {}): Schedule {
   const dice = new Dice(seed)
-  const drawn = dice.name(Object.entries(PLANS).flatMap(([name, { weight }]) => Array.from({ length: weight }, () => name)))
+  const plans = Object.entries(PLANS).filter(([, { needsToday }]) => !(isMixed && needsToday))
+  const drawn = dice.name(plans.flatMap(([name, { weight }]) => Array.from({ length: weight }, () => name)))
   const { draw, fleet: fleetOf, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
   if (draw === undefined) throw new RangeError(`there is no plan "${plan}", but ${Object.keys(PLANS).join(', ')}`)
   const nodes = dice.one(3, 3, 3, 3, 4, 5)

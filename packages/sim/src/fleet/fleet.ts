@@ -27,6 +27,8 @@ export class Fleet {
   readonly random: SeededRandom
   /** The hosts whose nodes belong to the fleet. One that was given up is no longer among them. */
   readonly nodes: NodeHost[] = []
+  /** The hosts that are off for good, each with the members that it has known. */
+  readonly givenUp: { readonly node: NodeHost; readonly peers: readonly NodeHost[]; readonly switchOn: () => Promise<void> }[] = []
   /** The hosts on which clients run. */
   readonly applications: readonly NodeHost[]
   readonly #parts: HostParts
@@ -48,9 +50,9 @@ export class Fleet {
     return this.nodes.filter(({ isMember }) => isMember)
   }
 
-  /** The first host, which holds the authority. */
+  /** The oldest host, which holds the authority and the backups. */
   get first(): NodeHost {
-    return this.named('n0')
+    return this.nodes[0] ?? this.named('n0')
   }
 
   named(name: string): NodeHost {
@@ -97,9 +99,9 @@ export class Fleet {
   async addSpare(): Promise<NodeHost> {
     const contact = this.options.identities ? this.first : this.anyMember()
     const spare = this.newHost()
-    if (this.options.identities) {
-      await this.#enrol(spare, '--domain trusted')
-      // A client does not learn of a new member by itself.
+    if (this.options.identities) await this.#enrol(spare, '--domain trusted')
+    if (this.options.identities && this.options.released?.length) {
+      // The last release does not tell a client of a new member.
       const { stdout: input } = await this.must(this.first, `trust export ${IDENTITY}`)
       await Promise.all(this.applications.map((application) => this.must(application, `trust add - ${IDENTITY}`, input)))
     }
@@ -111,7 +113,9 @@ export class Fleet {
   /** Takes a host out of the fleet, and leaves it off. */
   giveUp(node: NodeHost): void {
     this.story.tell(`${node.name} is switched off for good`)
-    node.cutPower()
+    // A host that has stored no address of a survivor could not be told that it was given up.
+    node.host.disk.commitJournal()
+    this.givenUp.push({ node, peers: this.members, switchOn: node.cutPower() })
     this.nodes.splice(this.nodes.indexOf(node), 1)
   }
 

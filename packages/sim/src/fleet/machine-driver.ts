@@ -42,6 +42,8 @@ interface State {
 export interface Guest {
   state: State
   isHung: boolean
+  /** What its node has last held it by. */
+  handle?: PrimaryReplica & { release(): Promise<void> }
 }
 
 /** What a host has of machines while it is on. */
@@ -217,6 +219,7 @@ class Machine implements HostedWorkload, PrimaryReplica {
   constructor(id: string, guest: Guest, copies: Copies) {
     this.id = id
     this.#guest = guest
+    guest.handle = this
     this.#copies = copies
     this.finished = new Promise((resolve) => (this.#end = resolve))
     void this.#watch()

@@ -13,9 +13,23 @@ import type { Story } from './story.js'
 export interface NodeView {
   workloads(): readonly WorkloadView[]
   run(what: object, options: object): Promise<unknown>
-  readonly group: { status(): { readonly role: string; readonly leader?: string; readonly term: number } }
+  readonly group: {
+    status(): {
+      readonly role: string
+      readonly leader?: string
+      readonly term: number
+      readonly members: { readonly incoming: readonly string[]; readonly outgoing: readonly string[] }
+      readonly newcomers: readonly string[]
+    }
+  }
   readonly kv: Promise<{ put(key: string, value: string): Promise<unknown>; get(key: string): Promise<unknown> }>
-  readonly operations: { call(name: string): Promise<{ readonly problems: readonly { readonly message: string }[] }> }
+  readonly operations: { call(name: string): Promise<FleetView> }
+}
+
+/** The result of the operation `fleet`. */
+export interface FleetView {
+  readonly problems: readonly { readonly message: string }[]
+  readonly down?: readonly { readonly id: string; readonly status: string }[]
 }
 
 export interface WorkloadView {
@@ -23,7 +37,13 @@ export interface WorkloadView {
   readonly status: string
   readonly state: string
   readonly epoch: number
-  readonly durable?: { readonly condition: string; readonly keepers: readonly string[]; readonly wanted: number; readonly waitsFor?: string; readonly waitsForKeeper?: boolean }
+  readonly reason?: string
+  readonly durable?: {
+    readonly condition: string
+    readonly keepers: readonly string[]
+    readonly wanted: number
+    readonly waitsForKeeper?: boolean
+  }
 }
 
 /** How a command has ended. `code` is undefined if its process was killed. */
@@ -42,6 +62,7 @@ export interface HostParts {
 }
 
 const COPIES = /\/(durable|machines)\/(?!lock)/
+const DATA = new RegExp(`^${HOME}/(\\.local|machines/)`)
 const NODE_PORT = 7400
 /** As in the unit that `dwcp service` writes. */
 const RESTART_MS = 2000
@@ -55,6 +76,8 @@ export class NodeHost {
   /** The flags of its `dwcp node`. Without them it runs none. */
   flags: string | undefined
   isMember = false
+  /** Set once a recovery has given it up, or its key is revoked. */
+  isShutOut = false
   /** The process of its node, and once that has started the node itself. */
   process: Process | undefined
   node: NodeView | undefined
@@ -95,6 +118,19 @@ export class NodeHost {
     const { node, process } = this
     if (node === undefined || process === undefined) throw new Error(`no node runs on ${this.name}`)
     return process.call(() => task(node))
+  }
+
+  /** What `dwcp fleet` would show. Undefined if that would fail. */
+  survey(): Promise<FleetView | undefined> {
+    return this.call(({ operations }) => operations.call('fleet')).catch(() => undefined)
+  }
+
+  /** Restarts it with nothing but its identity and the operator's files. */
+  wipe(): Promise<void> {
+    const switchOn = this.cutPower()
+    this.hasGoneBack = true
+    this.host.disk.erase(DATA)
+    return switchOn()
   }
 
   /** Types a command, whose words are separated by blanks. `onStart` gets its process, to which it can send signals. */

@@ -1,6 +1,9 @@
 // What an operator does, by the commands of `dwcp`. A new entry here is all that schedules need to draw it.
+import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
 import type { NodeHost } from './node-host.js'
+import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
+import { loseHosts, replaceHosts } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
 import { BAD_VERSION, Workload } from './workload.js'
 
@@ -9,9 +12,6 @@ export interface Operation {
   /** When it is drawn: among the faults of a storm, or for a healthy fleet. Otherwise only a plan names it. */
   readonly when?: 'any time' | 'healthy'
 }
-
-/** The lines in which `recover` and `replace` say that a workload loses answers. */
-const LOSS = /^(\S+) (is lost|loses its last answers)/gm
 
 /** By then a node has deleted a copy that is no longer needed. */
 const SPARE_COPY_GONE_MS = 15_000
@@ -34,36 +34,23 @@ const valueOf = ({ between, fleet }: Scene): string =>
 
 const succeeds = async (on: NodeHost, line: string): Promise<boolean> => (await on.dwcp(line)).code === 0
 
-/** Reads the dry run of a command first. Only what that says may be lost, and what has no copy left is to come back from the backup. */
-async function withDryRun({ backup, fleet, workloads }: Run, line: string, force = ''): Promise<void> {
-  await fleet.until(`"dwcp ${line.split(' ', 2).join(' ')}" succeeds`, 60_000, async () => {
-    const dryRun = await fleet.first.dwcp(`${line}${force} --dry-run`)
-    const losses = dryRun.code === 0 ? [...dryRun.text.matchAll(LOSS)] : []
-    for (const [, id = '', fate] of losses) workloads.get(id)?.ledger.allowLoss((fate === 'is lost' && backup?.counts.get(id)) || 0)
-    const { code, text } = dryRun.code === 0 ? await fleet.first.dwcp(`${line}${losses.length > 0 ? force : ''} --yes`) : dryRun
-    return code === 0 ? undefined : fleet.simulation.sleep(3000).then(() => text.trim())
-  })
-}
+/** The last release cannot give the authority to another member. */
+const mayLose = ({ first, members, options }: Fleet, node: NodeHost): boolean =>
+  node.isMember && members.length >= 3 && (node !== first || !options.released?.length)
 
-/** The first host stays, since it has the backups and the only authority. */
-const mayLose = (fleet: Fleet, node: NodeHost): boolean => node.isMember && node !== fleet.first && fleet.members.length >= 3
-
-/** Follows the recovery guide for hosts that are off for good. */
-async function replace(run: Run, lost: readonly NodeHost[]): Promise<void> {
-  const { fleet } = run
-  for (const { name } of lost) {
-    const spare = await fleet.addSpare()
-    await withDryRun(run, `cluster replace ${name} ${spare.name}${fleet.options.identities ? ' --identity identity' : ''}`, ' --force')
-    spare.isMember = true
-  }
-  for (const workload of [...run.workloads.values()].filter(({ ledger }) => ledger.mayLose)) {
-    const line = `backup restore --from backups --workload ${workload.id}${workload.options.isDeclared ? ' --in-place' : ''} --yes`
-    // An old copy that is left fails, and its status asks for this order.
-    const hasFailed = (): boolean => Object.values(workload.views()).some((view) => view?.status === 'failed')
-    const attempt = async (): Promise<boolean> =>
-      workload.owners().length > 0 || succeeds(fleet.first, hasFailed() ? `revive ${workload.id}` : line)
-    run.chores.push({ what: `the restore of ${workload.id}`, attempt })
-  }
+/** Loses half of the members or more, and follows the guide. */
+async function recover(scene: Scene, survivor: NodeHost, beforehand: () => Promise<unknown>): Promise<void> {
+  const { fleet } = scene
+  const lost = fleet.members.filter((node) => node !== survivor && mayLose(fleet, node)).slice(-Math.ceil(fleet.members.length / 2))
+  await backUp(scene)
+  await beforehand()
+  await loseHosts(scene, lost)
+  await fleet.simulation.sleep(10_000)
+  scene.run.isRecovering = true
+  await orderAfterDryRun(scene, fleet.first, 'cluster recover')
+  for (const node of lost) node.isShutOut = true
+  await replaceHosts(scene, lost)
+  scene.run.isRecovering = false
 }
 
 async function drainFor(run: Run, on: NodeHost, ms = 0): Promise<void> {
@@ -73,12 +60,11 @@ async function drainFor(run: Run, on: NodeHost, ms = 0): Promise<void> {
 }
 
 async function backUp({ fleet, run }: Scene): Promise<void> {
-  // The directory is on one host, and this is the one that is never given up.
-  const on = fleet.first
+  fleet.first.put('passphrase', 'the words of a simulated operator')
   await insist(run, 'a backup', async () => {
     const counts = new Map([...run.workloads].flatMap(([id, { isServing, ledger }]) => (isServing ? [[id, ledger.acknowledged]] : [])))
-    const isTaken = await succeeds(on, 'backup run --to backups')
-    if (isTaken) run.backup = { on, counts }
+    const isTaken = await succeeds(fleet.first, `backup run --to backups${fleet.options.identities ? ' --passphrase-file passphrase' : ''}`)
+    if (isTaken) run.backup = { counts }
     return isTaken
   })
 }
@@ -152,15 +138,20 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
       if (backup === undefined || kept === undefined || scene.workload?.options.kind === 'machine') return
       await change(scene, async ({ id, ledger }) => {
         const line = `backup restore --from backups --workload ${id} --in-place`
-        if (!(await succeeds(backup.on, `${line} --dry-run`))) return false
+        if (!(await succeeds(scene.fleet.first, `${line} --dry-run`))) return false
         ledger.allowLoss(kept)
-        return succeeds(backup.on, `${line} --yes`)
+        return succeeds(scene.fleet.first, `${line} --yes`)
       })
     },
   },
   /** It is refused unless the workload is lost. */
   'restore by name': {
-    perform: ({ fleet, workload }) => fleet.first.dwcp(`backup restore --from backups --workload ${workload?.id} --yes`),
+    async perform({ fleet, run, workload }) {
+      const loss = run.lost.get(workload?.id ?? '')
+      if (loss) loss.isDecided = true
+      const isRestored = await succeeds(fleet.first, `backup restore --from backups --workload ${workload?.id} --yes`)
+      if (loss) loss.isDecided = isRestored
+    },
   },
   'add a member': {
     when: 'healthy',
@@ -175,39 +166,54 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   'remove a member': {
     when: 'healthy',
-    async perform({ fleet, on }) {
-      if (!mayLose(fleet, on) || fleet.members.length < 4) return
+    async perform(scene) {
+      const { fleet, on } = scene
+      if (!on.isMember || on === fleet.first || fleet.members.length < 4) return
       await fleet.must(on, 'drain')
-      await fleet.must(fleet.first, `cluster remove ${on.name}`)
+      await order(scene, fleet.first, `cluster remove ${on.name}`)
       on.stop('SIGTERM')
       await on.process?.exited
       fleet.giveUp(on)
-      await fleet.must(fleet.first, `cluster bury ${on.name}`)
-      if (fleet.options.identities) await fleet.must(fleet.first, `trust revoke ${on.name} --identity identity`)
+      await order(scene, fleet.first, `cluster bury ${on.name}`)
+      if (fleet.options.identities) await order(scene, fleet.first, `trust revoke ${on.name} --identity identity`)
     },
   },
   replace: {
     when: 'healthy',
-    async perform({ fleet, on, run }) {
+    async perform(scene) {
+      const { fleet, on } = scene
       if (!mayLose(fleet, on)) return
-      fleet.giveUp(on)
-      await replace(run, [on])
+      if (on === fleet.first) await backUp(scene)
+      await loseHosts(scene, [on])
+      await replaceHosts(scene, [on])
     },
   },
+  /** The host of the step survives. */
   recover: {
     when: 'healthy',
-    async perform(scene) {
-      const { fleet, run, step } = scene
-      await backUp(scene)
-      // The host that survives nearly always has a copy otherwise, and no workload would have to come back from the backup.
-      if ((step.strength ?? 0.5) >= 0.5) await drainFor(run, fleet.first, SPARE_COPY_GONE_MS)
-      const lost = fleet.members.filter((node) => mayLose(fleet, node)).slice(-Math.ceil(fleet.members.length / 2))
-      for (const node of lost) fleet.giveUp(node)
-      await fleet.simulation.sleep(10_000)
-      await withDryRun(run, 'cluster recover')
-      await replace(run, lost)
+    perform(scene) {
+      const { fleet, on, run, step } = scene
+      const survivor = fleet.options.released?.length ? fleet.first : on
+      // It nearly always has a copy otherwise, and no workload would have to come back from the backup.
+      return recover(scene, survivor, async () => (step.strength ?? 0.5) >= 0.5 && drainFor(run, survivor, SPARE_COPY_GONE_MS))
     },
   },
+  /** The others go on without the survivor for a while, before they are lost. */
+  'recover after a cut': {
+    perform: (scene) =>
+      recover(scene, scene.on, async () => {
+        const heal = FAULTS['isolate']?.begin(scene)
+        await scene.fleet.simulation.sleep(10_000)
+        heal?.()
+      }),
+  },
+  /** It spares a host with the only copy of a workload. */
+  wipe: {
+    perform: async ({ on, run }) =>
+      [...run.workloads.values()].every((one) => one.agreedKeepers().some((node) => node !== on)) && on.wipe(),
+  },
+  mistype: { perform: mistype },
+  'follow advice': { perform: async (scene) => followAdvice(scene, await scene.fleet.anyMember().dwcp('fleet --check')) },
   'upgrade a node': {
     async perform({ fleet, on }) {
       await on.dwcp('drain --timeout 20s')

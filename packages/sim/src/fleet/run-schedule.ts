@@ -4,6 +4,7 @@ import { CHECKS, settle, stayCalm, watchCopies, watchStatus } from './checks.js'
 import { FAULTS } from './faults.js'
 import { Fleet, type Products } from './fleet.js'
 import { OPERATIONS } from './operations.js'
+import { RECOVERY_CHECKS, watchFounding, watchLosses } from './recovery-checks.js'
 import { type Run, type Scene, sceneOf } from './run-state.js'
 import type { Schedule, Step } from './schedule.js'
 import { Story } from './story.js'
@@ -36,13 +37,21 @@ export async function runSchedule(schedule: Schedule, { ending, print, products,
   const simulation = new Simulation(seed, options)
   const story = new Story(simulation, print)
   const fleet = new Fleet(simulation, story, schedule, products)
-  const run: Run = { fleet, workloads: new Map(), callers: [], faults: new Map(), underWay: new Map(), chores: [], keys: [] }
+  const run: Run = {
+    fleet,
+    workloads: new Map(),
+    callers: [],
+    faults: new Map(),
+    underWay: new Map(),
+    chores: [],
+    keys: [],
+    lost: new Map(),
+  }
   simulation.after(RUN_MS_MAX, () => simulation.fail('simulator', 'the run does not end'))
   const failure = await simulation.run(async () => {
     await fleet.form()
     const applications = fleet.applications.map((host) => new Application(fleet, host))
-    void watchStatus(run)
-    void watchCopies(run)
+    for (const watch of [watchStatus, watchCopies, watchFounding, watchLosses]) void watch(run)
     for (const step of schedule.steps) {
       await simulation.sleep(step.afterMs)
       const taken = take(run, step)
@@ -62,7 +71,7 @@ export async function runSchedule(schedule: Schedule, { ending, print, products,
 
 export async function take(run: Run, step: Step): Promise<void> {
   const scene = sceneOf(run, step)
-  const check = CHECKS[step.do]
+  const check = CHECKS[step.do] ?? RECOVERY_CHECKS[step.do]
   const operation = OPERATIONS[step.do]
   if (check === undefined && operation === undefined) return beginFault(scene)
   run.fleet.story.tell(step.do.toUpperCase())

@@ -17,8 +17,12 @@ export interface Run {
   readonly chores: { readonly what: string; readonly attempt: () => Promise<boolean> }[]
   /** The keys whose write the group has confirmed. */
   readonly keys: string[]
-  /** The last backup: where it lies, and how many entries each workload had acknowledged before it began. */
-  backup?: { readonly on: NodeHost; readonly counts: ReadonlyMap<string, number> }
+  /** The workloads that a command has called lost, each with the time of the backup that it has named. */
+  readonly lost: Map<string, { readonly backupTime: string | undefined; isDecided?: boolean }>
+  /** Set during a recovery, in which the group has a single voter for a while. */
+  isRecovering?: boolean
+  /** Of the last backup: how many entries each workload had acknowledged before it began. */
+  backup?: { readonly counts: ReadonlyMap<string, number> }
 }
 
 /** A step with its roles filled. */
@@ -40,6 +44,7 @@ export function sceneOf(run: Run, step: Step): Scene {
   const [owner] = workload?.owners() ?? []
   const keeps = ({ name }: NodeHost): boolean => owner?.durable?.keepers.includes(name) === true
   const roles: Readonly<Record<string, (node: NodeHost) => boolean>> = {
+    first: (node) => node === fleet.first,
     owner: (node) => node === owner?.on,
     replica: (node) => node !== owner?.on && keeps(node),
     bystander: (node) => node.isMember && !keeps(node),

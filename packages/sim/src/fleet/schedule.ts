@@ -2,6 +2,8 @@
 export interface Schedule {
   /** For one that is kept as a test: the sentence that it holds to. */
   readonly about?: string
+  /** Set if only the long form of the tests has time for it. */
+  readonly isLong?: boolean
   readonly fleet: FleetOptions
   readonly steps: readonly Step[]
 }
@@ -33,8 +35,9 @@ export interface Step {
   /** The pause before it. */
   readonly afterMs?: number
   /**
-   * The name of a node, or a role at that moment: `leader` of the group, or for the workload its `owner`, a `replica`, or a `bystander`
-   * without a copy. Roles keep a schedule meaningful when the product places things differently. @defaultValue any node
+   * The name of a node, or a role at that moment: the `first` host, the `leader` of the group, or for the workload its `owner`,
+   * a `replica`, or a `bystander` without a copy. Roles keep a schedule meaningful when the product places things differently.
+   * @defaultValue any node
    */
   readonly on?: string
   /** A second node, named as `on` is. @defaultValue any other */
@@ -51,6 +54,8 @@ export interface Step {
   readonly says?: string
   /** Lets the next step begin before this operation has ended. */
   readonly inBackground?: boolean
+  /** Lets the operator interrupt and repeat the commands of a recovery, and type them on any member. */
+  readonly isClumsy?: boolean
   /** For `start`. */
   readonly as?: WorkloadOptions
 }

@@ -32,6 +32,8 @@ export class Workload {
   isServing = false
   /** Set while an operation on it is under way or has to be repeated, so that no other contradicts that. */
   isBusy = false
+  /** When each answer came, and the count that it told. */
+  readonly history: { readonly atMs: number; readonly count: number }[] = []
   readonly #fleet: Fleet
 
   constructor(fleet: Fleet, id: string, options: WorkloadOptions) {
@@ -42,6 +44,10 @@ export class Workload {
 
   get isClass(): boolean {
     return this.options.kind === 'class' || this.options.kind === 'sleeping objects'
+  }
+
+  acknowledgedAt(ms: number): number {
+    return this.history.findLast(({ atMs }) => atMs <= ms)?.count ?? 0
   }
 
   /** What each node says of it. */
@@ -60,7 +66,9 @@ export class Workload {
 
   /** The nodes that each member takes for its keepers. There are none while a member cannot be asked. */
   agreedKeepers(): readonly NodeHost[] {
-    const { members } = this.#fleet
+    const { first, members } = this.#fleet
+    const voters = first.peek(({ group }) => group.status().members.incoming) ?? []
+    if (!voters.every((voter) => members.some(({ name }) => name === voter))) return []
     const grants = members.map((member) => member.peek(() => member.keeperParts?.ownership.known(this.id)))
     return members.filter(({ name }) => grants.every((grant) => grant?.active && !grant.ended && grant.keepers?.includes(name)))
   }

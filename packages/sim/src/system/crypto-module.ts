@@ -98,6 +98,8 @@ export function cryptoOf({ pool, random, thread }: Context): object {
     hash: (...values: Parameters<typeof real.hash>) => (charge(values[1]), real.hash(...values)),
     sign: timed(costs.signature, real.sign),
     verify: timed(costs.signature, real.verify),
+    // With the least cost that it takes, since no simulated passphrase needs protection.
+    scrypt: timed(costs.signature, (secret: string, salt: Uint8Array, length: number) => real.scryptSync(secret, salt, length, { N: 2 })),
     generateKeyPairSync,
     randomBytes,
     randomFillSync: fill,

@@ -20,6 +20,8 @@ export class Disk {
   syncMs = 2
   /** What does not return while this is set. With `writes`, each call that changes a file or a name hangs too. */
   hangs: 'syncs' | 'writes' | undefined
+  /** A call in the pool that names such a path hangs too. */
+  hungPaths: RegExp | undefined
   /** How many of the next syncs of files fail with `EIO`. */
   failingSyncs = 0
   /** Limits that to the files whose paths match. */
@@ -126,6 +128,11 @@ export class Disk {
     this.#simulation.after(this.syncMs * (0.5 + this.#random.unit()), complete)
   }
 
+  /** Stores the changes of names, as a file system does by itself after some seconds. */
+  commitJournal(): void {
+    this.#journalStart += this.#journal.splice(0).length
+  }
+
   whenResumed(retry: () => void): void {
     this.#hung.push(retry)
   }
@@ -195,8 +202,8 @@ export class Disk {
     }
   }
 
-  /** @returns the function that puts back all whose path matches, as it is now. Call that while the host is off. */
-  snapshot(paths: RegExp): () => void {
+  /** @returns the function that puts back all whose path matches, as it is now. No process may use those files then. */
+  snapshot(paths: RegExp): (onto?: Disk) => void {
     const saved = [...this.walk('/')]
       .filter(([path]) => paths.test(path))
       .map(([path, inode]) => {
@@ -204,9 +211,9 @@ export class Disk {
         if (content) inode.read(content, 0)
         return { path, content }
       })
-    return () => {
-      this.erase(paths)
-      for (const { content, path } of saved) this.install(path, content)
+    return (onto = this) => {
+      onto.erase(paths)
+      for (const { content, path } of saved) onto.install(path, content)
     }
   }
 

@@ -225,7 +225,7 @@ class Promises {
     const { disk } = thread.host
     const run = (): unknown => Reflect.apply(Reflect.get(this.calls, name), undefined, values)
     return pool.run(thread, costOf(this.context, values), function attempt(done) {
-      if (disk.hangs === 'writes' && WRITING.test(name)) disk.whenResumed(() => attempt(done))
+      if ((disk.hangs === 'writes' && WRITING.test(name)) || disk.hungPaths?.test(String(values[0]))) disk.whenResumed(() => attempt(done))
       else done(run)
     })
   }

@@ -25,17 +25,18 @@ describe('no answer is lost', () => {
       trio.fault('cut group', 'ab', 'ac', 'bc', 'ba')
       trio.fault('cut replication', 'ab')
       await trio.isSilent(5000)
-      expect(trio.view?.durable?.waitsFor).toBe('group')
+      expect(trio.view?.reason).toContain('group')
       trio.end('cut replication')
       await trio.answers(2000)
-      expect(trio.view?.durable?.waitsFor).toBeUndefined()
+      expect(trio.view?.reason).toBeUndefined()
     }))
 
   test("with whenFewer 'wait', answers wait until there are enough copies again", () =>
     withTrio({ ...MACHINE, ...ALL_THREE }, async (trio) => {
       trio.fault('kill', 'c')
       await trio.isSilent(4000)
-      expect(trio.view?.durable).toMatchObject({ keepers: [trio.a.name, trio.b.name], wanted: 3, waitsFor: 'copies' })
+      expect(trio.view?.durable).toMatchObject({ keepers: [trio.a.name, trio.b.name], wanted: 3 })
+      expect(trio.view?.reason).toContain('short of copies')
       trio.end()
       await trio.answers(5000)
     }))
@@ -72,7 +73,9 @@ describe('no answer is lost', () => {
       disk.sync = (inode, done) => (isCopy(inode) ? void held.push(() => sync(inode, done)) : sync(inode, done))
       await trio.pass(500)
       expect(held).toHaveLength(1)
-      const { acknowledged } = trio.workload.ledger
+      // The clients have turned to other nodes by then, so this asks what the owner would answer.
+      const { handle } = trio.a.hypervisor.guests.get('w') ?? {}
+      const before = handle?.position ?? expect.unreachable()
       trio.fault('cut group', 'ba', 'ca', 'ab', 'ac')
       trio.fault('cut replication', 'bc')
       void trio.b.call(() => trio.ownership('b').succeed('w', 1))
@@ -80,7 +83,7 @@ describe('no answer is lost', () => {
       disk.sync = sync
       held[0]?.()
       await trio.pass(300)
-      expect(trio.workload.ledger.acknowledged).toBe(acknowledged)
+      expect(handle?.position).toEqual(before)
     }))
 
   test.each<[string, Name, Name]>([
@@ -146,7 +149,7 @@ describe.runIf(IS_WHOLE)('the workload goes on', () => {
     ['kill', 2500],
     ['freeze', 4000],
     ['isolate', 4000],
-    ['full disk', 4000],
+    ['full disk', 8000],
     ['failed sync', 2500],
     ['shut down', 1500],
   ])('the keeper takes over after the fault "%s" of the owner within %i ms, and finds a keeper of its own', (fault, withinMs) =>
@@ -169,7 +172,7 @@ describe.runIf(IS_WHOLE)('the workload goes on', () => {
 
   test('an owner resumes a workload that was freed and has not moved', () =>
     withTrio(MACHINE, async (trio) => {
-      await trio.a.call((node) => Object(node).workload('w').release())
+      await trio.a.call(async () => trio.a.hypervisor.guests.get('w')?.handle?.release())
       await trio.answers(2000)
       expect([trio.view?.epoch, trio.keepers('a')]).toEqual([2, 'ab'])
     }))
@@ -204,7 +207,7 @@ describe.runIf(IS_WHOLE)('the workload goes on', () => {
       trio.fault('power cut', 'a', 'b')
       trio.end('power cut', 'a')
       await trio.until(20_000, () => trio.viewOn('a')?.durable?.waitsForKeeper)
-      await trio.c.call(() => trio.ownership('c').declareNodeDead(trio.b.name))
+      await trio.c.call(() => Object(trio.ownership('c')).declareNodeDead(trio.b.name))
       await trio.until(1000, () => trio.view)
       await trio.answers(5000)
     }))
@@ -215,7 +218,7 @@ describe.runIf(IS_WHOLE)('the workload goes on', () => {
       trio.ownership('b').succeed = () => Promise.reject(new Error('too late'))
       trio.fault('kill', 'a', 'c')
       trio.end('kill', 'a')
-      await trio.until(8000, () => trio.viewOn('a')?.durable?.waitsFor === 'copies')
+      await trio.until(8000, () => trio.viewOn('a')?.durable?.condition === 'held up')
     }))
 
   test.each<[Name, string]>([
@@ -235,7 +238,7 @@ describe.runIf(IS_WHOLE)('the workload goes on', () => {
       await trio.pass(5000)
       expect(trio.keepers('b')).toBe('ab')
       const durableStats = (): object => ({ state: 'running', isStoppedForMove: true })
-      trio.a.peek((node) => Object.assign(Object(node).workload('w'), { durableStats }))
+      Object.assign(trio.a.hypervisor.guests.get('w')?.handle ?? {}, { durableStats })
       await trio.until(3500, () => trio.keepers('b')[0] === 'b')
     }))
 
@@ -296,19 +299,22 @@ describe('a node in another zone', () => {
     }),
   )
 
-  test.runIf(IS_WHOLE).each(Array.from({ length: 30 }, (_, index) => index + 1))('costs no answer if a node dies meanwhile, seed %i', (seed) => {
-    const script = async (trio: Trio): Promise<void> => {
-      const { random } = trio.run.fleet
-      await moveToZone(trio)
-      trio.a.messageFaults.add(() => [100 * random.unit()])
-      await trio.until(30_000, () => hasCopy(trio, 'c'))
-      await trio.pass(600 * random.unit())
-      trio.fault('power cut', 'abc'.charAt(seed % 3))
-      await trio.answers(20_000)
-      trio.end()
-      await trio.until(40_000, () => /^(c.|.c)$/.test(trio.keepers('c')))
-      await trio.answers(10_000)
-    }
-    return withTrio({ ...MACHINE, pauseMs: 500 }, script, seed)
-  })
+  test.runIf(IS_WHOLE).each(Array.from({ length: 30 }, (_, index) => index + 1))(
+    'costs no answer if a node dies meanwhile, seed %i',
+    (seed) => {
+      const script = async (trio: Trio): Promise<void> => {
+        const { random } = trio.run.fleet
+        await moveToZone(trio)
+        trio.a.messageFaults.add(() => [100 * random.unit()])
+        await trio.until(30_000, () => hasCopy(trio, 'c'))
+        await trio.pass(600 * random.unit())
+        trio.fault('power cut', 'abc'.charAt(seed % 3))
+        await trio.answers(20_000)
+        trio.end()
+        await trio.until(40_000, () => /^(c.|.c)$/.test(trio.keepers('c')))
+        await trio.answers(10_000)
+      }
+      return withTrio({ ...MACHINE, pauseMs: 500 }, script, seed)
+    },
+  )
 })

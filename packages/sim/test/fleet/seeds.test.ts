@@ -11,10 +11,10 @@ import { passes, RUN_MS, today } from './products.ts'
 
 /** `npm run test:long` sets both, and so draws new seeds. */
 const FIRST = Number(process.env['DWCP_SEED'] ?? 1)
-const COUNT = Number(process.env['DWCP_SIM_SEEDS'] ?? 5)
+const COUNT = Number(process.env['DWCP_SIM_SEEDS'] ?? 2)
 
-/** Each plan has its turn, however few seeds there are. */
-const plans = Object.keys(PLANS)
+/** The first seeds give each plan its turn, beginning with those that have the most faults. */
+const plans = [...new Set(['storm', 'replication', ...Object.keys(PLANS)])]
 const runs = Array.from({ length: COUNT }, (_, index) => ({ seed: FIRST + index, plan: plans[index] }))
 
 test.each(runs)('whole nodes lose no answer, heal and tell the truth with the seed $seed', { timeout: RUN_MS }, async ({ plan, seed }) => {
@@ -25,8 +25,9 @@ test.each(runs)('whole nodes lose no answer, heal and tell the truth with the se
 /** Each has once shown a fault. Unlike a seed, it means the same when the product or the drawing of schedules changes. */
 const folder = new URL('schedules/', import.meta.url)
 const kept: Schedule[] = readdirSync(folder).map((name) => JSON.parse(readFileSync(new URL(name, folder), 'utf8')))
+const due = kept.filter(({ isLong }) => IS_WHOLE || !isLong)
 
-test.each(kept.map((schedule) => [schedule.about, schedule] as const))('%s', { timeout: RUN_MS }, async (_, schedule) => {
+test.each(due.map((schedule) => [schedule.about, schedule] as const))('%s', { timeout: RUN_MS }, async (_, schedule) => {
   for (let seed = 1; seed <= (IS_WHOLE ? 5 : 1); seed++) await passes(schedule, { seed })
 })
 

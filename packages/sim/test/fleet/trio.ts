@@ -64,7 +64,8 @@ export class Trio {
   }
 
   async until(withinMs: number, isDone: () => unknown): Promise<void> {
-    if (!(await this.pass(withinMs, isDone))) throw new Error(`not within ${withinMs} ms: ${isDone}; ${JSON.stringify(this.workload.views())}`)
+    if (!(await this.pass(withinMs, isDone)))
+      throw new Error(`not within ${withinMs} ms: ${String(isDone)}; ${JSON.stringify(this.workload.views())}`)
   }
 
   /** Waits for the answer to a call that has not begun yet. */

@@ -1,0 +1,57 @@
+// The recovery guide, as an operator follows it.
+import { HOME } from '../system/file-table.js'
+import type { Fleet } from './fleet.js'
+import type { NodeHost } from './node-host.js'
+import { order, orderAfterDryRun } from './operator.js'
+import type { Run, Scene } from './run-state.js'
+import type { Workload } from './workload.js'
+
+/** What the operator keeps outside the fleet. */
+const KEPT_ELSEWHERE = new RegExp(`^${HOME}/(backups|passphrase)`)
+
+/** Switches hosts off for good. If the first one is among them, another gets the backups, and from those the authority. */
+export async function loseHosts(scene: Scene, lost: readonly NodeHost[]): Promise<void> {
+  const { fleet } = scene
+  const { first } = fleet
+  for (const node of lost) fleet.giveUp(node)
+  if (fleet.first === first) return
+  first.host.disk.snapshot(KEPT_ELSEWHERE)(fleet.first.host.disk)
+  if (!fleet.options.identities) return
+  if ((await fleet.first.dwcp('trust invite --node-id spare --identity identity')).code === 0)
+    throw fleet.simulation.fail('a command says only what it knows', `${fleet.first.name} lacks the authority, and prints a token`)
+  await order(scene, fleet.first, 'backup restore --from backups --identity identity --passphrase-file passphrase')
+}
+
+/** Replaces hosts that are off for good. What is lost with them is restored when the run settles. */
+export async function replaceHosts(scene: Scene, lost: readonly NodeHost[]): Promise<void> {
+  const { fleet, run, step } = scene
+  for (const old of lost) {
+    const spare = await fleet.addSpare()
+    const line = `cluster replace ${old.name} ${spare.name}${fleet.options.identities ? ' --identity identity' : ''}`
+    await orderAfterDryRun(scene, step.isClumsy ? fleet.anyMember() : fleet.first, line, ' --force')
+    spare.isMember = true
+    if (fleet.options.identities) old.isShutOut = true
+    await fleet.until('the new member votes, and the old one does not', 5000, () => whyNotReplaced(fleet, old, spare))
+  }
+  for (const workload of run.workloads.values())
+    run.chores.push({ what: `bringing ${workload.id} back`, attempt: () => bringBack(run, workload) })
+}
+
+function whyNotReplaced({ first }: Fleet, old: NodeHost, spare: NodeHost): string | undefined {
+  const voters = first.peek(({ group }) => group.status().members.incoming) ?? []
+  return voters.includes(spare.name) && !voters.includes(old.name) ? undefined : `the voters are ${voters.join(', ')}`
+}
+
+async function bringBack({ fleet, lost }: Run, workload: Workload): Promise<boolean> {
+  const { id, options } = workload
+  const loss = lost.get(id)
+  if (workload.owners().length > 0) return (lost.delete(id), true)
+  // An old copy that is left fails, and its status asks for this order.
+  if (Object.values(workload.views()).some((view) => view?.status === 'failed')) await fleet.first.dwcp(`revive ${id}`)
+  else if (loss !== undefined) {
+    loss.isDecided = true
+    const flags = `${options.isDeclared ? ' --in-place' : ''}${loss.backupTime ? ` --at ${loss.backupTime}` : ''}`
+    await fleet.first.dwcp(`backup restore --from backups --workload ${id}${flags} --yes`)
+  }
+  return false
+}

@@ -1,3 +1,4 @@
+// The simulator of whole nodes runs only durable workloads of a group. These storms move other workloads by the journals alone.
 import { expect, test } from 'vitest'
 import { openStormLab, type StormLab } from './storm-lab.ts'
 

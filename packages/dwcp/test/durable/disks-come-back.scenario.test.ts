@@ -1,12 +1,11 @@
-// Real nodes and files. The cases that need exact timing are in keeper-storm.test.ts.
+// Real nodes and files. The cases that need exact timing are in keepers.test.ts of @dwcp/sim.
 import { cpSync, readdirSync, renameSync, rmSync } from 'node:fs'
 import { join } from 'node:path'
 import { codeOf } from '@dwcp/base'
 import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
-import { systemClock } from '@dwcp/interface'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
-import { type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
+import { type DwcpNode, formatAddress } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
@@ -22,8 +21,8 @@ async function openGroup() {
   const nodes = new TestNodes()
   const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
   const group = { members, electionTimeoutMs: 300, heartbeatMs: 50, ownership: { timeoutMs: 2000 } }
-  const start = (id: string, more: Partial<NodeOptions> = {}) =>
-    nodes.start(id, { peers, listen: peers[id], group, drivers: [createHostingMemoryDriver({ host: new Map() })], ...more })
+  const start = (id: string) =>
+    nodes.start(id, { peers, listen: peers[id], group, drivers: [createHostingMemoryDriver({ host: new Map() })] })
   const all = await Promise.all([start('a'), start('b'), start('c')])
   await acquainted(...all)
   return { nodes, start, all }
@@ -102,36 +101,6 @@ test.runIf(IS_WHOLE)('a leftover copy is deleted although its node has seen the 
   await eventually(async () => expect(await reasons()).toEqual([undefined]))
   await a.ownership.end(grant, 'given up')
   await eventually(async () => expect(await reasons()).toEqual([]))
-})
-
-test('a workload that waits for a keeper names it to its clients, and goes on when that is back', async () => {
-  const { nodes, start, all } = await openGroup()
-  const [first, ...others] = all
-  await eventually(() => first.run(program, { id: 'store', durable: { takeOverMs: 600_000 } }))
-  const keeper = await vi.waitUntil(() => others.find(({ id }) => keepersOn(first).includes(id)), { timeout: 30_000 })
-  const third = others.filter((other) => other !== keeper)
-  const counter = await Counter.connect(all.map(({ address }) => formatAddress(address)))
-  // The copy of the owner's disk must have all that the group commits without the third member, or the keeper would not join again.
-  for (const node of third) await node.close()
-  await eventually(async () => (await first.kv).put('settled', ''))
-  await keeper.group.close()
-  // The owner must not remember that it saw the keeper leave.
-  const restore = snapshotOfA(nodes)
-  for (const node of [keeper, first]) await node.close()
-  restore()
-  let skippedMs = 0
-  const clock = { ...systemClock, monotonicMs: () => systemClock.monotonicMs() + skippedMs }
-  const [a] = await Promise.all([start('a', { clock }), ...third.map(({ id }) => start(id))])
-  await eventually(() => expect(a.group.status().leader).toBeDefined())
-  await eventually(() => {
-    skippedMs += 100
-    expect(a.workloads()[0]?.durable).toMatchObject({ condition: 'failed', waitsForKeeper: true })
-  })
-  const message = expect.stringContaining(`a newer copy may be on ${keeper.id}`)
-  await expect(counter.raise()).rejects.toMatchObject({ code: 'ERR_CORE_STORED_WORKLOAD', message })
-  await start(keeper.id)
-  await eventually(() => expect(a.workloads()[0]?.durable?.waitsForKeeper).toBeUndefined())
-  await counter.raise()
 })
 
 test.for(IS_WHOLE ? ['voter', 'learner'] : ['voter'])('a %s that was removed says so in its log and its status', async (role) => {

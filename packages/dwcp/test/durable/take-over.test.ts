@@ -82,22 +82,7 @@ async function kill({ fleet }: Stage, id: string): Promise<void> {
   await fleet.node(id).exited
 }
 
-/** Kills the member with this role, and starts it again when the others have answered without it. */
-async function doWithout(stage: Stage, role: 0 | 1): Promise<void> {
-  const id = (await stage.roles())[role]
-  await kill(stage, id)
-  await stage.answers()
-  await stage.fleet.start(id)
-}
-
 const FAULTS: Record<string, (stage: Stage) => Promise<unknown>> = {
-  'the keeper is killed': (stage) => doWithout(stage, 1),
-  async 'the owner is stopped, and wakes up to requests'({ answers, fleet, roles }) {
-    const owner = fleet.node((await roles())[0])
-    owner.kill('SIGSTOP')
-    await answers()
-    owner.kill('SIGCONT')
-  },
   async 'the owner is cut off from all but the clients'({ answers, fleet, toggle }) {
     // A stall lets the clients try the addresses at which the owner knows the others, and those lead over its wires.
     fleet.node('a').kill('SIGSTOP')
@@ -108,10 +93,6 @@ const FAULTS: Record<string, (stage: Stage) => Promise<unknown>> = {
     await answers()
     toggle()
   },
-  async 'all members are killed'(stage) {
-    await Promise.all(MEMBERS.map((id) => kill(stage, id)))
-    await Promise.all(MEMBERS.map((id) => stage.fleet.start(id)))
-  },
   async 'the program is upgraded'({ fleet, roles }) {
     const upgrade = async () =>
       fleet
@@ -119,12 +100,6 @@ const FAULTS: Record<string, (stage: Stage) => Promise<unknown>> = {
         .call('upgrade', { workload, program: 'kv' })
         .then(() => 'done', String)
     await fleet.until('an upgrade', upgrade, (result) => result === 'done')
-  },
-  async 'the workload moves to its keeper, and on to the third member'({ fleet, roles }) {
-    for (const role of [1, 2] as const) {
-      const move = () => roles().then((ids) => fleet.node(ids[0]).call('migrate', { workload, to: ids[role] }))
-      await fleet.until('a migration', move, ({ code }) => code === undefined)
-    }
   },
 }
 

@@ -44,7 +44,8 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     const homes = kept.map(([node]) => [node, peers.homes(node)] as const).filter(([, names]) => names.length > 0)
     const next = JSON.stringify({ port, peers: Object.fromEntries(kept), ...(homes.length > 0 && { homes: Object.fromEntries(homes) }) })
     if (next === text) return
-    await writeFile(`${path}.new`, next, { mode: 0o600 })
+    // A power cut must not leave it empty: a member that is given up meanwhile learns that only from those whom it calls.
+    await writeFile(`${path}.new`, next, { mode: 0o600, flush: true })
     await renameOver(`${path}.new`, path)
     text = next
   }

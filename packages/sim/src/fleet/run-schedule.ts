@@ -15,6 +15,8 @@ export interface RunOptions extends SimulationOptions {
   readonly seed?: number
   /** Gets each line of the story as it happens. */
   readonly print?: ((line: string) => void) | undefined
+  /** With false, a copy that lacks an answer shows only when it takes over. @defaultValue true */
+  readonly readsCopies?: boolean
   /** What follows the steps. @defaultValue the demand that all becomes healthy and stays so */
   readonly ending?: (run: Run) => Promise<void>
 }
@@ -33,7 +35,10 @@ export interface RunReport {
 const RUN_MS_MAX = 1_800_000
 
 /** Forms a fleet, takes the steps, and then demands that all becomes healthy and stays so. */
-export async function runSchedule(schedule: Schedule, { ending, print, products, seed = 1, ...options }: RunOptions): Promise<RunReport> {
+export async function runSchedule(
+  schedule: Schedule,
+  { ending, print, products, readsCopies = true, seed = 1, ...options }: RunOptions,
+): Promise<RunReport> {
   const simulation = new Simulation(seed, options)
   const story = new Story(simulation, print)
   const fleet = new Fleet(simulation, story, schedule, products)
@@ -51,7 +56,8 @@ export async function runSchedule(schedule: Schedule, { ending, print, products,
   const failure = await simulation.run(async () => {
     await fleet.form()
     const applications = fleet.applications.map((host) => new Application(fleet, host))
-    for (const watch of [watchStatus, watchCopies, watchFounding, watchLosses]) void watch(run)
+    for (const watch of [watchStatus, watchFounding, watchLosses]) void watch(run)
+    if (readsCopies) void watchCopies(run)
     for (const step of schedule.steps) {
       await simulation.sleep(step.afterMs)
       const taken = take(run, step)

@@ -21,12 +21,12 @@ const withMachine = (nodes: number, replicas: number, ...steps: Step[]): Schedul
 
 const PLANTS: readonly Plant[] = [
   {
-    fault: 'answers that wait for no disk',
+    fault: 'answers that wait for no replica',
     edits: [
       {
         file: 'packages/migration/src/replication/gate.ts',
         from: 'of this.#required) index',
-        to: 'of this.#required) if (!PLANTED) index',
+        to: "of this.#required) if (!PLANTED || disk === '(own)') index",
       },
       // A client would otherwise show the new owner that its copy is old.
       {
@@ -35,18 +35,13 @@ const PLANTS: readonly Plant[] = [
         to: 'mark: string): void {\nif (PLANTED) return',
       },
     ],
-    schedule: {
-      fleet: { nodes: 3 },
-      // The copies of a machine would show the fault before any answer does.
-      steps: [
-        SETTLE,
-        { do: 'start', as: { kind: 'program', pauseMs: 200 } },
-        SETTLE,
-        { do: 'cut', on: 'owner', to: 'replica' },
-        { do: 'power cut', on: 'owner', afterMs: 900 },
-        { do: 'expect answers' },
-      ],
-    },
+    schedule: withMachine(
+      3,
+      1,
+      { do: 'cut', on: 'owner', to: 'replica' },
+      { do: 'power cut', on: 'owner', afterMs: 900 },
+      { do: 'expect answers' },
+    ),
     says: /^w: answers are lost/,
   },
   {
@@ -101,7 +96,7 @@ test.each(PLANTS.map((plant, index) => [plant.fault, plant, index] as const))(
   { timeout: RUN_MS },
   async (_, { says, schedule }, index) => {
     Reflect.set(globalThis, '__planted', index)
-    const { failure, story } = await runSchedule(schedule, { products: { today: planted } })
+    const { failure, story } = await runSchedule(schedule, { products: { today: planted }, readsCopies: false })
     expect(failure?.message).toMatch(says)
     expect(story.at(-1)).toMatch(/^ *\d+\.\d{3} FAILED: /)
   },

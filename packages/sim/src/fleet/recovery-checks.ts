@@ -90,6 +90,8 @@ export const RECOVERY_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<
       const { code, text } = await fleet.first.dwcp('backup run --to backups --keep 1')
       // Another workload may wait for its revival, and no backup leaves that out.
       if (code !== 0 && !text.includes('is an old one')) throw fleet.simulation.fail('dwcp backup run', `a backup fails: ${text.trim()}`)
+      if (code !== 0)
+        run.chores.push({ what: 'a backup', attempt: async () => (await fleet.first.dwcp('backup run --to backups')).code === 0 })
     }
     const { stdout } = await fleet.must(fleet.first, 'backup list --from backups --json')
     for (const [id, { backupTime = '' }] of run.lost)

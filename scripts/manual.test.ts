@@ -7,7 +7,7 @@ import { expect, test } from 'vitest'
 import { root } from './workspace.mjs'
 
 /** This only ends a page that hangs. The longest one takes minutes while other pages share a slow host with it. */
-const LONGEST_PAGE_MS = 600_000
+const LONGEST_PAGE_MS = 1_200_000
 /** Each page gets machines of its own, which nothing else can reach and which end with its process. */
 const APART = ['--mount', '--net', '--pid', '--fork', '--kill-child']
 

@@ -15,13 +15,16 @@ const unsynced = new WeakMap()
 /** The folders whose writes count. */
 const COUNTED = new RegExp(`/(${process.env['DWCP_TEST_WRITES'] ?? 'ownership|journal'})(/|$)`)
 
+/** The handles by which the address book syncs its folder. */
+const uncounted = new WeakSet()
+
 const die = () => process.kill(process.pid, 'SIGKILL')
 
 function counted(name, act, half) {
   return async function (...parameters) {
     // The shared state and the addresses of peers are written at moments that the network chooses.
     const path = this?.fd >= 0 ? readlinkSync(`/proc/self/fd/${this.fd}`) : String(parameters[0])
-    if (!COUNTED.test(path) || path.includes('addresses.json')) return act.apply(this, parameters)
+    if (!COUNTED.test(path) || path.includes('addresses.json') || uncounted.has(this)) return act.apply(this, parameters)
     const mine = ++done
     names.push(name)
     const isFailing = failure !== undefined && mine >= failure.at && mine < failure.at + failure.count
@@ -63,6 +66,20 @@ handle.datasync = counted('datasync', async function () {
 })
 handle.sync = counted('sync', handle.sync)
 for (const name of ['writeFile', 'rename', 'link', 'rm']) fs[name] = counted(name, fs[name])
+// The address book opens its folder in the same turn in which its rename ends.
+const { open, rename } = fs
+let isBookRenamed = false
+fs.rename = async (from, to) => {
+  await rename(from, to)
+  isBookRenamed = String(to).endsWith('addresses.json')
+}
+fs.open = async (...parameters) => {
+  const isForBook = isBookRenamed
+  isBookRenamed = false
+  const file = await open(...parameters)
+  if (isForBook) uncounted.add(file)
+  return file
+}
 syncBuiltinESMExports()
 
 globalThis.dwcpWrites = {

@@ -1,6 +1,6 @@
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isAddressInUse, readFileLimited, renameOver, sleepUntilAborted, untilRoom } from '@dwcp/base'
+import { isAddressInUse, readFileLimited, renameOver, sleepUntilAborted, syncDirectory, untilRoom } from '@dwcp/base'
 import { type Address, type Logger, type NodeId, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { formatAddress, type PeerList, parseAddress } from './peer-directory.js'
@@ -47,6 +47,7 @@ export async function openAddressBook(directory: string, logger: Logger): Promis
     // A power cut must not leave it empty: a member that is given up meanwhile learns that only from those whom it calls.
     await writeFile(`${path}.new`, next, { mode: 0o600, flush: true })
     await renameOver(`${path}.new`, path)
+    await syncDirectory(directory)
     text = next
   }
   return {

@@ -57,6 +57,7 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
     '@dwcp/core/machines',
     '@dwcp/core/placement',
     '@dwcp/core/samples',
+    '@dwcp/core/security',
     '@dwcp/program',
     '@dwcp/program/wire',
   ],
@@ -99,11 +100,10 @@ const MAY_IMPORT: Readonly<Record<string, readonly string[]>> = {
 
 /** Private packages that tests may use as well. */
 const FOR_TESTS = ['@dwcp/compliance', '@dwcp/sim', '@dwcp/sim/nat', '@dwcp/sim/process']
-/** A hand-over is tested with a class and with its callers, and the loop with identities. Only a pipe fills or counts what it carries. */
+/** A hand-over is tested with a class and with its callers. Only a pipe fills or counts what it carries. */
 const FOR_OWN_TESTS: Readonly<Record<string, readonly string[]>> = {
   '@dwcp/hde': [`${NATIVE}/pipe`],
   '@dwcp/core': [`${NATIVE}/pipe`],
-  '@dwcp/control': ['@dwcp/core/security'],
   '@dwcp/gateway': ['@dwcp/core/testing'],
   '@dwcp/federation': ['@dwcp/core/samples', '@dwcp/gateway', '@dwcp/program'],
 }

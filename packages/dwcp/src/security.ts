@@ -40,4 +40,5 @@ export {
   shareAuthority,
   type TrustList,
   type TrustOptions,
+  updateGroupSettings,
 } from '@dwcp/security'

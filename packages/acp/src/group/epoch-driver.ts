@@ -1,7 +1,7 @@
 import { Deferred, messageOf, Notifier, unlessAborted } from '@dwcp/base'
 import { isDwcpError, type LogPartition, type NodeId, type StateMachine } from '@dwcp/interface'
 import type { Entry, SnapshotMark } from '../raft/entry.js'
-import { DivergedStartState } from '../raft/follower-log.js'
+import { DifferentGroups, DivergedStartState } from '../raft/follower-log.js'
 import { EntryApplier } from './entry-applier.js'
 import type { EpochEnd, EpochEnvironment } from './epoch-environment.js'
 import type { GroupStatus } from './group.js'
@@ -314,7 +314,11 @@ export class EpochDriver {
     if (cause instanceof DivergedStartState) return void this.#leave(groupError('ERR_ACP_SEALED', cause.message))
     this.#host.logger.error({ error: String(cause) }, 'this member of a group stops after an error; the others continue')
     if (isDwcpError(cause, 'ERR_ACP_VERSION')) return void this.#leave(cause)
-    const message = `"${this.id}" had to leave the group: its storage or a machine failed: ${messageOf(cause)}`
+    const why =
+      cause instanceof DifferentGroups
+        ? `${cause.message}. To join the other one, stop this member, move its directory away, and start it without first members (--group -)`
+        : `its storage or a machine failed: ${messageOf(cause)}`
+    const message = `"${this.id}" had to leave the group: ${why}`
     void this.#leave(groupError('ERR_ACP_CLOSED', message, { cause }))
   }
 

@@ -73,18 +73,23 @@ function acknowledge({ admissionNumber, id, ready, term }: MemberState, to: Memb
 /** Thrown when this member started the epoch from another state than the others. It must join the epoch again, with their state. */
 export class DivergedStartState extends Error {}
 
+/** Thrown when a leader has the name of this member's group, and another history. */
+export class DifferentGroups extends Error {}
+
 /** Committed entries are the same in all logs of a group. If they differ, the sender is of another group, and this member must stop. */
 function checkCommittedTerm(log: EntryLog, commitIndex: Index, from: MemberId, index: Index, term: Term): void {
   const known = index <= commitIndex ? log.termAt(index) : undefined
   if (known !== undefined && known !== term)
-    throw new Error(`entry ${index} is committed in term ${known}, and ${from} has it of term ${term}: they are of different groups`)
+    throw new DifferentGroups(
+      `entry ${index} is committed in term ${known}, and ${from} has it of term ${term}: they are of different groups`,
+    )
 }
 
 /** While a member is the only voter, all that it wrote is committed. Throws if a leader wants to replace entries of such a log. */
 function checkHadOtherVoters(log: EntryLog, self: MemberId, from: MemberId): void {
   const configurations = log.configurationsFrom(log.snapshot.index)
   if (configurations.every(({ voters }) => isVoter(voters, self) && votersOf(voters).length === 1))
-    throw new Error(`${from} has another log than this member, which had no other voter beside it: they are of different groups`)
+    throw new DifferentGroups(`${from} has another log than this member, which had no other voter beside it: they are of different groups`)
 }
 
 /** The first entry of an epoch admits the members that began with the majority's state. Throws if this member began with another one. */

@@ -5,6 +5,7 @@ import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
 import { acceptAuthority, enroll, hasTrustStore, installBundle, openIdentity, openTrustStore, shareAuthority } from '@dwcp/core'
+import { type GroupSettings, updateGroupSettings } from '@dwcp/core/security'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
@@ -89,7 +90,7 @@ export async function restoreAuthority(
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
   await using backup = await new Place(from, { work, signal }).open(at)
-  const { id, node, parts } = backup.manifest
+  const { added, id, node, parts } = backup.manifest
   if (!parts.some(({ name }) => name === 'authority'))
     throw backupError(
       `the backup ${id} was taken without a passphrase, so it has no authority: choose another one with --at, or make a new cluster with dwcp trust init`,
@@ -97,7 +98,7 @@ export async function restoreAuthority(
   for (const { name } of parts) await backup.file(name)
   const files = await openAuthority(await backup.file('authority'), passphraseFile)
   if (isMember) return { id, node: await addAuthority(directory, files) }
-  await writeIdentity(directory, files)
+  await writeIdentity(directory, files, added)
   return { id, node }
 }
 
@@ -121,7 +122,7 @@ async function addAuthority(directory: string, files: Readonly<Record<string, st
 }
 
 /** A failure leaves none of the keys behind. */
-async function writeIdentity(directory: string, files: Readonly<Record<string, string>>): Promise<void> {
+async function writeIdentity(directory: string, files: Readonly<Record<string, string>>, added?: GroupSettings['added']): Promise<void> {
   const parent = dirname(resolve(directory))
   // Windows cannot rename onto a folder, and the one that the user has made may have the access list that guards the keys.
   const isInPlace = !system().hasModes && existsSync(directory)
@@ -129,6 +130,7 @@ async function writeIdentity(directory: string, files: Readonly<Record<string, s
   const draft = isInPlace ? directory : await mkdtemp(join(parent, '.identity-'))
   try {
     for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
+    if (added !== undefined) await updateGroupSettings(draft, { added })
     if (!isInPlace) await renameOver(draft, directory)
   } catch (error) {
     for (const path of isInPlace ? FILES.map((name) => join(draft, name)) : [draft]) await rm(path, { recursive: true, force: true })

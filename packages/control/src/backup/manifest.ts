@@ -1,6 +1,7 @@
 import { createPrivateKey, type KeyObject, sign, X509Certificate } from 'node:crypto'
 import { isRecord, verifySignature } from '@dwcp/base'
 import type { CheckpointReport } from '@dwcp/core'
+import type { GroupSettings } from '@dwcp/core/security'
 import type { TlsCredentials } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf } from '../specs/modules.js'
@@ -54,6 +55,8 @@ export interface Manifest {
   readonly schedule?: string | undefined
   /** The flags that were set for the fleet. */
   readonly flags?: Readonly<Record<string, boolean | number>> | undefined
+  /** The groups that the writer's identity knew to have grown, which it must not begin again after a restore. */
+  readonly added?: GroupSettings['added']
   /** The digest of the store's keys and values, and the head of the audit log among them. */
   readonly storeDigest: string
   readonly auditHead: string
@@ -95,6 +98,7 @@ const Schema = v.object({
   origin: v.optional(v.object({ cluster: Text, ancestors: v.array(Text), series: Text })),
   schedule: Maybe,
   flags: v.optional(v.record(Text, v.union([v.boolean(), v.number()]))),
+  added: v.optional(v.array(v.object({ cluster: Text, member: Text }))),
   storeDigest: Text,
   auditHead: Text,
   parts: v.array(PartSchema),

@@ -3,6 +3,7 @@ import { join } from 'node:path'
 import { isSystemError, messageOf, readFileLimited, sleep } from '@dwcp/base'
 import { hasAuthority, SECRETS_PREFIX } from '@dwcp/core'
 import type { Kv } from '@dwcp/core/consensus'
+import { readGroupSettings } from '@dwcp/core/security'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import { allLost, lastResorts } from '../loop/lost-state.js'
@@ -82,6 +83,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const newest = [...earlier.slice(-1).map((one) => one.id), ...staged.slice(-1)]
   const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((one) => Date.parse(timeOf(one)) + 1)), tenant)
   const flags = tenant === undefined ? node.flags().fleet : undefined
+  const identity = taking.parts.some(({ name }) => name === 'authority') ? node.backups.identityDirectory : undefined
   const manifest = {
     id,
     cluster: node.fleet.name,
@@ -89,6 +91,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
     origin,
     schedule,
     flags,
+    added: identity === undefined ? undefined : readGroupSettings(identity).added,
     ...digests,
     parts: packed,
     leftOut: taking.leftOut,

@@ -185,7 +185,7 @@ test(
     expect(voting(first)).toEqual(['a', 'b'])
     expect(await get('a', 'moved-on')).toBe('newer')
     expect(JSON.parse(await readFile(join(home, first, 'recovery.json'), 'utf8'))).toEqual({ cluster: 'dwcp', epoch: 2, lost: ['c', 'd'] })
-    expect((await dwcp('a', 'cluster', 'recover', '--yes')).stderr).toContain('needs no recovery')
+    expect((await dwcp('a', 'cluster', 'recover', '--yes')).stdout).toContain('was recovered already')
   },
 )
 

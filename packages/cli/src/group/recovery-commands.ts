@@ -15,6 +15,12 @@ import { lossLines, type Survey, surveyLines } from './survey-text.js'
 /** New members must get the whole store first. */
 const TIMEOUT_MS = 5 * 60_000
 const DRY_RUN = 'this was a dry run: nothing was changed'
+const RECOVERED = 'the group was recovered already, and all its members answer: nothing was changed'
+const AFTER_RECOVERY = [
+  'clients may go back to lost hosts that return and reach no survivor, and what those answer is lost',
+  'to prevent that, revoke each of their keys now, which clients with a trust store learn: dwcp trust revoke OLD',
+  'to replace each lost host: dwcp cluster replace OLD NEW',
+]
 
 export function addRecoveryCommands(cluster: Command): void {
   addMemberFlags(cluster.command('recover'), TIMEOUT_MS)
@@ -54,6 +60,7 @@ const askToGiveUp = (verb: string, names: readonly string[], flags: ConfirmFlags
 
 async function recover(flags: MemberFlags & ConfirmFlags, { output }: Command): Promise<void> {
   const plan = await withGroup(flags, (question) => surveyOf(question, 'group.survey', {}))
+  if (plan.isRecovered) return output.tell(RECOVERED, { ...plan, ...(flags.dryRun ? { isDryRun: true } : { done: true }) })
   output.tell(surveyLines(plan), plan)
   const { lost } = plan
   if (lost.length > 0) output.line(`given up for good: ${lost.join(', ')}`)
@@ -65,7 +72,7 @@ async function recover(flags: MemberFlags & ConfirmFlags, { output }: Command): 
     const said = lossLines(plan)
     output.lines(lossLines(done).filter((line) => !said.includes(line)))
     const names = done.survivors.map(({ id }) => id).join(', ')
-    const next = lost.length === 0 ? [] : ['to replace each lost host: dwcp cluster replace OLD NEW']
+    const next = lost.length === 0 ? [] : AFTER_RECOVERY
     output.tell([`the group continues with ${names}`, ...next], { ...done, done: true })
   })
 }
@@ -109,7 +116,9 @@ async function replace(
     await (await import('@dwcp/core')).revokeMember(authority, old)
     output.line(`the key of ${old} is revoked`)
   } else if (identity !== undefined)
-    output.line(output.palette.yellow(`the key of ${old} is still valid: on a host with the authority, run "dwcp trust revoke ${old}"`))
+    output.line(
+      output.palette.yellow(`unless the key of ${old} was revoked before, run "dwcp trust revoke ${old}" on a host with the authority`),
+    )
   output.record({ old, new: next, isRevoked: authority !== undefined, done: true })
 }
 

@@ -27,6 +27,7 @@ export interface Survey {
   readonly isPartial?: boolean
   readonly unseen?: { readonly workloads: readonly string[]; readonly sinceMs?: number }
   readonly alreadyLost?: readonly string[]
+  readonly isRecovered?: boolean
   readonly identity?: string
 }
 

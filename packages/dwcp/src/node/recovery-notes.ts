@@ -44,6 +44,8 @@ export class RecoveryNotes {
   readonly #logger: Logger
   readonly #leftOut = new Deferred<string>()
   readonly #writes = new SerialQueue()
+  /** The lost members whose return is in the log. One that is refused calls again and again. */
+  readonly #logged = new Set<NodeId>()
   #note: RecoveryNote | undefined
   #group: Group | undefined
   #tellAll = (): void => undefined
@@ -78,6 +80,7 @@ export class RecoveryNotes {
   async write(note: RecoveryNote): Promise<void> {
     await this.#writes.run(() => replaceFile(join(this.#options.dataDirectory, FILE), (file) => file.writeFile(JSON.stringify(note))))
     this.#note = note
+    this.#logged.clear()
     this.#tellAll()
   }
 
@@ -91,7 +94,10 @@ export class RecoveryNotes {
     const isLost = note !== undefined && epoch >= note.epoch && note.lost.includes(caller)
     // Without a leader, this node may not know who the members are today.
     const isOutside = leader !== undefined && members.includes(group.id) && !members.includes(caller)
-    if (isLost) this.returns.send(caller)
+    if (isLost) {
+      this.#logReturn(caller)
+      this.returns.send(caller)
+    }
     return isLost || isOutside ? JSON.stringify({ cluster: clusterOf(this.#options.group), epoch: isLost ? note.epoch : epoch }) : undefined
   }
 
@@ -120,6 +126,7 @@ export class RecoveryNotes {
       if (note === undefined || group.status().epoch < note.epoch) return
       // A name may have been added again, with an empty directory.
       const lost = note.lost.filter((id) => !membersOf(group).includes(id))
+      if (lost.includes(peer)) this.#logReturn(peer)
       if (lost.includes(peer) || membersOf(group).includes(peer))
         transport.send(peer, CHANNEL, encode({ cluster: note.cluster, epoch: note.epoch, lost }), { class: 'consensus' })
     }
@@ -149,6 +156,11 @@ export class RecoveryNotes {
     })
   }
 
+  #logReturn(peer: NodeId): void {
+    if (!this.#logged.has(peer)) this.#logger.warn({ peer }, RETURNED)
+    this.#logged.add(peer)
+  }
+
   async #receiveNote(group: Group, from: Principal, note: RecoveryNote | undefined): Promise<void> {
     const { commitIndex, epoch, term } = group.status()
     if (!isBelieved(group, from) || note?.cluster !== clusterOf(this.#options.group)) return
@@ -173,6 +185,7 @@ export class RecoveryNotes {
 const isBelieved = (group: Group, { domain, nodeId }: Principal): boolean =>
   group.status().protocol === 'raft' && domain === 'trusted' && membersOf(group).includes(nodeId)
 
+const RETURNED = 'a member that was given up is back, and is told so: whatever it has answered since the recovery is lost'
 const REMOVED =
   'was removed from its group, and its key is revoked. To add this host again, move its identity directory away, and join with a new token (docs/guides/recovery.md)'
 

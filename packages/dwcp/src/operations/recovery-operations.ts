@@ -34,6 +34,8 @@ export interface Survey {
   readonly unseen?: Unseen | undefined
   /** The workloads that were lost before, and still wait for a command. */
   readonly alreadyLost?: readonly string[] | undefined
+  /** Set if the last recovery is finished and all members answer, so that nothing is left to do. */
+  readonly isRecovered?: boolean | undefined
   /** The directory of this node's identity. */
   readonly identity?: string | undefined
 }
@@ -47,6 +49,7 @@ const SurveySchema: v.GenericSchema<unknown, Survey> = v.object({
   isPartial: v.optional(v.boolean()),
   unseen: v.optional(v.object({ workloads: Names, sinceMs: v.optional(v.number()) })),
   alreadyLost: v.optional(Names),
+  isRecovered: v.optional(v.boolean()),
   identity: v.optional(Text),
 })
 const BY_HAND = 'begin another group with --successor-of, as docs/reference/consensus.md describes'
@@ -110,14 +113,16 @@ export const RECOVERY_PEER_OPERATIONS: Operations = {
     right: 'deploy',
     args: v.object({ lost: v.optional(Names) }),
     result: SurveySchema,
-    handle: async ({ lost }, context) => recoverHere(await findSurvivors(lost, context), lost, context),
+    handle: async ({ lost }, context) => recoverHere(findSource(await askSurvivors(lost, context), context), lost, context),
   }),
 }
 
 /** Only plans the recovery unless the lost members are `confirmed`. */
 async function recoverAtSource(confirmed: readonly NodeId[] | undefined, context: OperationContext): Promise<Survey> {
   const { fleet, node, signal } = context
-  const found = await findSurvivors(confirmed, context)
+  const survivors = await askSurvivors(confirmed, context)
+  if (isRepeated(survivors, confirmed ?? [], context)) return { survivors, lost: [], workloads: [], isRecovered: true }
+  const found = findSource(survivors, context)
   if (found.source.id === node.id) return recoverHere(found, confirmed, context)
   return v.parse(
     SurveySchema,
@@ -130,10 +135,9 @@ interface Found {
   readonly source: Holdings
 }
 
-/** @throws `ERR_CORE_RECOVERY` if the group needs no recovery, or cannot be recovered in this way */
-async function findSurvivors(confirmed: readonly NodeId[] | undefined, context: OperationContext): Promise<Found> {
-  const { members, protocol } = context.node.group.status()
-  if (protocol !== 'raft')
+/** @throws `ERR_CORE_RECOVERY` if the group cannot be recovered in this way */
+async function askSurvivors(confirmed: readonly NodeId[] | undefined, context: OperationContext): Promise<readonly Holdings[]> {
+  if (context.node.group.status().protocol !== 'raft')
     throw refusal(
       `under PBFT no member is trusted to say what the others have, or that they are lost: replace lost members while a quorum runs, or else ${BY_HAND}`,
     )
@@ -141,6 +145,23 @@ async function findSurvivors(confirmed: readonly NodeId[] | undefined, context: 
   const stranger = survivors.find(({ cluster }) => cluster !== clusterOf(context.context.options.group))
   if (stranger !== undefined)
     throw refusal(`${stranger.id} is in the group of the cluster "${stranger.cluster}": join that, or stop ${stranger.id}`)
+  return survivors
+}
+
+/** Whether the last recovery has done all that is asked. With a silent member, the caller means a new one. */
+function isRepeated(survivors: readonly Holdings[], confirmed: readonly NodeId[], { context, node }: OperationContext): boolean {
+  const { last } = context.recoveries
+  if (last === undefined || node.group.status().epoch < last.epoch || !survivors.some(({ hasMajority }) => hasMajority)) return false
+  const members = membersOf(node.group)
+  return (
+    members.every((id) => survivors.some((one) => one.id === id && !one.isRecovering)) &&
+    confirmed.every((id) => last.lost.includes(id) && !members.includes(id))
+  )
+}
+
+/** @throws `ERR_CORE_RECOVERY` if the group needs no recovery, or no survivor has a complete log */
+function findSource(survivors: readonly Holdings[], context: OperationContext): Found {
+  const { members } = context.node.group.status()
   const isVoter = ({ id }: Holdings): number => Number(members.incoming.includes(id))
   const [newest] = survivors
     .filter(({ logEnd }) => logEnd !== undefined)

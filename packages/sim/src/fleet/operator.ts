@@ -70,7 +70,9 @@ async function repeat({ fleet }: Scene, on: NodeHost, line: string): Promise<Out
   let outcome: Outcome = { code: undefined, stdout: '', text: '' }
   await fleet.until(`"dwcp ${line.split(' ', 2).join(' ')}" succeeds`, 60_000, async () => {
     outcome = await on.dwcp(line)
-    const isDone = outcome.code === 0 || (line === 'cluster recover --yes' && outcome.text.includes('the group needs no recovery'))
+    // The last release refuses to repeat a recovery that is finished.
+    const mayRefuse = on.product !== fleet.products.today && line === 'cluster recover --yes'
+    const isDone = outcome.code === 0 || (mayRefuse && outcome.text.includes('the group needs no recovery'))
     return isDone ? undefined : fleet.simulation.sleep(3000).then(() => outcome.text.trim() || 'it was ended')
   })
   return outcome

@@ -236,7 +236,9 @@ test('what a node ran that is dead for good begins elsewhere, once somebody says
   })
   node.kill('SIGKILL')
   const bury = async (): Promise<Ended> => run(['cluster', 'bury', 'e'])
-  await expect.poll(bury, { timeout: 40_000 }).toEqual(done('what e ran has ended, and can begin anew elsewhere\n'))
+  await expect
+    .poll(bury, { timeout: 40_000 })
+    .toEqual(done('e is buried: "dwcp fleet" shows which of its workloads run elsewhere, and which are lost\n'))
   const { nodes } = JSON.parse((await run(['ps', '--json', ...at('a')])).stdout)
   expect(nodes[0].workloads).toMatchObject([{ id: 'w', state: 'ended', reason: expect.stringContaining('"e" was declared dead by') }])
   expect(await run(['cluster', 'remove', 'e'])).toEqual(done('e removed\n'))

@@ -56,7 +56,7 @@ function linesOf({ backups, copies, findings = [], unanswered }: CopiesReport): 
   const rows = [
     ...copies.map((one) => [one.workload, one.node, one.role, ageOf(one), verified(one.verifiedMs), stateOf(one)]),
     ...backups.map((one) => [
-      one.workload ?? (one.tenant ? `(${one.tenant})` : '(all)'),
+      one.workload ?? (one.tenant ? `(${one.tenant})` : '(cluster)'),
       one.node === undefined ? one.place : `${one.place} from ${one.node}`,
       'backup',
       spanOf(one.ageMs),

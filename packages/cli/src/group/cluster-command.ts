@@ -46,7 +46,12 @@ export function addClusterCommand(program: Command): void {
       const preview = (): Promise<unknown> => callOperation('group.bury', { ...args, dryRun: true }, flags)
       if (force) await confirmForce('Bury', [name], flags)
       else await confirmLoss(flags, { preview, question: `Has the process of ${name} ended for good?`, declined: 'nothing was changed' })
-      return runOperation('group.bury', args, flags, `what ${name} ran has ended, and can begin anew elsewhere`)
+      return runOperation(
+        'group.bury',
+        args,
+        flags,
+        `${name} is buried: "dwcp fleet" shows which of its workloads run elsewhere, and which are lost`,
+      )
     })
   addMemberFlags(cluster.command('backup'), BACKUP_TIMEOUT_MS)
     .description('Writes all keys, leases and settings of the key-value store to a file.')

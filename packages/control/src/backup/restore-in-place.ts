@@ -4,7 +4,7 @@
 import { messageOf } from '@dwcp/base'
 import { type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
-import { systemClock } from '@dwcp/interface'
+import { isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
 import { checkBasis } from '../operations/basis.js'
@@ -22,7 +22,7 @@ import { MACHINE } from './machines.js'
 import { machineStep, whyNoHome } from './machines-in-place.js'
 import { timeOf, workloadsIn } from './manifest.js'
 import type { OpenBackup } from './place.js'
-import { restoreStore, startUnderOwnName } from './restore.js'
+import { restoreStore, startUnderOwnName, whereElse } from './restore.js'
 import { startLoneNode } from './stored-keys.js'
 
 /** Names either a workload, which may be a spec or a class with shards, or a tenant. */
@@ -85,7 +85,9 @@ export async function restoreInPlace(parts: Parts, backup: OpenBackup, order: In
     workload === undefined ? name.startsWith(`${order.tenant}/`) : [name, programOfShard(name)].includes(workload) || ofSpec.includes(name)
   const found = all.filter((part) => isMeant(part.workload))
   if (workload !== undefined && found.length === 0)
-    throw backupError(`the backup ${id} has no workload ${workload}; it has ${some(all.map((part) => part.workload)) || 'none'}`)
+    throw backupError(
+      `the backup ${id} has no workload ${workload}; it has ${some(all.map((part) => part.workload)) || 'none'}${whereElse(parts, workload)}`,
+    )
 
   const stays: string[] = []
   const notes: string[] = []
@@ -225,15 +227,20 @@ async function stepFor(
     })
   if (part.kind === MACHINE && spec !== undefined)
     return { subject: name, ...(await machineStep(parts, { backup, part, spec }, note, signal)) }
+  const isLost = node.workloads(name)[0]?.status === 'lost'
   const file = await backup.file(part.name)
   const checkpoint = { lengthBytes: part.bytes, path: file, stream: () => lendPieces(file) }
   return {
     subject: name,
-    what: owner === undefined ? `${name}, which does not run` : `the state of ${name} on ${owner}`,
+    what: owner === undefined || isLost ? `${name}, which was not running` : `the state of ${name} on ${owner}`,
     async run() {
       const replace = async (): Promise<boolean> => (await node.backups.replace?.(name, checkpoint, signal)) ?? false
       // One that does not run has no state to lose. If the loop starts it first, that state is replaced.
-      if (await replace()) return
+      // An owner that misses the only copy ends its epoch, and the second attempt finds that.
+      if (
+        await replace().catch((error: unknown) => (isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') && isLost ? replace() : Promise.reject(error)))
+      )
+        return
       await startUnderOwnName(parts, backup, part, signal).catch(async (error: unknown) => (await replace()) || Promise.reject(error))
     },
   }

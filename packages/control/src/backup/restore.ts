@@ -1,5 +1,5 @@
 import { disposable, isRecord, LinkedAbort, messageOf, readFileLimited } from '@dwcp/base'
-import { type CheckpointReport, programOfShard } from '@dwcp/core'
+import { backupInWords, type CheckpointReport, programOfShard } from '@dwcp/core'
 import type { Kv, TransactionStep } from '@dwcp/core/consensus'
 import { type ArchiveChain, isDwcpError, systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
@@ -7,6 +7,7 @@ import { keepLoss, lostWorkloads } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { workloadsOf } from '../loop/spec-names.js'
 import { AuditLog } from '../store/audit-log.js'
+import { lastBackupOf } from '../store/backup-outcomes.js'
 import { some } from '../store/leftovers.js'
 import { deleteLive, LIVE, NEW_VERSION, parseJson, putLive, Store } from '../store/store.js'
 import { Rules } from '../tenants/rules.js'
@@ -131,7 +132,9 @@ export async function restoreWorkload(
   const counted = shards.length === 0 ? workloadsOf(parts, workload) : undefined
   if (counted !== undefined) throw backupError(`${workload} is a spec: restore it with --in-place, or name one of ${some(counted)}`)
   if (shards.length === 0)
-    throw backupError(`the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}`)
+    throw backupError(
+      `the backup ${backup.manifest.id} has no workload ${workload}; it has ${names.join(', ') || 'none'}${whereElse(parts, workload)}`,
+    )
   await store.sync(signal)
   const ready: Ready[] = []
   const bindings: TransactionStep[] = []
@@ -157,6 +160,12 @@ export async function restoreWorkload(
     notes.push(...(await start(parts, shard, signal, false)))
   }
   return { workloads: ready.map(({ id }) => id), notes }
+}
+
+/** Ends the refusal of a backup that lacks a workload. The newest backups lack each one that is lost. */
+export function whereElse({ store }: Parts, workload: string): string {
+  const last = lastBackupOf(store, workload)
+  return last === undefined ? '' : `; ${backupInWords(workload, last)}: choose it with --from and --at`
 }
 
 /** Starts a program that does not run from its checkpoint. @throws `ERR_CONTROL_BACKUP` if it runs by then */

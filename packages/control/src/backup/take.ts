@@ -104,7 +104,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   }
   if (keep === undefined) return { manifest, foreign: 0 }
   const own = earlier.filter(isOwn).map((one) => one.id)
-  const needed = neededOf(parts, own)
+  const needed = neededOf(parts, own, taking.skipped)
   const unwanted = [...own, id].slice(0, -keep).filter((one) => !needed.has(one))
   await (place.repository === undefined ? draft.delete(unwanted) : place.forget(unwanted)).catch((error: unknown) => {
     throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
@@ -147,8 +147,8 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
 }
 
 /** Each series keeps its own last backup of a lost workload, since the newest of all may have been lost with its host. */
-function neededOf(parts: Parts, ids: readonly string[]): ReadonlySet<string | undefined> {
-  return new Set(lastResorts(parts).map(({ time }) => ids.findLast((id) => timeOf(id) <= time)))
+function neededOf(parts: Parts, ids: readonly string[], skipped?: readonly string[]): ReadonlySet<string | undefined> {
+  return new Set(lastResorts(parts, skipped).map(({ time }) => ids.findLast((id) => timeOf(id) <= time)))
 }
 
 /** The keys of the specs that tell one series of backups from another. */
@@ -169,6 +169,8 @@ function requireResidence({ contents: { rules }, node }: Parts, place: Place, { 
 class Taking {
   readonly parts: Part[] = []
   readonly leftOut: string[] = []
+  /** The workloads that are left out because their owners lack their state. */
+  readonly skipped: string[] = []
   readonly #control: Parts
   readonly #draft: Draft
   readonly #options: TakeOptions
@@ -306,6 +308,7 @@ class Taking {
           (error: unknown) => (isSystemError(error, 'ENOSPC', 'EDQUOT') ? Promise.reject(error) : missing.set(workload, error)),
         )
       signal.throwIfAborted()
+      for (const [workload, error] of missing) if (this.#skip(workload, error)) missing.delete(workload)
       // The move of a machine takes as long as its disks need.
       if (node.fleet.workloads().some(({ id, migration }) => migration && machines.has(id) && missing.has(id)))
         endMs = Number.POSITIVE_INFINITY
@@ -314,6 +317,16 @@ class Taking {
         throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
       if (missing.size > 0) await sleep(store.clock, RETRY_MS, signal)
     }
+  }
+
+  /** Leaves a workload out if its state is gone. That lasts until somebody decides, and the others need their backups meanwhile. */
+  #skip(workload: string, error: unknown): boolean {
+    const status = this.#control.node.workloads(workload)[0]?.status
+    const isOld = status === 'failed' && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD')
+    if (status !== 'lost' && !isOld) return false
+    this.skipped.push(workload)
+    this.leftOut.push(`the workload ${workload}, ${isOld ? 'of which only an old copy is left' : 'which is lost'}`)
+    return true
   }
 
   #isFirstTry(workload: string): boolean {

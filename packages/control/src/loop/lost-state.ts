@@ -49,6 +49,13 @@ export function allLost(parts: LossParts): ReadonlyMap<string, string> {
   return lostWorkloads(parts, new Set([...ended, ...notedIn(parts)]))
 }
 
+/** Why a workload is lost, if it is. One whose owner misses its only copy has not ended, since the disk may come back. */
+export function causeOfLoss(parts: LossParts, name: string): string | undefined {
+  const { owner, state, status } = parts.node.workloads(name)[0] ?? {}
+  if (status !== 'lost' || state === 'ended') return lostWorkloads(parts, [name]).get(name)
+  return `its only copy is missing on ${owner}`
+}
+
 /** Whether the leader of the loop has notes to look after. */
 export const hasLossNotes = ({ store }: LossParts): boolean => store.has(NOTES)
 
@@ -73,7 +80,9 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
   )
   const revive = holders.length === 0 ? '' : `resume from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
   const left = [...(copies === undefined ? [] : [copies]), backupInWords(name, backup)].join('; ')
-  const inPlace = (machine ?? program) === undefined ? '' : ' --in-place'
+  const { ended, owner } = node.ownership.known(name) ?? { ended: '' }
+  const remount = ended === undefined ? `put its files back and restart ${owner}, ` : ''
+  const inPlace = (machine ?? program) === undefined && ended !== undefined ? '' : ' --in-place'
   // A tenant is not told where the cluster keeps its backups.
   const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)
   const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? `${from(backup.place)} --at ${backup.time}` : ''})`
@@ -81,7 +90,7 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
     copies === undefined
       ? `${contents.declared.has(name) ? 'let it begin anew without its state' : 'give it up'} (dwcp end ${name})`
       : 'start it with --force-disks on the node with the newest old copy, or with --blank-disks'
-  return `it waits for a command: ${revive}${restore}, or ${anew}; ${left}`
+  return `it waits for a command: ${remount}${revive}${restore}, or ${anew}; ${left}`
 }
 
 /** The steps that bring the notes up to date. A note stays during a restore, until the workload runs. */
@@ -106,14 +115,21 @@ export async function keepLoss(parts: LossParts, name: string, signal: AbortSign
     await store.use(signal, (kv, options) => kv.txn([putLive(NOTES + name, why), NEW_VERSION], options))
 }
 
-/** The newest backup of each workload that no later backup can have: it is lost, or only on nodes that have left the group. */
-export function lastResorts(parts: LossParts): readonly LastBackup[] {
+/**
+ * The newest backup of each workload that no later backup can have: it is lost, its owner cannot load it, or it is only on nodes that
+ * have left the group.
+ *
+ * @param skipped - Those that a backup has just left out. They count even if they run again by now.
+ */
+export function lastResorts(parts: LossParts, skipped: readonly string[] = []): readonly LastBackup[] {
   const { node, store } = parts
   // One that is being restored has only its note.
-  const lost = new Set([...allLost(parts).keys(), ...notedIn(parts)])
+  const lost = new Set([...allLost(parts).keys(), ...notedIn(parts), ...skipped])
   const homes = new Map(node.backups.machines.list().map((one) => [one.id, [one.node]]))
+  const loaded = new Set(node.fleet.workloads().map(({ id }) => id))
   const isStranded = (name: string): boolean => {
     const grant = node.ownership.known(name)
+    if (grant?.ended === undefined && !loaded.has(name) && ['lost', 'failed'].includes(node.workloads(name)[0]?.status ?? '')) return true
     const holders = grant !== undefined && grant.ended === undefined ? (grant.keepers ?? [grant.owner]) : homes.get(name)
     return holders?.every((id) => !isMember(node, id)) ?? false
   }

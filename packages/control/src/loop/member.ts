@@ -7,7 +7,7 @@ import { lastBackupOf } from '../store/backup-outcomes.js'
 import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
-import { allLost, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
+import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
@@ -211,7 +211,7 @@ export function nodeRules(parts: Parts): NodeRules {
     lostOf: (workload) => lostOf(parts, workload),
     lost: (only) => [...(only === undefined ? allLost(parts) : lostWorkloads(parts, [only])).keys()],
     describeLoss(workload) {
-      const cause = lostWorkloads(parts, [workload]).get(workload)
+      const cause = causeOfLoss(parts, workload)
       return cause && `${cause}, and ${waysOut(parts, workload)}`
     },
     machineOf(workload) {

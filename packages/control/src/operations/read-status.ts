@@ -1,6 +1,6 @@
 import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core'
 import * as v from 'valibot'
-import { lossInWords, lostWorkloads } from '../loop/lost-state.js'
+import { causeOfLoss, lossInWords, lostWorkloads } from '../loop/lost-state.js'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
@@ -171,7 +171,7 @@ export class Status {
     if (handOver !== undefined) return { name, status: this.#statusOf(name, handOver.state), ...handOver, nodes: {}, records }
     const grant = node.ownership.known(name)
     const owner = grant?.ended === undefined ? grant?.owner : undefined
-    const loss = lostWorkloads(this.#parts, [name]).get(name)
+    const loss = causeOfLoss(this.#parts, name)
     if (loss !== undefined)
       return { name, status: 'lost', state: 'not declared', why: lossInWords(this.#parts, name, loss), nodes: {}, records }
     if (owner === undefined && records.length === 0) throw unknownSpec(this.#parts, undefined, name, tenant)

@@ -172,6 +172,13 @@ export class LoadedWorkloads {
     return mayKeep && hasReplica(ownership.known(id)) ? 1 : byDefault
   }
 
+  /** Whether the group counts on a copy here alone, and there is none. The disk may only be unmounted, so this node stays the owner. */
+  isCopyMissing(id: WorkloadId): boolean {
+    const { group, ownership } = this.#parts
+    if (group === undefined || !isDwcpError(this.failures.get(id), 'ERR_WORKLOAD_DAMAGED')) return false
+    return !hasReplica(ownership.known(id)) && this.#life.stores.get(id) === undefined
+  }
+
   /** Describes a durable workload that this node owns. */
   describe(grant: Grant & Partial<KeepersStatus>): Partial<Pick<WorkloadStatus, 'durable' | 'reason' | 'state'>> {
     const { workload: id, keepers = [] } = grant
@@ -202,6 +209,7 @@ export class LoadedWorkloads {
       return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
     if (durable.condition === 'short of copies') return { durable, ...withoutUndefined({ reason: this.#whyShort(grant) }) }
+    if (this.isCopyMissing(id)) return { durable: { ...durable, keepers: [], isCopyMissing: true }, reason: messageOf(error) }
     const waits = this.#parts.group !== undefined && waitsForKeeper(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,

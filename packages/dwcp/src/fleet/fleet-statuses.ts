@@ -51,6 +51,16 @@ export class FleetStatuses {
     return [...new Set([...buried.filter((id) => !present.has(id)), ...rules.lost(only)])]
   }
 
+  /** The lost workloads that still have an owner, which misses their only copy. */
+  missing(): readonly WorkloadId[] {
+    const { hasGroup, ownership, self, table, view } = this.#parts
+    return (hasGroup ? ownership.allKnown() : []).flatMap(({ ended, keepers, owner, workload }) => {
+      if (ended !== undefined || keepers?.length !== 1) return []
+      const isUnloaded = owner === self ? table.find(workload) === undefined : view.unloadedOn(owner, workload) !== undefined
+      return isUnloaded && this.#byOwnership(workload)[0]?.status === 'lost' ? [workload] : []
+    })
+  }
+
   /** This leaves losses out, since the control plane finds those by the lists that are made of it. */
   #byOwnership(only?: WorkloadId): readonly WorkloadStatus[] {
     const { ownership, table } = this.#parts

@@ -28,7 +28,8 @@ export async function requireKnown(names: readonly NodeId[], { context, fleet, n
     [...members, ...(context.recoveries.last?.lost ?? [])].includes(name) ||
     fleet.view.named(name).length > 0 ||
     context.network.peers.lookup(name).length > 0 ||
-    keyStateOf(name, context.options) !== undefined ||
+    // Clients have keys too, by default outside the trusted domain.
+    (keyStateOf(name, context.options) ?? 'untrusted') !== 'untrusted' ||
     node.ownership.allKnown().some(({ keepers, owner }) => owner === name || keepers?.includes(name))
   if (names.every(isKnown)) return
   const asked = node.ownership.grants().then(() => node.operations.call('audit.list', { limit: HISTORY.records }, { signal }))

@@ -18,7 +18,7 @@ const Group = v.object({
   answering: v.array(Text),
 })
 
-const Entries = v.array(v.object({ nodeId: v.string() }))
+const Entries = v.array(v.object({ nodeId: v.string(), domain: v.optional(v.string()) }))
 const Listed = v.object({ members: Entries, revoked: Entries })
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
@@ -42,14 +42,16 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const nodes = node.fleet.nodes()
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
-  const lost = fleet.statuses.lost().map((id) => ({
+  const missing = fleet.statuses.missing()
+  const lost = [...fleet.statuses.lost(), ...missing].map((id) => ({
     id,
     node: node.ownership.known(id)?.owner ?? node.id,
     status: deriveStatus({ isLost: true }),
     isDurable: true,
   }))
-  // The leader of the loop reports a loss too, for the members of older versions.
-  const isRepeated = ({ kind, workload }: Warning): boolean => kind === 'spec' && lost.some(({ id }) => id === workload)
+  // The leader of the loop reports a loss too, for the members of older versions, and so does an owner that misses its copy.
+  const isRepeated = ({ kind, workload }: Warning): boolean =>
+    kind === 'spec' ? lost.some(({ id }) => id === workload) : kind === 'workload' && missing.includes(workload ?? '')
   // A node that was drained, revoked or taken out of the group is not missed.
   const isMissed = ({ id, isDraining, state }: FleetMember): boolean =>
     state !== 'alive' &&
@@ -141,10 +143,12 @@ function warningProblems(warnings: readonly (Warning & { readonly node: NodeId }
 }
 
 /** A trust store of the user's own need not list its members. */
-export function keyStateOf(id: NodeId, { trust }: NodeOptions): 'valid' | 'revoked' | undefined {
+export function keyStateOf(id: NodeId, { trust }: NodeOptions): 'valid' | 'untrusted' | 'revoked' | undefined {
   const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
-  const has = (list: 'members' | 'revoked'): boolean => success && output[list].some(({ nodeId }) => nodeId === id)
-  return has('members') ? 'valid' : has('revoked') ? 'revoked' : undefined
+  if (!success) return undefined
+  const member = output.members.find(({ nodeId }) => nodeId === id)
+  if (member !== undefined) return member.domain === 'untrusted' ? 'untrusted' : 'valid'
+  return output.revoked.some(({ nodeId }) => nodeId === id) ? 'revoked' : undefined
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {
@@ -161,8 +165,9 @@ function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
   ]
 }
 
-function lossProblem({ id, status }: DownWorkload, { context, node }: OperationParts): Problem {
-  const why = context.rules.describeLoss(id) ?? `${node.ownership.known(id)?.ended}; restore it, or give it up (dwcp end ${id})`
+function lossProblem({ id, node: owner, status }: DownWorkload, { context, node }: OperationParts): Problem {
+  const cause = node.ownership.known(id)?.ended ?? `its only copy is missing on ${owner}`
+  const why = context.rules.describeLoss(id) ?? `${cause}; restore it, or give it up (dwcp end ${id})`
   return { kind: 'workload', workload: id, message: `${id} ${statusInWords(status)}: ${why}` }
 }
 

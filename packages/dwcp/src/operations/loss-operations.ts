@@ -50,7 +50,9 @@ async function lossOf(
   // The volumes of an image stay as they are, and so does the root that it leaves.
   if (step === 'revert' && fleet.view.workloads().some(({ id, image }) => id === workload && image !== undefined)) return undefined
   if (step === 'revert') return `this loses all that ${workload} has written since its last upgrade`
+  const isMissing = fleet.statuses.missing().includes(workload)
   if (step === 'revive') {
+    if (isMissing) return `the only copy of ${workload} is missing on ${grant?.owner}, so there is nothing to resume from until it is back`
     if (left !== undefined) return `this resumes from the copy that is left on ${left}, and loses any later answers`
     // A program that has only trapped stays loaded, and goes on with all its answers.
     const isLoaded = fleet.view.holders(workload).length > 0
@@ -59,7 +61,7 @@ async function lossOf(
   }
   if (step === 'end' || step === 'delete') {
     if (left !== undefined) return `this gives up the lost state of ${workload}, and deletes the copy that is left on ${left}`
-    if (lostOf(workload, call).includes(workload)) return `this gives up the lost state of ${workload}`
+    if (isMissing || lostOf(workload, call).includes(workload)) return `this gives up the lost state of ${workload}`
     const keepers = isLive ? grant.keepers : fleet.view.holders(workload)[0]?.durable?.keepers
     if (keepers === undefined || fleet.disks.heardOf(workload).all.length > 0) return undefined
     return `this deletes the state of ${workload}, with all its copies, on ${keepers.join(', ')}`

@@ -79,7 +79,7 @@ export interface WorkloadStatus {
 export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'condition' | 'phase' | 'state'>> {
   /** What its owner has derived. An owner of an older version publishes only the other facts. */
   readonly status?: WorkloadStatusName | undefined
-  readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'stoppedBy' | 'waitsForKeeper'>
+  readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'isCopyMissing' | 'stoppedBy' | 'waitsForKeeper'>
   readonly migration?: { readonly phase: MigrationPhase }
   readonly activity?: WorkloadActivity | undefined
   /** Whether its owner is suspect or gone. */
@@ -102,6 +102,7 @@ export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
   if (phase !== undefined) return phase === 'settling' ? 'blocked' : 'migrating'
   if (activity !== undefined) return activity
   if (state === 'moved') return 'unknown'
+  if (durable?.isCopyMissing) return 'lost'
   if (durable?.waitsForKeeper) return 'blocked'
   if (durable?.condition === 'failed' || condition?.problem !== undefined) return 'failed'
   if (durable?.condition === 'recovering') return 'recovering'

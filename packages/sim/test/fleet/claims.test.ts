@@ -3,17 +3,18 @@ import { expect, test } from 'vitest'
 import { Fleet } from '../../src/fleet/fleet.ts'
 import type { NodeHost } from '../../src/fleet/node-host.ts'
 import { Story } from '../../src/fleet/story.ts'
+import { Workload } from '../../src/fleet/workload.ts'
 import { Simulation } from '../../src/system/simulation.ts'
 import { RUN_MS, today } from './products.ts'
 
 type Play = (fleet: Fleet, a: NodeHost, b: NodeHost, c: NodeHost) => Promise<void>
 
 /** Defines a test on a healthy group of n0, n1 and n2. */
-function inGroup(name: string, play: Play): void {
+function inGroup(name: string, play: Play, identities = false): void {
   test(`in a group of three, ${name}`, { timeout: RUN_MS }, async () => {
     const simulation = new Simulation(1)
     const story = new Story(simulation, undefined)
-    const fleet = new Fleet(simulation, story, { fleet: { nodes: 3 }, steps: [] }, { today: await today() })
+    const fleet = new Fleet(simulation, story, { fleet: { nodes: 3, identities }, steps: [] }, { today: await today() })
     const failure = await simulation.run(async () => {
       await fleet.form()
       await simulation.sleep(8000)
@@ -55,10 +56,11 @@ inGroup('a workload without a spec is lost, and keeps its last backups, until it
   await fleet.simulation.sleep(25_000)
   await says(a, 'cluster remove n2 --force', 0)
   expect(await unwanted()).not.toContain(first)
-  await says(a, 'cluster bury n2 --force', 0)
+  await says(a, 'cluster bury n2 --force', 0, 'which are lost')
   for (const on of [a, b]) await says(on, 'fleet --check', 1, /till +n2 .*lost[^]*! till is lost: .*give it up \(dwcp end till\)/)
   await says(b, 'explain till', 0, 'its state is lost')
   await says(a, 'backup run --to far --keep 1', 0, 'left out: the workload till, which is lost')
+  await says(a, 'copies', 0, '(cluster)')
   await restart(fleet, a, b)
   expect(await unwanted()).not.toContain(first)
   await says(b, 'ps --check', 1, /till +lost/)
@@ -71,6 +73,70 @@ inGroup('a workload without a spec is lost, and keeps its last backups, until it
   await says(a, 'fleet --check', 0)
   expect(await unwanted()).toContain(first)
 })
+
+inGroup('a workload whose only copy is missing is lost until its files are back, or it is restored or ended', async (fleet, a, b, c) => {
+  const { simulation } = fleet
+  for (const id of ['cart', 'till', 'shelf']) await says(c, `start kv --id ${id} --durable --replicas 0`, 0)
+  const [, first = ''] = /wrote (\S+)/.exec(await says(a, 'backup run --to far', 0)) ?? []
+  const mount = c.snapshotCopies()
+  await c.wipe()
+  await simulation.sleep(20_000)
+  for (const on of [a, c]) await says(on, 'ps --check', 1, /! till is lost: its only copy is missing on n2.*--workload till --in-place/)
+  expect((await b.survey())?.down?.map(({ status }) => status)).toEqual(['lost', 'lost', 'lost'])
+  await says(b, 'revive till', 1, 'nothing to resume from')
+  await says(a, 'backup run --to far --keep 1', 0, 'the workload till, which is lost')
+  expect(await says(a, 'backup run --to far --keep 1 --dry-run', 0)).not.toContain(first)
+
+  const restore = 'backup restore --from far --workload till --in-place --yes'
+  await says(a, restore, 1, 'the newest backup with till is of')
+  await says(a, `${restore} --at ${first}`, 0, 'till, which was not running')
+  await says(b, 'end cart', 0, 'gives up the lost state of cart')
+  await simulation.sleep(3000)
+  expect((await b.survey())?.down).toMatchObject([{ id: 'shelf' }])
+  await says(a, 'fleet', 0, /till .*running/)
+  await says(a, 'end till', 0)
+  const switchOn = c.cutPower()
+  mount()
+  await switchOn()
+  await simulation.sleep(15_000)
+  await says(a, 'fleet --check', 0, /shelf +n2 .*running/)
+})
+
+inGroup('a declared workload on a wiped host is not started empty, and is restored in place', async (fleet, a, b) => {
+  const till = new Workload(fleet, 'till', { kind: 'program', isDeclared: true, replicas: 0 })
+  expect(await till.start(a)).toBe(true)
+  await says(a, 'backup run --to far', 0)
+  await till.owners()[0]?.on.wipe()
+  await fleet.simulation.sleep(40_000)
+  await says(b, 'explain till', 0, 'till: lost')
+  await says(a, 'backup restore --from far --workload till --in-place --yes', 0)
+  await fleet.simulation.sleep(8000)
+  await says(b, 'fleet --check', 0, /till .*running/)
+})
+
+inGroup('an old copy that waits for a decision holds up no backup, and keeps its last one', async (fleet, a, _b, c) => {
+  await says(c, 'start kv --id till --durable --replicas 0', 0)
+  const goBack = c.snapshotCopies()
+  for (const line of ['end till', 'start kv --id till --durable --replicas 0']) await says(c, line, 0)
+  const [, first = ''] = /wrote (\S+)/.exec(await says(a, 'backup run --to far', 0)) ?? []
+  await fleet.simulation.sleep(12_000)
+  const switchOn = c.cutPower()
+  goBack()
+  await switchOn()
+  await fleet.simulation.sleep(10_000)
+  await says(a, 'backup run --to far --keep 1', 0, 'till, of which only an old copy is left')
+  expect(await says(a, 'backup run --to far --keep 1 --dry-run', 0)).not.toContain(first)
+})
+
+inGroup(
+  'the name of a client is not taken for that of a node',
+  async (fleet, a) => {
+    const token = await a.dwcp('trust invite --node-id shop --identity identity')
+    await says(fleet.newHost(), `trust join ${token.stdout.trim()} ${a.address} --node-id shop --identity identity`, 0)
+    await says(a, 'cluster bury shop', 2, 'no node is called shop')
+  },
+  true,
+)
 
 inGroup('a survivor that was cut off says how old its copy is, and what may be lost', async (fleet, a, b, c) => {
   await says(a, 'start kv --id till --durable', 0)

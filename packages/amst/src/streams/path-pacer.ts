@@ -23,6 +23,8 @@ const RENEW_LEAST_MS = 3000
 const MOVE_MS = 2000
 /** How often a near path is measured, only to notice when it becomes longer. */
 const NEAR_TICK_MS = 50
+/** A path on which no byte has waited for this long is measured as seldom, since an object that only trickles builds no queue. */
+const TRICKLE_MS = 200
 
 /** Paces the streams of one path while objects are being sent, and notices when the path becomes longer. */
 class PathPacer {
@@ -32,6 +34,7 @@ class PathPacer {
   #timer: Disposable | undefined
   #renewedMs = 0
   #steppedMs = 0
+  #busyMs = 0
   #movedMs = Number.NEGATIVE_INFINITY
   /** The highest serial number of a stream that was opened before the last change of the path. */
   #former = 0
@@ -48,6 +51,7 @@ class PathPacer {
   }
 
   begin(): void {
+    this.#busyMs = this.#environment.clock.monotonicMs()
     if (this.#timer === undefined) this.#step()
   }
 
@@ -64,7 +68,8 @@ class PathPacer {
     const samples = all.flatMap((stream) => stream.pathSample() ?? [])
     const rttMs = Math.min(...samples.map((one) => one.rttMs))
     const minRttMs = Math.min(...samples.map((one) => one.minRttMs))
-    if (wide.length > 0 && this.#timer && samples.every(({ notSentBytes }) => notSentBytes === 0)) starved(timeMs - this.#steppedMs)
+    if (samples.some(({ notSentBytes }) => notSentBytes > 0)) this.#busyMs = timeMs
+    else if (wide.length > 0 && this.#timer) starved(timeMs - this.#steppedMs)
     this.#steppedMs = timeMs
     const [first] = all
     if (first && samples.length > 0 && this.#change.observe({ timeMs, rttMs, minRttMs })) {
@@ -89,7 +94,8 @@ class PathPacer {
       if (this.#rate.isFree && !wasFree) stream.congestion.renew()
     }
     this.#renew(wide, timeMs)
-    this.#timer = first && isSending() ? clock.after(wide.length > 0 ? this.#rate.tickMs : NEAR_TICK_MS, () => this.#step()) : undefined
+    const isPaced = wide.length > 0 && timeMs < this.#busyMs + TRICKLE_MS
+    this.#timer = first && isSending() ? clock.after(isPaced ? this.#rate.tickMs : NEAR_TICK_MS, () => this.#step()) : undefined
   }
 
   /**

@@ -124,9 +124,11 @@ void ExportDescriptors(Exports& exports) {
   exports.Call("setNotSentLowWater", [](int fd, uint64_t bytes) { return SetNotSentLowWater(fd, std::min<uint64_t>(bytes, UINT32_MAX)); });
   exports.Call("acceptWaiting", AcceptWaiting);
   exports.Call("duplicate", [](int fd) { return fcntl(fd, F_DUPFD_CLOEXEC, 0); });
-  exports.Call("tcpInfo", [](Napi::Env env, int fd) {
+  exports.Call("tcpInfo", [](int fd, std::span<double> to) {
     std::array<double, kTcpInfoFields> fields;
-    return ReadTcpInfo(fd, fields) ? ArrayOf<Napi::Float64Array>(env, fields) : env.Undefined();
+    if (to.size() != fields.size() || !ReadTcpInfo(fd, fields)) return false;
+    std::copy(fields.begin(), fields.end(), to.begin());
+    return true;
   });
   exports.Call("lockFile", [](int fd) { return flock(fd, LOCK_EX | LOCK_NB) == 0 ? 0 : errno; });
 }

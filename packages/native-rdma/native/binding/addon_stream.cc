@@ -184,10 +184,10 @@ Napi::Value Take(Napi::Env env, HeldLink* held, bool wants_frames, Napi::Array b
   return numbers;
 }
 
-// Returns the descriptor (-1 once it is closed), and how many bytes were sent and received.
-Napi::Value Counts(Napi::Env env, HeldLink* held) {
+// Returns the descriptor (-1 once it is closed), the bytes that were sent, or those that were received.
+double CountOf(HeldLink* held, uint32_t which) {
   const StreamLink& link = *held->link;
-  return ArrayOf<Napi::Float64Array>(env, std::array{double(link.socket()), double(link.sent_bytes()), double(link.received_bytes())});
+  return which == 0 ? double(link.socket()) : which == 1 ? link.sent_bytes() : link.received_bytes();
 }
 
 }  // namespace
@@ -201,7 +201,7 @@ void ExportStreams(Exports& exports) {
     if (held->link->End()) held->Wake();
   });
   exports.Call("streamClose", [](HeldLink* held) { held->Release(); });
-  exports.Call("streamCounts", Counts);
+  exports.Call("streamCount", CountOf);
   exports.Call("streamGiveBack", [](Napi::Env env, Napi::Value buffer) { napi_detach_arraybuffer(env, buffer); });
   exports.Call("carrierPrepareShared", [](Napi::Env env, bool is_caller) {
     std::string problem;

@@ -129,7 +129,7 @@ export interface Addon extends FabricAddon, PipeAddon {
   acceptWaiting(fd: number): number
   /** @returns -1 if the process has no descriptors left. */
   duplicate(descriptor: number): number
-  tcpInfo(fd: number): Float64Array | undefined
+  tcpInfo(fd: number, fields: Float64Array): boolean
   dirtyPagesStart(memory: ArrayBuffer): NativeHandle<'memory'> | string
   dirtyPagesCollect(tracker: NativeHandle<'memory'>, memory: ArrayBuffer): Uint32Array | string
   dirtyPagesStop(tracker: NativeHandle<'memory'>): void
@@ -196,8 +196,8 @@ export interface Addon extends FabricAddon, PipeAddon {
   streamTake(stream: NativeHandle<'stream'>, wantsFrames: boolean, bodies: ArrayBuffer[]): Uint32Array
   streamEnd(stream: NativeHandle<'stream'>): void
   streamClose(stream: NativeHandle<'stream'>): void
-  /** @returns the descriptor, the bytes sent and the bytes received. */
-  streamCounts(stream: NativeHandle<'stream'>): Float64Array
+  /** @returns the descriptor, the bytes sent or the bytes received. */
+  streamCount(stream: NativeHandle<'stream'>, which: 0 | 1 | 2): number
   streamGiveBack(body: ArrayBuffer): void
   /** `done` is called after each write with 0 or the system's error. A returned string is the reason why there is no writer. */
   writerOpen(done: (errorNumber: number) => void): NativeHandle<'writer'> | string

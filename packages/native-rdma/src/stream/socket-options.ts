@@ -48,6 +48,8 @@ export interface TcpInfo {
 }
 
 const MICROSECONDS_PER_MS = 1_000
+/** `kTcpInfoFields` of native/stream/socket.h. A pacer reads them every few milliseconds, and a new array costs more than the call. */
+const fields = new Float64Array(21)
 
 /**
  * Whether socket options can be set by descriptor on this host. There is no JavaScript implementation: `js` means that each function
@@ -132,8 +134,7 @@ export function setNotSentLowWater(fd: number, bytes: number): boolean {
 /** The kernel's TCP_INFO of a socket; undefined where it cannot be read. @public */
 export function tcpInfo(fd: number): TcpInfo | undefined {
   checkDescriptor(fd)
-  const fields = addonWith('socket').addon?.tcpInfo(fd)
-  if (fields === undefined) return undefined
+  if (!addonWith('socket').addon?.tcpInfo(fd, fields)) return undefined
   // The order is that of native/stream/socket.cc.
   let at = 0
   const next = (): number => fields[at++] ?? 0

@@ -62,16 +62,16 @@ export class NativeFrameStream implements FrameStream {
   }
 
   get descriptor(): number | undefined {
-    const fd = this.#addon.streamCounts(this.#link)[0] ?? -1
+    const fd = this.#addon.streamCount(this.#link, 0)
     return fd >= 0 ? fd : undefined
   }
 
   get sentBytes(): number {
-    return this.#addon.streamCounts(this.#link)[1] ?? 0
+    return this.#addon.streamCount(this.#link, 1)
   }
 
   get receivedBytes(): number {
-    return this.#addon.streamCounts(this.#link)[2] ?? 0
+    return this.#addon.streamCount(this.#link, 2)
   }
 
   get writable(): boolean {

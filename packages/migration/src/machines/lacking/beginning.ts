@@ -1,7 +1,8 @@
 // A disk that arrives begins from the best that its target has. The target copies blocks from there, and says what it has written. The
 // source sends each block that it has otherwise, so the beginning may be old, damaged or changing.
 import { existsSync } from 'node:fs'
-import { ByteReader, ByteWriter } from '@dwcp/base'
+import { open as openFile } from 'node:fs/promises'
+import { ByteReader, ByteWriter, readInto } from '@dwcp/base'
 import { loadBlake3 } from '@dwcp/native-rdma/hash'
 import * as v from 'valibot'
 import { protocolError } from '../../replication/messages.js'
@@ -83,14 +84,15 @@ export async function lackingOf(
   const origin = ORIGINS[from.u8()]
   if (origin === undefined) return { lacking: ranges, origin, sameBytes: 0 }
   const blake3 = await loadBlake3()
-  const buffer = Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)
   const lacking: DiskRange[] = []
   let sameBytes = 0
-  for (const blocks of blocksOf(ranges)) {
+  const batches = readBatches(ranges, async (blocks, buffer) => {
     const digests = blocks.map(() => (from.flag() ? from.take(DIGEST_BYTES) : undefined))
     const written = blocks.filter((_, index) => digests[index] !== undefined)
     if (written.length > 0) await read(joined(written), buffer)
-    const own = piecesOf(written, buffer)
+    return { digests, own: piecesOf(written, buffer) }
+  })
+  for await (const [blocks, { digests, own }] of batches) {
     for (const [index, block] of blocks.entries()) {
       const digest = digests[index]
       const bytes = digest && own.shift()?.bytes
@@ -118,9 +120,8 @@ async function open(beginning: Beginning, signal: AbortSignal): Promise<OpenBegi
   const blake3 = await loadBlake3()
   const content = await (format === 'kernel' ? openKernel(path) : openImage(beginning, signal))
   const { sizeBytes } = content
-  const buffer = Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)
   let hasFailed = false
-  const read = async (blocks: readonly DiskRange[]): Promise<readonly Piece[]> => {
+  const read = async (blocks: readonly DiskRange[], buffer: Buffer): Promise<readonly Piece[]> => {
     const inside = blocks.filter(({ lengthBytes, offsetBytes }) => offsetBytes + lengthBytes <= sizeBytes)
     // The source sends what cannot be read.
     if (inside.length > 0 && !hasFailed) await content.read(joined(inside), buffer).catch(() => (hasFailed = true))
@@ -130,8 +131,7 @@ async function open(beginning: Beginning, signal: AbortSignal): Promise<OpenBegi
     async copy(ranges, write) {
       if (hasFailed || (ranges[0]?.offsetBytes ?? 0) >= sizeBytes) return NO_BEGINNING
       const reply = new ByteWriter().u8(ORIGINS.indexOf(origin))
-      for (const blocks of blocksOf(ranges)) {
-        const pieces = await read(blocks)
+      for await (const [blocks, pieces] of readBatches(ranges, read)) {
         const writing = pieces.length > 0 ? write(adjoined(pieces)) : undefined
         for (const block of blocks) {
           const piece = pieces.find(({ offsetBytes }) => offsetBytes === block.offsetBytes)
@@ -151,8 +151,22 @@ async function openImage({ format, path }: Beginning, signal: AbortSignal): Prom
     ImageSchema,
     JSON.parse(await runTool('qemu-img', ['info', '-U', ...(format ? ['-f', format] : []), '--output=json', path])),
   )
+  if (image.format === 'raw') return openRaw(path, image['virtual-size'])
   const served = await serveImage(path, 'read', { threads: 0, signal, format: image.format })
   return { ...served, sizeBytes: image['virtual-size'], read: (ranges, target) => served.client.read(ranges, target) }
+}
+
+/** A server in between would copy each byte three more times. */
+async function openRaw(path: string, sizeBytes: number): Promise<Content> {
+  const file = await openFile(path)
+  return {
+    sizeBytes,
+    async read(ranges, target) {
+      // QEMU fills the last sector of a file with zeros.
+      for (const { bytes, offsetBytes } of piecesOf(ranges, target)) bytes.fill(0, await readInto(file, offsetBytes, bytes))
+    },
+    [Symbol.asyncDispose]: () => file.close(),
+  }
 }
 
 async function openKernel(folder: string): Promise<Content> {
@@ -165,6 +179,23 @@ async function openKernel(folder: string): Promise<Content> {
     },
     [Symbol.asyncDispose]: async () => undefined,
   }
+}
+
+/** Yields a few blocks at a time with what `read` has made of them, and reads the next ones meanwhile. */
+async function* readBatches<Result>(
+  ranges: readonly DiskRange[],
+  read: (blocks: readonly DiskRange[], buffer: Buffer) => Promise<Result>,
+): AsyncGenerator<readonly [readonly DiskRange[], Result]> {
+  const buffers: Buffer[] = []
+  let ready: readonly [readonly DiskRange[], Result] | undefined
+  for (const [index, blocks] of [...blocksOf(ranges)].entries()) {
+    const reading = read(blocks, (buffers[index % 2] ??= Buffer.allocUnsafeSlow(BLOCKS_AT_ONCE * BLOCK_BYTES)))
+    // It is awaited in its turn. If the caller leaves earlier, nobody needs to know of a failure.
+    reading.catch(() => undefined)
+    if (ready) yield ready
+    ready = [blocks, await reading]
+  }
+  if (ready) yield ready
 }
 
 /** Cuts ranges at the multiples of a block, and yields a few blocks at a time. */

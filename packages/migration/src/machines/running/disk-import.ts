@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import { type ByteReader, SerialQueue } from '@dwcp/base'
+import type { ByteReader } from '@dwcp/base'
 import { DwcpError, type PageSink } from '@dwcp/interface'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import { Hints } from '../hints.js'
@@ -33,16 +33,17 @@ export class DiskImport {
   readonly #clients: readonly NbdClient[]
   /** The connections of a pipe's threads, by region. */
   readonly #piped = new Map<number, readonly Socket[]>()
-  /** A flush after a round may be asked for while a chunk is written. */
-  readonly #turns = new SerialQueue()
+  /** Flushes have connections of their own, so that no write waits for one. */
+  readonly #flushers: readonly NbdClient[]
   #unflushedBytes = 0
-  /** The last flush, which may go on while a pipe writes further pages. It fails if an earlier one has. */
-  #flushing: Promise<void> | undefined
+  /** The last flush. It fails if an earlier one has. */
+  #flushing: Promise<void> = Promise.resolve()
 
   /** The beginning of the disk that is being filled. Disks come one after the other. */
   #beginning: { readonly disk: number; readonly open: OpenBeginning | undefined } | undefined
 
-  private constructor(parts: ImportParts, clients: readonly NbdClient[]) {
+  private constructor(parts: ImportParts, clients: readonly NbdClient[], flushers: readonly NbdClient[]) {
+    this.#flushers = flushers
     this.#parts = parts
     this.#clients = clients
   }
@@ -51,11 +52,12 @@ export class DiskImport {
     const { qemu, signal, sizes } = parts
     if (sizes.length > 0) await qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
     const clients: NbdClient[] = []
+    const flushers: NbdClient[] = []
     for (const node of sizes.map((_, index) => diskNode(index))) {
       await qemu.qmp.call('block-export-add', { type: 'nbd', id: node, 'node-name': node, writable: true })
-      clients.push(await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), node))
+      for (const each of [clients, flushers]) each.push(await NbdClient.open(await qemu.connect(DISK_SOCKET, signal), node))
     }
-    return new DiskImport(parts, clients)
+    return new DiskImport(parts, clients, flushers)
   }
 
   /** Copies the ranges of a note from the disk's beginning. @returns the reply */
@@ -69,7 +71,7 @@ export class DiskImport {
     }
     const write = async (pieces: readonly Piece[]): Promise<void> => {
       const noted = pieces.map(({ bytes, offsetBytes }) => Hints.of(files, disk).noteBytes(offsetBytes, bytes))
-      await Promise.all([this.#turns.run(() => this.#clientOf(disk + 1).write(pieces)), ...noted])
+      await Promise.all([this.#clientOf(disk + 1).write(pieces), ...noted])
       await this.#count(pieces.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0))
     }
     return (await this.#beginning.open?.copy(ranges, write)) ?? NO_BEGINNING
@@ -83,7 +85,7 @@ export class DiskImport {
   /** Makes the ranges of a note zeros. */
   async clear(note: ByteReader): Promise<void> {
     const { disk, ranges } = readRanges(note, this.#parts.sizes)
-    for (const range of ranges) await this.#turns.run(() => this.#clientOf(disk + 1).clear(range))
+    for (const range of ranges) await this.#clientOf(disk + 1).clear(range)
     await this.#count(PAGE_BYTES)
   }
 
@@ -103,12 +105,10 @@ export class DiskImport {
   }
 
   async flush(): Promise<void> {
-    const former = this.#flushing
     const isDue = this.#unflushedBytes > 0
     this.#unflushedBytes = 0
-    this.#flushing = this.#turns.run(async () => {
-      await former
-      if (isDue) await Promise.all(this.#clients.map((client) => client.flush()))
+    this.#flushing = this.#flushing.then(async () => {
+      if (isDue) await Promise.all(this.#flushers.map((client) => client.flush()))
     })
     await this.#flushing
   }
@@ -143,7 +143,7 @@ export class DiskImport {
       const range = { offsetBytes: page * PAGE_BYTES, lengthBytes: (end - first) * PAGE_BYTES }
       ranges.push(isZeros ? range : { ...range, bytes: bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES) })
     }
-    return this.#turns.run(() => client.write(ranges))
+    return client.write(ranges)
   }
 
   #clientOf(region: number): NbdClient {

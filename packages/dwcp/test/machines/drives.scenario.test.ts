@@ -231,7 +231,7 @@ describe.runIf(host.problem === undefined)('a move keeps what the user has made,
   test('in a QEMU that a restarted node finds', async () => {
     const a = await openSite('a', { definition: { disks: [DISK] } })
     await a.run()
-    const bitmaps = { 'backup 12:30': false, live: false, pass: true, 'dwcp-live': false }
+    const bitmaps = { 'backup 12:30': false, live: false, pass: true, 'dwcp-live': false, 'dwcp-count-1': true }
     for (const [name, disabled] of Object.entries(bitmaps)) await a.monitor('block-dirty-bitmap-add', { node: 'disk0', name, disabled })
     await a.monitor('nbd-server-start', { addr: { type: 'unix', data: { path: 'nbd.sock' } } })
     await a.monitor('stop')

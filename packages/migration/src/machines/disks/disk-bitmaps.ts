@@ -27,8 +27,8 @@ export const OWN_PREFIX = 'dwcp-'
 export const BITMAP = { live: 'dwcp-live', pass: 'dwcp-pass' } as const
 /** An export of an earlier version used these names. They are the driver's only as a pair of which the second does not record. */
 const FORMER_BITMAPS = ['live', 'pass']
-/** All bitmaps that an interrupted export can leave. */
-export const EXPORT_BITMAPS: readonly string[] = [BITMAP.live, BITMAP.pass, ...FORMER_BITMAPS]
+/** Begins the names of the bitmaps with which the room for a move is counted. */
+export const COUNT_PREFIX = 'dwcp-count-'
 /** The digest of a transfer, or the name of a prefetch. */
 const STATE = /^(xxh3-128:[0-9a-f]{32}|sha-256:[0-9a-f]{64})$/
 
@@ -107,4 +107,14 @@ export const granularityFor = (sizeBytes: number): number => Math.max(PAGE_BYTES
 export async function removeBitmaps(qmp: Qmp, definition: MachineDefinition, names: readonly string[]): Promise<void> {
   for (const { node, writtenBytes } of await readDisks(qmp, definition))
     for (const name of names) if (writtenBytes.has(name)) await qmp.call('block-dirty-bitmap-remove', { node, name })
+}
+
+/** Removes all bitmaps that an interrupted move can leave, and those of some states. */
+export async function removeExportBitmaps(qmp: Qmp, definition: MachineDefinition, states: readonly Digest[]): Promise<void> {
+  const names = [BITMAP.live, BITMAP.pass, ...FORMER_BITMAPS, ...states]
+  for (const { node, writtenBytes } of await readDisks(qmp, definition))
+    for (const name of writtenBytes.keys())
+      if (names.includes(name)) await qmp.call('block-dirty-bitmap-remove', { node, name })
+      // Best effort: a count that is still under way removes its own.
+      else if (name.startsWith(COUNT_PREFIX)) await qmp.call('block-dirty-bitmap-remove', { node, name }).catch(() => undefined)
 }

@@ -3,7 +3,7 @@ import { randomUUID } from 'node:crypto'
 import { exportDisk, openExport } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { hasData } from '../stream/nbd-client.js'
-import { type DiskStatus, firstPassBytes, granularityFor, OWN_PREFIX } from './disk-bitmaps.js'
+import { COUNT_PREFIX, type DiskStatus, firstPassBytes, granularityFor } from './disk-bitmaps.js'
 
 /** Reading or reserving a shorter part costs less than asking whether it holds data. */
 export const TRIMMED_BYTES: number = 256 << 10
@@ -23,7 +23,7 @@ export async function dataBytesSince(qemu: QemuProcess, disks: readonly DiskStat
 async function count(qemu: QemuProcess, { node, sizeBytes }: DiskStatus, state: string): Promise<number> {
   const { qmp } = qemu
   // QEMU exports only a bitmap that does not record.
-  const name = `${OWN_PREFIX}count-${randomUUID()}`
+  const name = `${COUNT_PREFIX}${randomUUID()}`
   await qmp.call('block-dirty-bitmap-add', { node, name, granularity: granularityFor(sizeBytes), disabled: true })
   try {
     await qmp.call('block-dirty-bitmap-merge', { node, target: name, bitmaps: [state] })

@@ -24,7 +24,7 @@ import { noteCommandEnd } from '../containers/command-end.js'
 import { RestartWatch } from '../containers/restart-watch.js'
 import { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
-import { addBitmap, EXPORT_BITMAPS, firstPassBytes, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { addBitmap, firstPassBytes, readDisks, removeBitmaps, removeExportBitmaps } from '../disks/disk-bitmaps.js'
 import { requireStillMovable } from '../disks/movable.js'
 import type { Drive } from '../disks/open-drives.js'
 import { machineError } from '../errors.js'
@@ -430,7 +430,7 @@ export class Machine implements HostedWorkload {
       await letGuestRun(qmp, this.#files)
       await restoreActions(qmp, this.#definition)
       await stopOwnServer(this.#qemu)
-      await removeBitmaps(qmp, this.#definition, [...EXPORT_BITMAPS, ...states])
+      await removeExportBitmaps(qmp, this.#definition, states)
     } catch (error) {
       // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
       if (!qmp.closed.aborted) throw error

@@ -13,6 +13,15 @@ export {
   processSource,
 } from './pipe/page-ends.js'
 export { type CopyOptions, copyRuns, openPipe, type Pipe, pipeBackend } from './pipe/pipe.js'
-export { type MappedBlock, type QemuLayout, type QemuSource, qemuSink, qemuSource, whenAllowed } from './pipe/qemu-ends.js'
+export {
+  gatherPages,
+  type MappedBlock,
+  type QemuLayout,
+  type QemuSource,
+  qemuSink,
+  qemuSource,
+  scatterPages,
+  whenAllowed,
+} from './pipe/qemu-ends.js'
 export type { RunResult, Stage } from './pipe/run-result.js'
 export { createFileHash, type FileHashOptions, hasFileHashes, recordSink } from './pipe/stored-files.js'

@@ -77,6 +77,12 @@ describe.skipIf(host.problem !== undefined).each(WAYS)('a move through $way', { 
     await b.expectRunning()
   })
 
+  test("places pages through QEMU's stream if the memory is a file", async () => {
+    const [a, b] = await openPair(node, { args: [...definition.args, '-mem-path', '.'] })
+    await a.run()
+    expect((await moveChecked(a, b)).reusedBytes?.memoryFromDisks).toBe(CACHE.lengthBytes)
+  })
+
   test('sends what the image of the target has otherwise, and finds the page cache in a base', async () => {
     const [a, b] = await openPair(node, {
       disks: [

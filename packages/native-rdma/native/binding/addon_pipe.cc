@@ -142,6 +142,10 @@ void ExportEnds(Exports& exports) {
   exports.Call("nbdSource", [](Napi::Env env, std::span<int32_t> fds, PageNumbers pages) { return HoldEnd(env, NbdSource(fds, pages)); });
   exports.Call("nbdSink", [](Napi::Env env, std::span<int32_t> fds, uint64_t end_page) { return HoldEnd(env, NbdSink(fds, end_page)); });
   exports.Call("qemuSource", [](Napi::Env env, int fd, const HeldReader& reader) { return HoldEnd(env, QemuSource(fd, reader)); });
+  exports.Job("pagesGather", [](Target to, Bytes is_due, HeldSource source) { return Gather(to, is_due.data, *source); });
+  exports.Job("pagesScatter", [](Bytes from, PageNumbers pages, HeldSink sink) { return Scatter(from, pages, *sink); });
+  exports.Call("sourceClose", [](HeldSource* source) { source->reset(); });
+  exports.Call("sinkClose", [](HeldSink* sink) { sink->reset(); });
   exports.Call("mayWriteProcess", MayWrite);
   exports.Call("qemuSink", [](Napi::Env env, int fd, uint32_t section_id, Bytes names, std::span<uint32_t> pages, size_t block, int pid,
                               uint64_t address, bool is_allowed) {
@@ -166,15 +170,6 @@ PageHash KeyOf(Bytes key) {
   return copy;
 }
 
-// Moves the pages that the target lacks to the front of `bytes`. The outcome has their numbers.
-Outcome KeepLacking(Target bytes, HeldPlaced placed, PageNumbers numbers) {
-  Batch batch = {0, nullptr, std::move(numbers), {}, {}, {}};
-  for (size_t index = 0; index < batch.size(); ++index) batch.contents.push_back(&bytes[index * kPipePageBytes]);
-  placed->Drop(batch, 0);
-  for (size_t index = 0; index < batch.size(); ++index) std::memmove(&bytes[index * kPipePageBytes], batch.contents[index], kPipePageBytes);
-  return Joined({BytesOf(batch.numbers)});
-}
-
 void ExportNamedPages(Exports& exports) {
   exports.Call("namingSource", [](Napi::Env env, int fd, PageNumbers pages, std::vector<double> offsets, Bytes key) {
     return HoldEnd(env, NamingSource(fd, pages, offsets, KeyOf(key)));
@@ -187,7 +182,8 @@ void ExportNamedPages(Exports& exports) {
   });
   exports.Call("placedCounts", [](Napi::Env env, const HeldPlaced& placed) { return ArrayOf<Napi::Uint32Array>(env, placed->counts()); });
   exports.Call("placedClose", [](HeldPlaced* placed) { placed->reset(); });
-  exports.Job("placedKeepLacking", KeepLacking);
+  exports.Call("placedSettle", [](const HeldPlaced& placed, uint64_t end_page) { placed->Settle(end_page); });
+  exports.Call("placedIsAwaited", [](const HeldPlaced& placed) { return placed->is_awaited(); });
 }
 
 // No run may use the reader while these are called.

@@ -1,5 +1,6 @@
 #include "named_pages.h"
 
+#include <fcntl.h>
 #include <sys/uio.h>
 #include <unistd.h>
 
@@ -47,16 +48,32 @@ class FromOffsets final : public ListedSource {
 
  private:
   // A read from the page cache is not timed, since a busy host would make it look like a slow disk.
-  size_t Read(iovec to, off_t offset, Batch& batch) const {
+  size_t Read(iovec to, off_t offset, Batch& batch) {
 #ifdef RWF_NOWAIT
     if (preadv2(file_.fd(), &to, 1, offset, RWF_NOWAIT) == static_cast<ssize_t>(to.iov_len)) return to.iov_len;
 #endif
     const auto began = std::chrono::steady_clock::now();
+    if (!has_read_ahead_.exchange(true)) ReadAhead(batch.place);
     const ssize_t count = pread(file_.fd(), to.iov_base, to.iov_len, offset);
     batch.waited_ns += std::chrono::nanoseconds(std::chrono::steady_clock::now() - began).count();
     return std::max<ssize_t>(0, count);
   }
 
+  // A disk that gets all requests at once is several times as fast. Short gaps are read too, which saves requests.
+  void ReadAhead([[maybe_unused]] size_t first) const {
+#ifdef __linux__
+    constexpr double kGapBytes = 32 << 10;
+    // Linux cuts a longer advice off at the largest request of the device.
+    constexpr double kAdviceBytes = 1 << 20;
+    for (size_t end; first < offsets_.size(); first = end) {
+      const auto joins = [&](double last, double next) { return next >= last && next - last <= kGapBytes && next - offsets_[first] < kAdviceBytes; };
+      for (end = first + 1; end < offsets_.size() && joins(offsets_[end - 1], offsets_[end]);) ++end;
+      posix_fadvise(file_.fd(), offsets_[first], offsets_[end - 1] - offsets_[first] + kPipePageBytes, POSIX_FADV_WILLNEED);
+    }
+#endif
+  }
+
+  std::atomic<bool> has_read_ahead_{false};
   const Descriptor file_;
   const std::vector<double> offsets_;
   const PageHash key_;

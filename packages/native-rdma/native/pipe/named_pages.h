@@ -18,6 +18,11 @@ class PlacedPages {
 
   // `origin` is below kOrigins. Pages from `end_page` on are ignored.
   void Add(std::span<const uint32_t> numbers, Bytes names, size_t origin);
+  // Says that the target will place no further page below `end_page`.
+  void Settle(uint64_t end_page) { settled_end_ = end_page, is_awaited_ = false; }
+  // Whether a page must wait, because the target may still place it. That is remembered until the next Settle.
+  bool Awaits(uint64_t number) { return is_awaited_ = number >= settled_end_; }
+  bool is_awaited() const { return is_awaited_; }
   bool Has(uint64_t number) const { return number < states_.size() && states_[number].is_placed; }
   // Takes the pages that the target has out of a batch, from index `first` on. The others are about to overwrite what it has placed.
   void Drop(Batch& batch, size_t first);
@@ -35,6 +40,8 @@ class PlacedPages {
   std::vector<PageHash> names_;
   std::vector<State> states_;
   std::array<uint32_t, kOrigins> counts_{};
+  uint64_t settled_end_ = 0;
+  bool is_awaited_ = false;
 };
 
 }  // namespace dwcp

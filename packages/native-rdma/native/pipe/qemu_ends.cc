@@ -4,6 +4,7 @@
 #include <sys/socket.h>
 
 #include <cstring>
+#include <map>
 #include <shared_mutex>
 #include <string_view>
 
@@ -26,6 +27,9 @@ constexpr size_t kLongestRecord = kLongestHead + kPipePageBytes;
 constexpr size_t kReadBytes = kCachedPages * kPipePageBytes + kLongestRecord;
 // How long a batch that has pages waits for more.
 constexpr int kGatherMs = 1;
+// A job holds one of libuv's few threads, so it ends after this time. It looks at its flag after each step.
+constexpr std::chrono::milliseconds kJobTime{100};
+constexpr std::chrono::milliseconds kStepTime{2};
 constexpr int kSocketBytes = 1 << 20;
 constexpr char kQemuConnection[] = "the connection to QEMU";
 
@@ -181,7 +185,7 @@ std::vector<uint32_t> QemuReader::PagesWithContent() const {
 Outcome QemuReader::Read(Connection& qemu, Batch& batch, const RunEnd& end) {
   const uint8_t* at = batch.buffer;
   uint8_t* filled = batch.buffer;
-  for (bool is_first = true; !has_left() && batch.size() < kBatchPages; is_first = false) {
+  for (bool is_first = true; !is_halted() && batch.size() < kBatchPages; is_first = false) {
     if (batch.size() == 0) {
       // Nothing points into the buffer yet, so it is used again from its start.
       const size_t kept = filled - at;
@@ -204,7 +208,7 @@ Outcome QemuReader::Read(Connection& qemu, Batch& batch, const RunEnd& end) {
     const bool is_full = batch.size() == kBatchPages;
     if (placed_ != nullptr) placed_->Drop(batch, first);
     // What a full batch has left unparsed must not wait for further bytes.
-    if (is_full || has_left()) continue;
+    if (is_full || is_halted()) continue;
     if (count == 0 && !qemu.Await(POLLIN, batch.size() > 0 ? kGatherMs : end.LeftMs(), end.stop, end.interrupt)) break;
   }
   unread_.insert(unread_.begin(), at, static_cast<const uint8_t*>(filled));
@@ -246,6 +250,7 @@ Outcome QemuReader::ParseRecord(const uint8_t*& at, const uint8_t* end, Batch& b
   if (block_ == nullptr || address / kPipePageBytes >= block_->pages) return Unknown("a page outside of its blocks");
   if (!is_full && at[content_at] != 0) return Unknown("a page that is filled with another byte than zero");
   const uint64_t page = block_->first_page + address / kPipePageBytes;
+  if (placed_ != nullptr && placed_->Awaits(page)) return {};
   if (is_full || has_content_[page] || (placed_ != nullptr && placed_->Has(page))) {
     batch.numbers.push_back(static_cast<uint32_t>(page));
     batch.contents.push_back(is_full ? at + content_at : nullptr);
@@ -262,6 +267,48 @@ void QemuReader::ParseFooter(const uint8_t*& at, const uint8_t* end) {
   const bool goes_on = is_mark(at, kFooter) && at[kMarkBytes] == kPartSection && is_mark(at + kMarkBytes, kPartSection);
   place_ = goes_on ? Place::kAmongPages : Place::kLeft;
   if (goes_on) at += 2 * kMarkBytes;
+}
+
+Outcome Gather(std::span<uint8_t> to, const uint8_t* is_due, PageSource& source) {
+  using Clock = std::chrono::steady_clock;
+  const Bell never;
+  Buffer buffer;
+  if (!buffer.Allocate(kReadBytes)) return NoMemoryFor(kReadBytes);
+  std::map<uint32_t, size_t> places;
+  bool is_ascending = true;
+  for (const auto due = Clock::now() + kJobTime; places.size() + kBatchPages <= to.size() / kPipePageBytes && Clock::now() < due;) {
+    Batch batch = {0, buffer.data(), {}, {}, {}, {}};
+    const RunEnd step = {never, nullptr, Clock::now() + kStepTime};
+    if (Outcome claimed = source.Claim(batch, step); claimed.failed()) return claimed;
+    if (batch.size() == 0 && !step.IsDue()) break;
+    for (size_t index = 0; index < batch.size(); ++index) {
+      is_ascending = is_ascending && (places.empty() || batch.numbers[index] > places.rbegin()->first);
+      const size_t place = places.emplace_hint(places.end(), batch.numbers[index], places.size())->second;
+      std::memcpy(&to[place * kPipePageBytes], batch.ContentOf(index), kPipePageBytes);
+    }
+    if (__atomic_load_n(is_due, __ATOMIC_RELAXED) != 0) break;
+  }
+  const std::vector<uint8_t> unsorted(to.begin(), to.begin() + (is_ascending ? 0 : places.size() * kPipePageBytes));
+  std::vector<uint32_t> numbers;
+  for (const auto& [number, place] : places) {
+    if (!is_ascending) std::memcpy(&to[numbers.size() * kPipePageBytes], &unsorted[place * kPipePageBytes], kPipePageBytes);
+    numbers.push_back(number);
+  }
+  return Joined({BytesOf(numbers)});
+}
+
+Outcome Scatter(Bytes from, std::span<const uint32_t> numbers, PageSink& sink) {
+  const Bell never;
+  for (size_t index = 0; index < numbers.size();) {
+    Batch batch;
+    for (; index < numbers.size() && batch.size() < kBatchPages; ++index) {
+      batch.numbers.push_back(numbers[index]);
+      batch.contents.push_back(from.data + index * kPipePageBytes);
+    }
+    if (Outcome admitted = sink.Admit(batch, never); admitted.failed()) return admitted;
+    if (Outcome written = sink.Write(batch, never); written.failed()) return written;
+  }
+  return {};
 }
 
 bool MayWrite([[maybe_unused]] int pid, [[maybe_unused]] uint64_t address) {

@@ -23,7 +23,7 @@ struct RamLayout {
 // Where the reading of a stream stands between two runs.
 class QemuReader {
  public:
-  // The pages that `placed` has are left out. It may be null.
+  // The pages that `placed` has are left out, and one that it awaits ends the run. It may be null.
   explicit QemuReader(RamLayout layout, std::shared_ptr<PlacedPages> placed = nullptr);
 
   // Takes over behind the header of a section. `bytes` is what has been read beyond it.
@@ -41,6 +41,7 @@ class QemuReader {
  private:
   enum class Place { kAmongPages, kAtFooter, kLeft };
 
+  bool is_halted() const { return has_left() || (placed_ != nullptr && placed_->is_awaited()); }
   // These take what is whole between `at` and `end`, and move `at` behind it.
   Outcome Parse(const uint8_t*& at, const uint8_t* end, Batch& batch);
   Outcome ParseRecord(const uint8_t*& at, const uint8_t* end, Batch& batch);
@@ -56,6 +57,12 @@ class QemuReader {
 };
 
 std::unique_ptr<PageSource> QemuSource(int fd, std::shared_ptr<QemuReader> reader);
+
+// These two join such ends to an encoder and a decoder. Gather writes the next pages in ascending order, each with its last content, and
+// the outcome has their numbers. It stops when `to` has no room for a further batch, or when another thread sets `is_due`.
+// Scatter's sink must never wait.
+Outcome Gather(std::span<uint8_t> to, const uint8_t* is_due, PageSource& source);
+Outcome Scatter(Bytes from, std::span<const uint32_t> numbers, PageSink& sink);
 
 // Where a block lies in the process at the other end of a stream.
 struct MappedBlock {

@@ -65,6 +65,11 @@ export interface PipeAddon {
     address: number,
     isAllowed: boolean,
   ): SinkHandle
+  pagesGather(to: Uint8Array, isDue: Uint8Array, source: SourceHandle): Promise<Uint8Array>
+  pagesScatter(from: Uint8Array, pages: Uint32Array, sink: SinkHandle): Promise<unknown>
+  /** A job leaves its end in the handle, which would keep a descriptor until it is collected. */
+  sourceClose(source: SourceHandle): void
+  sinkClose(sink: SinkHandle): void
   mayWriteProcess(pid: number, address: number): boolean
   namingSource(descriptor: number, pages: Uint32Array, offsets: Float64Array, key: Uint8Array): SourceHandle
   placedCreate(endPage: number, key: Uint8Array): Placed
@@ -72,7 +77,8 @@ export interface PipeAddon {
   placedCounts(placed: Placed): Uint32Array
   /** Nothing may use the handle afterwards. */
   placedClose(placed: Placed): void
-  placedKeepLacking(bytes: Uint8Array, placed: Placed, pages: Uint32Array): Promise<Uint8Array>
+  placedSettle(placed: Placed, endPage: number): void
+  placedIsAwaited(placed: Placed): boolean
   qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array, placed: Placed | undefined): Reader
   qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void
   qemuReaderLeave(reader: Reader): Uint8Array | undefined

@@ -11,7 +11,7 @@ const key = randomBytes(16)
 const content = randomBytes(200 * PAGE)
 const pageAt = (index: number): Buffer => content.subarray(index * PAGE, (index + 1) * PAGE)
 
-async function namesOf(indexes: readonly number[], usedKey = key): Promise<Buffer> {
+async function namesOf(indexes: readonly number[]): Promise<Buffer> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-names-'))
   onTestFinished(() => rm(folder, { recursive: true }))
   await writeFile(join(folder, 'file'), content)
@@ -19,7 +19,7 @@ async function namesOf(indexes: readonly number[], usedKey = key): Promise<Buffe
   const source = namingSource(
     file.fd,
     Float64Array.from(indexes, (index) => index * PAGE),
-    usedKey,
+    key,
   )
   const names: Uint8Array[] = []
   for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(indexes.keys()).toReversed() })) names.push(run.hashes)
@@ -35,34 +35,9 @@ describe.skipIf(pipeBackend().kind !== 'native')('the names of pages', () => {
     expect((await namesOf(indexes)).toString('hex')).toBe(Buffer.concat(expected).toString('hex'))
   })
 
-  test('leave a page out only while the target still has what it has placed', async () => {
-    using placed = openPlacedPages(10, key)
-    placed.add(Uint32Array.of(1, 2, 10), await namesOf([11, 12, 13]), 0)
-    placed.add(Uint32Array.of(3), await namesOf([14]), 1)
-    placed.add(Uint32Array.of(4), await namesOf([15], randomBytes(16)), 1)
-    const keep = async (pages: number[], indexes: number[]) => {
-      const bytes = Buffer.concat(indexes.map(pageAt))
-      const kept = [...(await placed.keepLacking(Uint32Array.from(pages), bytes))]
-      return kept.map((page, at) => [page, content.indexOf(bytes.subarray(at * PAGE, (at + 1) * PAGE)) / PAGE])
-    }
-    expect(await keep([0, 1, 2, 3, 4, 10], [11, 11, 99, 14, 15, 13])).toEqual([
-      [0, 11],
-      [2, 99],
-      [4, 15],
-      [10, 13],
-    ])
-    expect(await keep([1, 2, 3, 3], [11, 12, 98, 14])).toEqual([
-      [2, 12],
-      [3, 98],
-      [3, 14],
-    ])
-    expect([...placed.counts()]).toEqual([1, 1])
-  })
-
   test('refuse lengths that do not fit', async () => {
     using placed = openPlacedPages(10, key)
     expect(() => placed.add(Uint32Array.of(1), new Uint8Array(15), 0)).toThrow('names must have 16 bytes')
-    await expect(placed.keepLacking(Uint32Array.of(1), new Uint8Array(1))).rejects.toThrow('bytes must have 4096 bytes')
     await expect(copyRuns(namingSource(0, new Float64Array(1), key), undefined, { pages: Uint32Array.of(1, 2) }).next()).rejects.toThrow(
       'each page needs an offset',
     )

@@ -12,13 +12,14 @@ import { requirePipes } from './pipe.js'
 export interface PlacedPages extends Disposable {
   /** @param origin - 0 or 1, by which `counts` tells the pages apart. */
   add(pages: Uint32Array, names: Uint8Array, origin: number): void
-  /** Moves the pages that the target lacks to the front of `bytes`, and returns their numbers. They no longer count as placed. */
-  keepLacking(pages: Uint32Array, bytes: Uint8Array): Promise<Uint32Array>
+  /** Says that the target will place no further page below this one. A source gives only such pages. */
+  settle(endPage: number): void
+  /** Whether a source has come to a page that is not settled. */
+  isAwaited(): boolean
   /** How many pages of each origin have been left out. */
   counts(): Uint32Array
 }
 
-const PAGE_BYTES = 4096
 /** The length of a name, and of the key. */
 const NAME_BYTES = 16
 
@@ -55,10 +56,11 @@ export function openPlacedPages(endPage: number, key: Uint8Array): PlacedPages {
       checkInteger('origin', origin, 0, 1)
       addon.placedAdd(handleOf(placed), pages, names, origin)
     },
-    async keepLacking(pages, bytes) {
-      checkLength('bytes', bytes, countOf(pages) * PAGE_BYTES)
-      return new Uint32Array(new Uint8Array(await addon.placedKeepLacking(bytes, handleOf(placed), pages)).buffer)
+    settle(settledEnd) {
+      checkInteger('endPage', settledEnd, 0, 2 ** 32)
+      addon.placedSettle(handleOf(placed), settledEnd)
     },
+    isAwaited: () => addon.placedIsAwaited(handleOf(placed)),
     counts: () => addon.placedCounts(handleOf(placed)),
     [Symbol.dispose]() {
       if (handles.has(placed)) addon.placedClose(handleOf(placed))
@@ -75,12 +77,12 @@ export function handleOf(placed: PlacedPages): NativeHandle<'placed pages'> {
   return handle
 }
 
-function countOf(pages: Uint32Array): number {
+export function countOf(pages: Uint32Array): number {
   if (!isUint32Array(pages)) throw new TypeError('pages must be a Uint32Array')
   return pages.length
 }
 
-function checkLength(name: string, bytes: Uint8Array, lengthBytes: number): void {
+export function checkLength(name: string, bytes: Uint8Array, lengthBytes: number): void {
   checkBytes(name, bytes)
   if (bytes.length !== lengthBytes) throw new RangeError(`${name} must have ${lengthBytes} bytes`)
 }

@@ -188,12 +188,12 @@ function firstRunOf(pages: Uint32Array, most = RUN_PAGES): Uint32Array {
   return pages.subarray(0, most)
 }
 
-function ownSource(source: PageSource): NativeSource {
+export function ownSource(source: PageSource): NativeSource {
   if (source instanceof NativeSource) return source
   throw new TypeError('the source must be one that this package has made')
 }
 
-function ownSink(sink: PageSink): NativeSink {
+export function ownSink(sink: PageSink): NativeSink {
   if (sink instanceof NativeSink) return sink
   throw new TypeError('the sink must be one that this package has made')
 }

@@ -1,10 +1,10 @@
 import type { Socket } from 'node:net'
-import { checkBytes } from '@dwcp/base'
+import { checkBytes, onAbort } from '@dwcp/base'
 import type { PageSink, PageSource } from '@dwcp/interface'
 import { checkInteger } from '../addon/check-arguments.js'
-import { handleOf, type PlacedPages } from './named-pages.js'
+import { checkLength, countOf, handleOf, type PlacedPages } from './named-pages.js'
 import { connected, NativeSink, NativeSource, type Refusal } from './page-ends.js'
-import { requirePipes } from './pipe.js'
+import { errorOf, ownSink, ownSource, requirePipes } from './pipe.js'
 
 /** What the head of QEMU's migration stream has said. The numbers of the pages run on from block to block. @public */
 export interface QemuLayout {
@@ -32,6 +32,9 @@ export interface QemuSource extends PageSource {
   pagesWithContent(): Uint32Array
 }
 
+const PAGE_BYTES = 4096
+/** `kBatchBytes` of native/pipe/batch.h. */
+const BATCH_BYTES = 1 << 20
 const MAX_NAME_BYTES = 255
 const MAX_PAGES = 2 ** 32 - 1
 
@@ -56,6 +59,44 @@ export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal
     leave: () => addon.qemuReaderLeave(reader),
     pagesWithContent: () => addon.qemuReaderPages(reader),
   })
+}
+
+/**
+ * Does a run of a source without a pipe. It takes at most 100 ms, and ends early with `until`, or when less than 1 MiB of `to` is left.
+ *
+ * @returns the pages that it has written to `to`. They ascend, and one that has come twice has its last content.
+ * @public
+ */
+export async function gatherPages(source: QemuSource, to: Uint8Array, until?: AbortSignal): Promise<Uint32Array> {
+  checkBytes('to', to)
+  checkInteger('the length of to', to.length, BATCH_BYTES, Number.MAX_SAFE_INTEGER)
+  const addon = requirePipes()
+  const { open, refusal } = ownSource(source)
+  const isDue = new Uint8Array(1)
+  using _interrupt = onAbort(until, () => Atomics.store(isDue, 0, 1))
+  const end = open(addon, new Uint32Array(0))
+  try {
+    return new Uint32Array((await addon.pagesGather(to, isDue, end)).buffer)
+  } catch (error) {
+    throw errorOf(error, refusal)
+  } finally {
+    addon.sourceClose(end)
+  }
+}
+
+/** Writes pages to a {@link qemuSink} without a pipe. All must lie in its mapped block, since a wait for the stream could not be ended. @public */
+export async function scatterPages(sink: PageSink, pages: Uint32Array, bytes: Uint8Array): Promise<void> {
+  checkLength('bytes', bytes, countOf(pages) * PAGE_BYTES)
+  const addon = requirePipes()
+  const { open, refusal } = ownSink(sink)
+  const end = open(addon)
+  try {
+    await addon.pagesScatter(bytes, pages, end)
+  } catch (error) {
+    throw errorOf(error, refusal)
+  } finally {
+    addon.sinkClose(end)
+  }
 }
 
 /** Where a block of memory lies in the process of a QEMU. @public */

@@ -8,7 +8,7 @@ import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processSource } from '@dwcp/native-rdma/pipe'
 import { protocolError } from '../../replication/messages.js'
 import { hintsOf } from '../hints.js'
-import { PAGE_BYTES, type RamBlock } from '../stream/stream-format.js'
+import { MAIN_BLOCK, PAGE_BYTES, type RamBlock } from '../stream/stream-format.js'
 import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
 import { noteOf, numbersOf, type Reused } from './notes.js'
 import { REPLY } from './place-memory.js'
@@ -21,6 +21,8 @@ const PACKING_RATIO = 2
 const STEP_PAGES = 1 << 15
 /** The bits in the last byte of an entry of `pagemap` that say that a page is in memory, or in swap. */
 const HAS_CONTENT = 0xc0
+/** In anonymous memory, only the kernel's huge page of zeros has this last byte. All that QEMU has only read is mapped to it. */
+const HUGE_ZEROS = 0xa0
 const KEY_BYTES = 16
 const REPLIED_BYTES = 4 + 16
 
@@ -34,7 +36,7 @@ export class NamedMemory implements Disposable {
   readonly #mapped: MappedBlock
   readonly #target: ExportTarget
   readonly #replies: ReturnType<Hash['stream']>
-  #reachedPage = -1
+  #hasEnded = false
 
   constructor(target: ExportTarget, { block, mapped }: { readonly block: RamBlock; readonly mapped: MappedBlock }, hash: Hash) {
     this.#target = target
@@ -44,38 +46,42 @@ export class NamedMemory implements Disposable {
     this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
   }
 
-  /** Yields the hints, and has the target begin. @param onHinted - Is told of the pages that may no longer hold zeros on the target. */
-  async *begin(onHinted: (pages: Uint32Array) => void, signal: AbortSignal): AsyncGenerator<StateChunk> {
+  /** Yields the hints, and has the target begin. */
+  async *begin(signal: AbortSignal): AsyncGenerator<StateChunk> {
     const linkRate = this.#target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
     const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
     let after = 0
     for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
-      onHinted(pages)
       yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), after))
       after = pages.at(-1) ?? after
     }
     yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
   }
 
-  /** Resolves when the target has placed all that it will up to this page, which may then be sent. */
-  async reach(page: number): Promise<void> {
-    while (this.#reachedPage < page) {
+  /** Whether a page has been left out so far. */
+  get hasLeftOut(): boolean {
+    return this.placed.counts().some((count) => count > 0)
+  }
+
+  /** Takes replies until further pages are settled. Nothing may read with `placed` meanwhile. */
+  async takeReplies(): Promise<void> {
+    while (!this.#hasEnded) {
       const reply = await this.#target.reply()
       const [kind = REPLY.end] = reply
       const count = (reply.length - 1) / REPLIED_BYTES
-      if (kind === REPLY.end) return void (this.#reachedPage = Number.POSITIVE_INFINITY)
+      this.#hasEnded = kind === REPLY.end
+      if (this.#hasEnded) return this.placed.settle(2 ** 32)
       this.#replies.update(reply)
-      if (kind === REPLY.reached && reply.length === 5) this.#reachedPage = numbersOf(reply.subarray(1))[0] ?? 0
-      else if (kind <= REPLY.baseline && Number.isInteger(count)) {
-        this.placed.add(numbersOf(reply.subarray(1, 1 + 4 * count)), reply.subarray(1 + 4 * count), kind)
-        this.placedPages += count
-      } else throw protocolError('a reply with the names of pages is malformed')
+      if (kind === REPLY.reached && reply.length === 5) return this.placed.settle((numbersOf(reply.subarray(1))[0] ?? 0) + 1)
+      if (kind > REPLY.baseline || !Number.isInteger(count)) throw protocolError('a reply with the names of pages is malformed')
+      this.placed.add(numbersOf(reply.subarray(1, 1 + 4 * count)), reply.subarray(1 + 4 * count), kind)
+      this.placedPages += count
     }
   }
 
   /** Waits for the last reply, and gives the note that confirms them. A page that was placed without this side knowing would stay. */
   async confirm(): Promise<StateChunk> {
-    await this.reach(Number.POSITIVE_INFINITY)
+    while (!this.#hasEnded) await this.takeReplies()
     return noteOf('placed', this.#replies.digest())
   }
 
@@ -95,7 +101,7 @@ export class NamedMemory implements Disposable {
     bytesPerSecond: number,
     signal: AbortSignal,
   ): AsyncGenerator<{ readonly pages: Uint32Array; readonly hashes: Uint8Array }> {
-    const { address, pid } = this.#mapped
+    const { address, name, pid } = this.#mapped
     const { firstPage, pages: blockPages } = this.#block
     const zeros = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
     const source = processSource(pid, address - firstPage * PAGE_BYTES)
@@ -105,10 +111,8 @@ export class NamedMemory implements Disposable {
       const entries = Buffer.alloc(8 * STEP_PAGES)
       for (let first = 0; first < blockPages && budget.isLeft; first += STEP_PAGES) {
         const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
-        const present: number[] = []
-        for (let index = 0; 8 * index < bytesRead; index++)
-          if ((entries[8 * index + 7] ?? 0) & HAS_CONTENT) present.push(firstPage + first + index)
-        for await (const run of copyRuns(source, undefined, { pages: Uint32Array.from(present), isUrgent: true, signal })) {
+        const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, name === MAIN_BLOCK ? HUGE_ZEROS : 0)
+        for await (const run of copyRuns(source, undefined, { pages, isUrgent: true, signal })) {
           budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
           budget.risk(run.pages.length)
           yield withoutZeros(run.pages, numbersOf(run.hashes), zeros)
@@ -119,6 +123,16 @@ export class NamedMemory implements Disposable {
       signal.throwIfAborted()
     }
   }
+}
+
+function presentPages(entries: Uint8Array, firstPage: number, leftOut: number): Uint32Array {
+  const pages = new Uint32Array(entries.length >> 3)
+  let count = 0
+  for (let index = 0; index < pages.length; index++) {
+    const flags = entries[8 * index + 7] ?? 0
+    if (flags & HAS_CONTENT && flags !== leftOut) pages[count++] = firstPage + index
+  }
+  return pages.subarray(0, count)
 }
 
 function withoutZeros(

@@ -4,7 +4,6 @@
 import { type FileHandle, open } from 'node:fs/promises'
 import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
-import { pageRange } from '../../engine/pages/page-lists.js'
 import { HINT_BYTES } from '../hints.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
@@ -52,22 +51,16 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
   const finds = await find(parts, shelves)
   const budget = new LookingBudget(parts.bytesPerSecond)
   for (let first = 0; first < pages.length && budget.isLeft; first += WINDOW_PAGES) {
-    const window = pageRange(first, Math.min(WINDOW_PAGES, pages.length - first))
+    const end = Math.min(first + WINDOW_PAGES, pages.length)
     for (const [index, { file, kind }] of shelves.entries()) {
-      const placeOf = (wanted: number): number => finds.places[wanted] ?? 0
-      const found = window.filter((wanted) => finds.shelves[wanted] === index + 1).sort((one, other) => placeOf(one) - placeOf(other))
-      const source = namingSource(
-        file.fd,
-        Float64Array.from(found, (wanted) => placeOf(wanted) * PAGE_BYTES),
-        key,
-      )
-      for await (const run of copyRuns(source, sink, { pages: found.map((wanted) => pages[wanted] ?? 0), isUrgent: true, signal })) {
+      const found = foundOn(index + 1, finds, pages, { first, end })
+      for await (const run of copyRuns(namingSource(file.fd, found.offsets, key), sink, { pages: found.pages, isUrgent: true, signal })) {
         budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
         budget.save(run.pages.length)
         yield Buffer.concat([Uint8Array.of(REPLY[kind]), bytesOf(run.pages), run.hashes])
       }
     }
-    yield Buffer.concat([Uint8Array.of(REPLY.reached), bytesOf(Uint32Array.of(pages[first + window.length - 1] ?? 0))])
+    yield Buffer.concat([Uint8Array.of(REPLY.reached), bytesOf(Uint32Array.of(pages[end - 1] ?? 0))])
   }
 }
 
@@ -91,6 +84,28 @@ async function find({ bytesPerSecond, signal, wanted }: PlacingParts, shelves: r
     }
   }
   return finds
+}
+
+/** The pages of a window that lie on one shelf, in the order of its file. */
+function foundOn(
+  shelf: number,
+  { places, shelves }: Finds,
+  wanted: Uint32Array,
+  { end, first }: { readonly first: number; readonly end: number },
+): { readonly pages: Uint32Array; readonly offsets: Float64Array } {
+  // Each key has the place above the index, since a sort with a callback is much slower.
+  const keys = new Float64Array(end - first)
+  let count = 0
+  for (let index = first; index < end; index++)
+    if (shelves[index] === shelf) keys[count++] = (places[index] ?? 0) * WINDOW_PAGES + index - first
+  keys.subarray(0, count).sort()
+  const found = { pages: new Uint32Array(count), offsets: new Float64Array(count) }
+  for (let at = 0; at < count; at++) {
+    const index = first + ((keys[at] ?? 0) & (WINDOW_PAGES - 1))
+    found.pages[at] = wanted[index] ?? 0
+    found.offsets[at] = (places[index] ?? 0) * PAGE_BYTES
+  }
+  return found
 }
 
 /** The source sends the pages of a file that cannot be read. */

@@ -58,11 +58,11 @@ export class WantedPages {
 
   /** The slot that has a hint, or the free one where it belongs. It gives up with -1, since a guest can choose hints that crowd together. */
   #slotOf(view: DataView, at: number): number {
-    const low = view.getUint32(at, true)
+    const low = view.getInt32(at, true)
     const high = view.getUint16(at + 4, true)
-    for (let step = 0, slot = low % this.#slots.length; step < 128; step++, slot = (slot + 1) % this.#slots.length) {
+    for (let step = 0, slot = (low >>> 1) % this.#slots.length; step < 128; step++, slot = (slot + 1) % this.#slots.length) {
       const own = (Math.abs(this.#slots[slot] ?? 0) - 1) * HINT_BYTES
-      if (own < 0 || (this.#hints.getUint32(own, true) === low && this.#hints.getUint16(own + 4, true) === high)) return slot
+      if (own < 0 || (this.#hints.getInt32(own, true) === low && this.#hints.getUint16(own + 4, true) === high)) return slot
     }
     return -1
   }

@@ -59,17 +59,20 @@ export class ArrivalNotes {
     const wanted = new WantedPages(this.#hints.splice(0))
     const beside = parts.writer().besideStream()
     const { firstPage = 0, pages = Number.POSITIVE_INFINITY } = beside?.block ?? {}
-    if (this.#placing || wanted.pages.some((page) => page < firstPage || page >= firstPage + pages))
+    if (this.#placing || (wanted.pages[0] ?? firstPage) < firstPage || (wanted.pages.at(-1) ?? 0) >= firstPage + pages)
       throw invalid('its hints do not fit its memory')
     const place = async (): Promise<Uint8Array> => {
       const [shelves, hash] = await Promise.all([parts.shelves(), loadHash(), writeHints()])
       const sink = beside?.sink ?? (await parts.writer().sink())
       const digest = hash.stream()
       for await (const reply of placeMemory({ wanted, shelves, sink, key, bytesPerSecond, signal: parts.signal })) {
+        // This node takes no page meanwhile, and a source that waits for that would take no further reply.
+        if (beside === undefined && reply[0] === REPLY.reached) continue
         digest.update(reply)
         await this.#reply(reply)
       }
       await this.#reply(Uint8Array.of(REPLY.end))
+      this.replies.end()
       return digest.digest()
     }
     this.#placing = place()

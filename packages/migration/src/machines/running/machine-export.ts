@@ -117,11 +117,10 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
       }
       continue
     }
-    if (control.pipe === undefined) yield* reader.section()
-    else {
-      attention = new AbortController()
-      yield await reader.run(control.pipe, { until: attention.signal, packsWell: parts.pages.packsWell })
-    }
+    attention = new AbortController()
+    await parts.pages.awaitPlacing()
+    if (control.pipe !== undefined) yield await reader.run(control.pipe, { until: attention.signal, packsWell: parts.pages.packsWell })
+    else yield* reader.placed ? reader.gather(attention.signal) : reader.section()
   }
   yield* reader.flush()
   const devices = await reader.devices()

@@ -45,24 +45,24 @@ export class MemoryExport implements Disposable {
       this.#named = named
       this.#unconfirmed = named
       reader.placed = named.placed
-      yield* named.begin((pages) => control.pipe === undefined && reader.notePlaced(pages), signal)
-      // The threads of a pipe cannot wait for replies.
-      if (control.pipe !== undefined) yield* this.#confirm()
+      yield* named.begin(signal)
     }
     if (control.pipe !== undefined || targetWith(control, EXTENSION.notes) === undefined) return
     this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
   }
 
-  /** Takes each chunk of the export on its way to the engine. The bytes of pages are valid for only two further chunks, so none is dropped. */
+  /** Takes each chunk of the export on its way to the engine. */
   async *pass(chunk: StateChunk): AsyncGenerator<StateChunk> {
     if (chunk.kind === 'round' || chunk.kind === 'stopped') yield* this.#confirm()
     if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
     if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
-    const named = this.#named
-    await named?.reach(chunk.pages.at(-1) ?? 0)
-    const pages = named?.placedPages ? await named.placed.keepLacking(chunk.pages, chunk.bytes) : chunk.pages
-    if (pages.length < chunk.pages.length) this.#image?.noteGap()
-    yield { ...chunk, pages, bytes: chunk.bytes.subarray(0, pages.length * PAGE_BYTES), isPassing: this.#image?.passes(pages) ?? false }
+    if (this.#named?.hasLeftOut) this.#image?.noteGap()
+    yield { ...chunk, isPassing: this.#image?.passes(chunk.pages) ?? false }
+  }
+
+  /** Resolves when the reader may be able to go on, if it has come to a page that the target may still place. */
+  async awaitPlacing(): Promise<void> {
+    if (this.#named?.placed.isAwaited()) await this.#named.takeReplies()
   }
 
   /** How many bytes the target has placed by itself. */

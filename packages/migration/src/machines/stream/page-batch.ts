@@ -53,7 +53,7 @@ export class PageBatch {
     if (this.#pages.length === 0) return
     const pages = new Uint32Array(this.#pages)
     const buffer = this.#isAscending ? this.#buffer : this.#inOrderOf(pages.sort())
-    this.markAsSent(pages)
+    this.#markAsSent(pages)
     this.#pages = []
     this.#isAscending = true
     this.#maxPages = LARGE_PAGES
@@ -64,7 +64,7 @@ export class PageBatch {
   }
 
   /** This loop has a function of its own, so that V8 does not compile all of `take` for it. */
-  markAsSent(pages: Uint32Array): void {
+  #markAsSent(pages: Uint32Array): void {
     for (let index = 0; index < pages.length; index++) this.#places[pages[index] ?? 0] = SENT
   }
 

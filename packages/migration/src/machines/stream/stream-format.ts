@@ -6,6 +6,8 @@ export type PagesChunk = Extract<StateChunk, { kind: 'pages' }>
 
 /** The length of a page of memory, and of the pieces in which disks are sent. */
 export const PAGE_BYTES = 4096
+/** The block that QEMU makes of `-m`. */
+export const MAIN_BLOCK = 'pc.ram'
 export const SECTION = { start: 1, part: 2, end: 3, configuration: 7, command: 8, footer: 0x7e } as const
 /** These lie in the low 12 bits of the address of a page. */
 export const PAGE_FLAG = { zero: 2, full: 8, endOfSection: 0x10, sameBlock: 0x20 } as const

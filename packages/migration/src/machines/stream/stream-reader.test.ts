@@ -4,9 +4,10 @@ import { PassThrough, Readable } from 'node:stream'
 import { buffer } from 'node:stream/consumers'
 import { setImmediate as turn } from 'node:timers/promises'
 import type { PagePipe } from '@dwcp/interface'
-import { openPipe, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
+import { loadBlake3 } from '@dwcp/native-rdma/hash'
+import { openPipe, openPlacedPages, type Pipe, pipeBackend } from '@dwcp/native-rdma/pipe'
 import fc from 'fast-check'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { reusedBuffers } from './socket-reader.ts'
 import { PAGE_BYTES, regionOf } from './stream-format.ts'
 import { StreamReader } from './stream-reader.ts'
@@ -147,3 +148,63 @@ for (const [path, pass] of [
       await expect(pass(stream, 64)).rejects.toMatchObject({ code: 'ERR_MIGRATION_UNSUPPORTED', message: expect.stringContaining(what) })
     })
   })
+
+describe.runIf(pipeBackend().kind === 'native')('with pages that the target has placed', () => {
+  const key = Buffer.alloc(16, 7)
+
+  /** The target places its pages only when the reader waits for them, `step` at a time. */
+  async function gather(stream: Buffer, fillOf: (page: number) => number | undefined, { step = 604, targetKey = key } = {}) {
+    const blake3 = await loadBlake3()
+    const nameOf = (fill: number) =>
+      blake3.digest(Buffer.concat([targetKey, blake3.digest(Buffer.alloc(PAGE_BYTES, fill))])).subarray(0, 16)
+    const server = createServer((socket) => socket.on('error', () => undefined).end(stream))
+    await once(server.listen(0, '127.0.0.1'), 'listening')
+    const input: Socket = connect({ port: (server.address() as AddressInfo).port, host: '127.0.0.1', onread: reusedBuffers(() => input) })
+    onTestFinished(() => void [input.destroy(), server.close()])
+    const reader = await StreamReader.open(input, region)
+    using placed = openPlacedPages(600, key)
+    reader.placed = placed
+    const fills = new Uint8Array(604)
+    const sent = new Set<number>()
+    for (let runs = 0, settled = 0; !reader.isAtDevices; runs++) {
+      for (const end = settled + (placed.isAwaited() ? step : 0); settled < end; placed.settle(++settled)) {
+        const fill = settled < 600 ? fillOf(settled) : undefined
+        if (fill !== undefined) placed.add(Uint32Array.of(settled), nameOf((fills[settled] = fill)), settled % 2)
+      }
+      for await (const { pages, bytes } of reader.gather(runs % 3 === 0 ? AbortSignal.abort() : new AbortController().signal)) {
+        expect([...pages]).toEqual([...new Set(pages)].sort((one, other) => one - other))
+        for (const [index, page] of pages.entries()) fills[page] = bytes[(index + 1) * PAGE_BYTES - 1] ?? 0
+        for (const page of pages) sent.add(page)
+      }
+    }
+    expect((await reader.devices()).subarray(-7).toString()).toBe('devices')
+    return { fills, sent, counts: [...placed.counts()] }
+  }
+
+  test('sends exactly the pages that have differed from those, and leaves the target with the last content of each', async () => {
+    const memory = fc.array(fc.nat(2), { minLength: 604, maxLength: 604 })
+    const later = fc.array(fc.array(fc.tuple(fc.nat(603), fc.nat(2)), { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
+    await fc.assert(
+      fc.asyncProperty(memory, memory, later, fc.integer({ min: 20, max: 700 }), async (first, target, passes, step) => {
+        const all = [[...first.entries()], ...passes]
+        target.fill(0, 600)
+        const expected = new Uint8Array(604)
+        for (const [page, fill] of all.flat()) expected[page] = fill
+        const { counts, fills, sent } = await gather(streamOf(all), (page) => target[page] || undefined, { step })
+        expect(fills).toEqual(expected)
+        expect(sent).toEqual(new Set(all.flat().flatMap(([page, fill]) => (fill === target[page] ? [] : [page]))))
+        const found = [...first.keys()].filter((page) => first[page] !== 0 && first[page] === target[page])
+        expect(counts).toEqual([0, 1].map((origin) => found.filter((page) => page % 2 === origin).length))
+      }),
+      { numRuns: 10 },
+    )
+  })
+
+  test('sends a page whose name has another key', async () => {
+    expect((await gather(streamOf([[[1, 5]]]), () => 5, { targetKey: Buffer.alloc(16) })).sent).toEqual(new Set([1]))
+  })
+
+  test('refuses a stream that is cut among its pages', async () => {
+    await expect(gather(streamOf([[[1, 5]]]).subarray(0, 2000), () => 5)).rejects.toThrow('ended early')
+  })
+})

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import type { PagePipe, Region } from '@dwcp/interface'
-import { type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
+import { gatherPages, type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
 import { PageBatch } from './page-batch.js'
 import { SocketReader } from './socket-reader.js'
 import {
@@ -19,26 +19,30 @@ import {
 
 /** The state of the devices is one opaque chunk, and decoders take up to 64 MiB. */
 const MAX_DEVICE_BYTES = 60 << 20
+/** This makes chunks of about 2 MiB. Their bytes must stay valid until two more have been taken. */
+const GATHER = { bytes: 3 << 20, buffers: 3 } as const
 const FOOTER_BYTES = 5
 const ADDRESS_BYTES = 8
 const SAME_BLOCK_ZERO = PAGE_FLAG.sameBlock | PAGE_FLAG.zero
 const SAME_BLOCK_FULL = PAGE_FLAG.sameBlock | PAGE_FLAG.full
 
 /**
- * Turns QEMU's migration stream into chunks: `head` first, then `section` or `run` until `isAtDevices`, then `flush` and `devices`. It reads
+ * Turns QEMU's migration stream into chunks: `head` first, then `section`, `gather` or `run` until `isAtDevices`, then `flush` and `devices`. It reads
  * only when it is asked to, so QEMU makes its passes as fast as the link carries them.
  */
 export class StreamReader {
-  /** Whether `section` has begun the last section of memory, or `run` has finished it. QEMU has stopped its guest by then. */
+  /** Whether `section` has begun the last section of memory, or one of the others has finished it. QEMU has stopped its guest by then. */
   isAtDevices = false
   /** The target must get its bytes, with the list of blocks, as an opaque chunk before any page. */
   readonly head: StreamHead
-  /** A pipe leaves out the pages that this has. Set it before the first `run`. */
+  /** `gather` and `run` leave out the pages that this has. Set it before the first of them. */
   placed: PlacedPages | undefined
   readonly #input: SocketReader
   readonly #socket: Socket
   #batch: PageBatch | undefined
   #source: QemuSource | undefined
+  readonly #buffers: Buffer[] = []
+  #gathered = 0
   /** Set while a pipe has the stream: the type of the section that it was given. */
   #pipedSection: number | undefined
   /** Commands among the pages, which the target gets with the devices. */
@@ -73,13 +77,29 @@ export class StreamReader {
   }
 
   /** Sends the next pages through a pipe, which goes from section to section until its run is over. */
-  async run(pipe: PagePipe, options: { readonly until: AbortSignal; readonly packsWell?: boolean }): Promise<PagesChunk> {
+  run(pipe: PagePipe, options: { readonly until: AbortSignal; readonly packsWell?: boolean }): Promise<PagesChunk> {
+    return this.#natively((source) => pipe.send(0, source, options))
+  }
+
+  /** Yields the next pages, if there are any. The addon reads them, so those that are left out cost this thread nothing. */
+  async *gather(until: AbortSignal): AsyncGenerator<PagesChunk, void, undefined> {
+    const buffer = (this.#buffers[this.#gathered % GATHER.buffers] ??= Buffer.allocUnsafeSlow(GATHER.bytes))
+    const chunk = await this.#natively(async (source) => {
+      const pages = await gatherPages(source, buffer, until)
+      return { kind: 'pages', region: 0, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
+    })
+    if (chunk.pages.length === 0) return
+    this.#gathered++
+    yield chunk
+  }
+
+  async #natively(read: (source: QemuSource) => Promise<PagesChunk>): Promise<PagesChunk> {
     const source = (this.#source ??= qemuSource(this.#socket, layoutOf(this.head), unknownInStream, this.placed))
     if (this.#pipedSection === undefined) {
       this.#pipedSection = await this.#enterSection()
       source.enter(this.#input.handOver(), this.#pipedSection === SECTION.end)
     }
-    const chunk = await pipe.send(0, source, options)
+    const chunk = await read(source)
     this.#readPages += chunk.pages.length
     const unused = source.leave()
     if (unused === undefined) return chunk
@@ -87,12 +107,6 @@ export class StreamReader {
     this.isAtDevices = this.#pipedSection === SECTION.end
     this.#pipedSection = undefined
     return chunk
-  }
-
-  /** Call this before the first `section` for pages that have content on the target, so that zeros are sent there. */
-  notePlaced(pages: Uint32Array): void {
-    this.#batch ??= new PageBatch(this.head.pages)
-    this.#batch.markAsSent(pages)
   }
 
   /** The pages that may have had content when they were last read. */

@@ -1,15 +1,23 @@
 import type { Socket } from 'node:net'
 import { DwcpError, type PageSink, type Region } from '@dwcp/interface'
-import { type MappedBlock, pipeBackend, qemuSink, whenAllowed } from '@dwcp/native-rdma/pipe'
-import { layoutOf, PAGE_BYTES, PAGE_FLAG, type RamBlock, readHead, SECTION, type StreamHead, sectionAround } from './stream-format.js'
+import { type MappedBlock, pipeBackend, qemuSink, scatterPages, whenAllowed } from '@dwcp/native-rdma/pipe'
+import {
+  layoutOf,
+  MAIN_BLOCK,
+  PAGE_BYTES,
+  PAGE_FLAG,
+  type RamBlock,
+  readHead,
+  SECTION,
+  type StreamHead,
+  sectionAround,
+} from './stream-format.js'
 
 /** Pages are written in sections of up to this size. One holds a whole batch, so that QEMU loads it while the next is decoded. */
 const SECTION_PAGES = 512
 /** The address, the longest name of a block, and the content. */
 const MAX_RECORD_BYTES = 8 + 256 + PAGE_BYTES
 const ZERO_RECORD_BYTES = 9
-/** The block that QEMU makes of `-m`. */
-const MAIN_BLOCK = 'pc.ram'
 
 /** The memory of the QEMU that loads a stream. */
 export interface TargetMemory {
@@ -27,7 +35,7 @@ export class StreamWriter {
   /** One is on its way while the other is filled. */
   #buffers: readonly [Buffer, Buffer] = [newSection(), newSection()]
   #written: Promise<void> = Promise.resolve()
-  /** Present while a pipe may write past the stream, which ends once the stream has carried pages that QEMU could load later. */
+  /** Present while pages may be written past the stream, which ends once that has carried some that QEMU could load later. */
   #main: MappedBlock | undefined
 
   private constructor(socket: Socket, head: StreamHead) {
@@ -53,9 +61,21 @@ export class StreamWriter {
     return writer
   }
 
-  /** `bytes` is no longer read when this resolves. */
+  /** The pages must ascend. `bytes` is no longer read when this resolves. */
   async pages(pages: Uint32Array, bytes: Uint8Array): Promise<void> {
-    this.useOnlyStream()
+    const beside = this.besideStream()
+    if (beside === undefined) return this.#stream(pages, bytes)
+    const indexOf = (page: number): number => pages.findLastIndex((each) => each < page) + 1
+    const partOf = (first: number, end: number) =>
+      [pages.subarray(first, end), bytes.subarray(first * PAGE_BYTES, end * PAGE_BYTES)] as const
+    const first = indexOf(beside.block.firstPage)
+    const end = indexOf(beside.block.firstPage + beside.block.pages)
+    await this.#stream(...partOf(0, first))
+    await scatterPages(beside.sink, ...partOf(first, end))
+    await this.#stream(...partOf(end, pages.length))
+  }
+
+  async #stream(pages: Uint32Array, bytes: Uint8Array): Promise<void> {
     for (let first = 0; first < pages.length; first += SECTION_PAGES) {
       await this.#section((out, start) => {
         let at = start
@@ -84,10 +104,7 @@ export class StreamWriter {
     return qemuSink(this.#socket, layoutOf(this.#head), this.#main)
   }
 
-  /**
-   * Returns where the pages of the main memory that the stream has not carried yet can be written, if that is possible beside the stream.
-   * Call this before the first page.
-   */
+  /** Returns where the pages of the main memory can be written, while that is possible beside the stream. */
   besideStream(): { readonly sink: PageSink; readonly block: RamBlock } | undefined {
     const block = this.#head.blocks.find(({ name }) => name === this.#main?.name)
     return block && { sink: qemuSink(this.#socket, layoutOf(this.#head), this.#main), block }

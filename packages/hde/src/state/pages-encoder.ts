@@ -56,7 +56,7 @@ export class PagesEncoder {
     const listed = Math.max(1, Math.min(LISTED_PAGES, LISTED_BYTES / pageBytes))
     const pages = list.pages.slice(0, listed)
     const { zeros, duplicates, delta } = profile
-    const changedPages = Math.max(1, (image ? IMAGE_BATCH_BYTES : BATCH_BYTES) / pageBytes)
+    const changedPages = Math.max(1, (image || list.isPassing ? IMAGE_BATCH_BYTES : BATCH_BYTES) / pageBytes)
     const bytes = list.bytes.subarray(0, pages.length * pageBytes)
     const taken = await this.#batch.take({ region, pageBytes, pages, bytes }, { zeros, duplicates, delta, changedPages })
     const sharedMs = (costChoice?.clock.monotonicMs() ?? 0) - startedMs

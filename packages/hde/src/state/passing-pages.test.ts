@@ -28,3 +28,18 @@ test('pages that pass the image arrive, leave later differences right, and leave
   for (const end of [encoder, decoder]) end.close('sha-256:00ff')
   expect([source.baselines('w'), target.baselines('w')]).toEqual([[], []])
 })
+
+test('a chunk of some MiB that passes the image takes one frame, which is packed alike at a low forecast', async () => {
+  const bytes = Buffer.from(Array.from({ length: 500_000 }, (_, index) => (index * 7919) % 1_000_003).join()).subarray(0, 3 << 20)
+  const large = [{ pageBytes: 4096, lengthBytes: bytes.length, maxLengthBytes: bytes.length }]
+  const lengthsAt = async (rate: number): Promise<number[]> => {
+    const encoder = createCodec({ shareBytesPerSecond: () => rate }).encoder({ workload: 'w', regions: large })
+    const pages = new Uint32Array(768).map((_, index) => index)
+    const frames = await encoder.encode({ kind: 'pages', region: 0, pages, bytes, isPassing: true })
+    encoder.close()
+    return frames.slice(1).map(({ length }) => length)
+  }
+  const lengths = await lengthsAt(10e6)
+  expect(lengths).toHaveLength(1)
+  expect(await lengthsAt(0.5e6)).toEqual(lengths)
+})

@@ -17,7 +17,8 @@ const SAMPLE_PAUSE = 7
 /**
  * At these rates, pages without former content get one level of zstd. It keeps up with the link, and higher ones save 3 % for twice the
  * time. A choice by cost would follow the noise of a busy host and of a link that is just starting, and lose both bytes and time.
- * Pages that pass the image get a lower one, since their host also runs a large guest and compares its pages.
+ * Pages that pass the image get a lower one, since their host also runs a large guest and compares its pages. They get it at lower rates
+ * too: a link that has carried little is forecast too low, and slow packing would keep it so.
  */
 const STEADY = { fromBytesPerSecond: 2.5e6, toBytesPerSecond: 20e6, level: 3, passingLevel: 1 } as const
 
@@ -60,7 +61,7 @@ export class PayloadChoice {
     const { batch, count, pageBytes, hasFormer, sharedMs } = changed
     const packWith = (options: Packing): Promise<PackedPages> => batch.pack({ ...options, spareBytes: spareBytes(options.method) })
     const bytesPerSecond = this.#costChoice?.bytesPerSecond() ?? 0
-    const isModerate = bytesPerSecond >= STEADY.fromBytesPerSecond && bytesPerSecond <= LAN.toBytesPerSecond
+    const isModerate = bytesPerSecond > 0 && bytesPerSecond <= LAN.toBytesPerSecond
     const isBulk = changed.isPassing && (isModerate || (bytesPerSecond === 0 && profile.codec !== 'lz4-if-worth-it'))
     if (isBulk && count > 0 && this.#kernels.zstdEncodes) return packWith({ method: CODECS.zstd, level: STEADY.passingLevel })
     // The profile `v1` must do what version 1 did, so it never chooses by cost.

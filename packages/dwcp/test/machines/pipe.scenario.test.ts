@@ -85,7 +85,8 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     const disks = [{ size: '64MiB', from: 'image' }]
     await b.define({ disks, args: waiting })
     const refused = a.node.migrate('vm', b.node.address).catch((error: unknown) => error)
-    await expect.poll(() => a.monitor('query-migrate'), { timeout: 20_000 }).toMatchObject({ status: 'active' })
+    // The export gets no further than to its first pass over the disk, which waits to hear what the target has.
+    await expect.poll(async () => JSON.stringify(await a.monitor('query-named-block-nodes')), { timeout: 20_000 }).toContain('dwcp-live')
     await expect.poll(() => existsSync(join(b.definitions, 'slow.sock')), { timeout: 20_000 }).toBe(true)
     connect(join(b.definitions, 'slow.sock')).on('error', () => undefined)
     expect(await refused).toMatchObject({ code: 'ERR_MIGRATION_REFUSED', details: { peerCode: 'ERR_MACHINE_DIFFERS' } })

@@ -19,7 +19,6 @@ import {
 } from '@dwcp/interface'
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
-import { hasStatements } from '../membership/client-statements.js'
 import type { Own } from '../owned.js'
 import type { AddressBook } from './address-book.js'
 import {
@@ -41,6 +40,7 @@ import { createPeerList, formatAddress, type PeerList, parseAddress } from './pe
 import { nameAt } from './peer-names.js'
 import { createAdvisor } from './rate-advisor.js'
 import { refuseObjects } from './refuse-objects.js'
+import { hasStatements } from './statement-store.js'
 
 /** A node's sessions, the addresses of its peers, and what it has measured of its links. */
 export interface Network {

@@ -2,20 +2,13 @@
 // it does not matter which node gives them. The format is in docs/reference/security.md.
 
 import type { Session } from '@dwcp/amst/sessions'
-import type { Logger, PeerTrust } from '@dwcp/interface'
-import type { NodeTrust } from '@dwcp/security'
+import type { Logger } from '@dwcp/interface'
 import { TRUST_SERVICE } from '../links/link-monitor.js'
+import type { StatementStore } from '../links/statement-store.js'
 import { readText } from './membership-transport.js'
 import { digestOf, MAX_BYTES, STATE_CHANNEL, STATEMENTS_CHANNEL, statementsIn } from './statement-exchange.js'
 
-const METHODS = ['accept', 'statements', 'statementChanges'] as const
 const ANSWER_MS = 10_000
-
-type StatementStore = PeerTrust & Pick<NodeTrust, (typeof METHODS)[number]>
-
-/** A trust store of the user's own need not know statements. */
-export const hasStatements = (trust: PeerTrust | undefined): trust is StatementStore =>
-  !!trust && METHODS.every((name) => typeof Reflect.get(trust, name) === 'function')
 
 /** Gives a client this node's statements when it asks with another digest, and tells it when they change. */
 export function serveStatements(session: Session, trust: StatementStore): void {

@@ -1,9 +1,9 @@
 import type { Group } from '@dwcp/acp'
 import type { Clock, NodeId } from '@dwcp/interface'
 import type { Broadcast } from '../broadcast.js'
-import type { FleetView } from '../fleet/fleet-view.js'
+import { membersOf } from '../membership/group-members.js'
 import type { FindProblems } from '../workloads/health-types.js'
-import { membersOf } from './group-members.js'
+import type { FleetView } from './fleet-view.js'
 
 interface SplitParts {
   readonly group: Group

@@ -12,7 +12,7 @@ import { whoIs } from '../operations/write-specs.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import { RecordSchema } from '../store/audit-log.js'
-import { createdAt, lastOutcome, noteBackup, type Outcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
+import { createdAt, lastBackupOf, lastOutcome, noteBackup, type Outcome, outcomeKey, outcomeOf } from '../store/backup-outcomes.js'
 import { putLive } from '../store/store.js'
 import { readManifest, whyIncomplete } from './directory.js'
 import { MACHINE } from './machines.js'
@@ -89,6 +89,7 @@ type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile'
 }
 /** What the work has learnt for its record, also if it fails. */
 type Findings = { tenant?: string | undefined; subject?: string | undefined; withoutAuthority?: Outcome['withoutAuthority'] }
+type Wanted = { readonly [Key in 'at' | 'from' | 'workload']?: string | undefined }
 type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
 
 const titleOf = (kind: string, { spec }: Order): string => (spec === undefined ? `a ${kind}` : `the backup schedule ${spec.name}`)
@@ -387,9 +388,16 @@ export class Backups {
     })
   }
 
-  /** The place that was given, or else that of the spec, or else that of the last backup. */
-  async #from({ from, tenant }: Order & { readonly from?: string | undefined }, signal: AbortSignal): Promise<string> {
-    const place = from ?? (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(this.#parts.store, 'backup', tenant)?.place
+  /** The place that was given, or else that of the backup which is named, or else that of the spec, or else that of the last backup. */
+  async #from({ at, from, tenant, workload }: Order & Wanted, signal: AbortSignal): Promise<string> {
+    if (from !== undefined) return from
+    const { store } = this.#parts
+    const usual = (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(store, 'backup', tenant)?.place
+    // The advice for a tenant's lost workload has only the time. A spec's place may have a password, which its name lacks.
+    const last = workload === undefined ? undefined : lastBackupOf(store, workload)
+    const named = last?.time === at ? last?.place : undefined
+    const nameOf = (to: string): string => new Place(to, { work: this.#parts.node.backups.directory, signal }).name
+    const place = named === undefined ? usual : (this.#specs().find(({ to }) => nameOf(to) === named)?.to ?? named)
     if (place === undefined) throw backupError('this cluster has taken no backup: say where they are with --from')
     return place
   }

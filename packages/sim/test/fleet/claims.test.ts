@@ -109,7 +109,9 @@ inGroup('a declared workload on a wiped host is not started empty, and is restor
   await till.owners()[0]?.on.wipe()
   await fleet.simulation.sleep(40_000)
   await says(b, 'explain till', 0, 'till: lost')
-  await says(a, 'backup restore --from far --workload till --in-place --yes', 0)
+  await says(a, 'backup run --to near', 0)
+  const [at] = /--at [^\s)]+/.exec(await says(b, 'fleet --check', 1)) ?? []
+  await says(a, `backup restore --workload till --in-place ${at} --yes`, 0)
   await fleet.simulation.sleep(8000)
   await says(b, 'fleet --check', 0, /till .*running/)
 })

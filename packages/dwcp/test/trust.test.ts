@@ -1,7 +1,7 @@
 import { mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   connectClient,
   type DwcpNode,
@@ -118,6 +118,9 @@ test('a client reaches a node that has joined later, even if it knows no other, 
   }
   await expect(ask()).rejects.toThrow(/the trust store on this side lacks "late": .*dwcp trust export/)
   await installBundle(home, (await enroll(op.home, await identity.request())).bundle)
+  const full = vi.spyOn(client.trust, 'accept').mockRejectedValue(new Error('the disk is full'))
+  await expect(ask()).rejects.toThrow('cannot take the admission of "late": the disk is full')
+  full.mockRestore()
   expect(await ask()).toHaveProperty('payload')
 })
 

@@ -9,6 +9,7 @@ interface Fate {
   readonly id: string
   readonly fate: 'runs' | 'resumes' | 'stale' | 'waits' | 'lost' | 'ends'
   readonly node?: string
+  readonly hasFailed?: boolean
   readonly backup?: { readonly place: string; readonly time: string; readonly node: string }
 }
 
@@ -48,7 +49,7 @@ export function surveyLines(survey: Survey): readonly string[] {
   const others = survey.workloads.filter((one) => one.fate !== 'runs' && !isLoss(one))
   const losses = lossLines(survey)
   const doubts = doubtLines(survey)
-  const isProven = losses.length + doubts.length === 0 && others.every(({ fate }) => fate !== 'waits')
+  const isProven = losses.length + doubts.length === 0 && others.every(({ fate, hasFailed }) => fate !== 'waits' && !hasFailed)
   return [
     ...formatTable(['survivor', 'log', 'runs', 'has copies of'], rows),
     ...others.map(fateText),
@@ -78,7 +79,8 @@ function doubtLines({ alreadyLost, isPartial, lost, source, survivors, unseen, w
 /** Says which workloads lose their state, or a part of it. */
 export const lossLines = ({ workloads }: Survey): readonly string[] => workloads.filter(isLoss).map(fateText)
 
-function fateText({ backup: found, fate, id, node }: Fate): string {
+function fateText({ backup: found, fate, hasFailed, id, node }: Fate): string {
+  if (hasFailed) return `${id} has failed on ${node}, and waits for a command: "dwcp fleet" says which`
   const backup = found ? `the last backup is of ${found.time}, written by ${found.node} to ${found.place}` : 'no backup of it is known'
   if (fate === 'ends') return `${id} is lost: it is not durable`
   if (fate === 'lost') return `${id} is lost: no survivor has a copy${node === undefined ? '' : `, but ${node} has older disks`}; ${backup}`

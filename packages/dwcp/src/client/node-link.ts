@@ -1,6 +1,6 @@
 import { type ConnectOptions, connect, type Session } from '@dwcp/amst/sessions'
-import { codeOf, LinkedAbort, unlessAborted } from '@dwcp/base'
-import { type Address, type NodeId, type PeerTrust, silentLogger } from '@dwcp/interface'
+import { codeOf, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
+import { type Address, DwcpError, isDwcpError, type NodeId, type PeerTrust, silentLogger } from '@dwcp/interface'
 import { CLIENT_SERVICE, RELAY_SERVICE } from '../links/link-monitor.js'
 import { refuseObjects } from '../links/refuse-objects.js'
 import { hasStatements } from '../links/statement-store.js'
@@ -83,7 +83,13 @@ async function reachTrusted(target: LinkTarget, options: ConnectOptions, open: R
     if (!hasMetUnknown) throw error
     {
       await using unproved = await reach(target, withoutTrust, open)
-      await unlessAborted(signal, followStatements(unproved, trust, logger))
+      const cause = await unlessAborted(signal, followStatements(unproved, trust, logger))
+      if (cause !== undefined && isDwcpError(error))
+        throw new DwcpError(
+          error.code,
+          `the trust store on this side cannot take the admission of "${unproved.peer.nodeId}": ${messageOf(cause)}`,
+          { cause, retryable: error.retryable },
+        )
     }
     return reach(target, options, open)
   })

@@ -32,9 +32,13 @@ export function serveStatements(session: Session, trust: StatementStore): void {
   })
 }
 
-/** Stores a node's statements, now and whenever they change. Resolves when the first ones are stored, or cannot be. It never rejects. */
-export async function followStatements(session: Session, trust: StatementStore, logger: Logger): Promise<void> {
-  if (!session.stats().services?.includes(TRUST_SERVICE)) return
+/**
+ * Stores a node's statements, now and whenever they change.
+ * Resolves when the first ones are stored, or to why the store refuses them. It never rejects.
+ */
+export async function followStatements(session: Session, trust: StatementStore, logger: Logger): Promise<unknown> {
+  if (!session.stats().services?.includes(TRUST_SERVICE)) return undefined
+  let refusal: unknown
   const peer = session.peer.nodeId
   const ask = async (): Promise<undefined> => {
     try {
@@ -44,10 +48,12 @@ export async function followStatements(session: Session, trust: StatementStore, 
     }
   }
   session.receiveObject(STATEMENTS_CHANNEL, async ({ stream }) => {
-    await trust
-      .accept(statementsIn(await readText({ stream }, MAX_BYTES)))
-      .catch((error: unknown) => logger.warn({ peer, error }, 'the trust store has not taken the news of admitted and revoked nodes'))
+    await trust.accept(statementsIn(await readText({ stream }, MAX_BYTES))).catch((error: unknown) => {
+      refusal = error
+      logger.warn({ peer, error }, 'the trust store has not taken the news of admitted and revoked nodes')
+    })
   })
   session.handle(STATE_CHANNEL, ask)
   await ask()
+  return refusal
 }

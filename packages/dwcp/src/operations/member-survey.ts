@@ -44,6 +44,8 @@ export interface Fate {
    */
   readonly fate: 'runs' | 'resumes' | 'stale' | 'waits' | 'lost' | 'ends'
   readonly node?: NodeId | undefined
+  /** Set if it `resumes` only after a command, since `node` owns it already and has failed to load it. */
+  readonly hasFailed?: boolean | undefined
   /** The newest backup that has it, if it is `lost` or `stale`. A member that was restarted without a majority knows of none. */
   readonly backup?: { readonly place: string; readonly time: string; readonly node: NodeId } | undefined
 }
@@ -69,6 +71,7 @@ export const FateSchema: v.GenericSchema<unknown, Fate> = v.object({
   id: Text,
   fate: v.picklist(['runs', 'resumes', 'stale', 'waits', 'lost', 'ends']),
   node: v.optional(Text),
+  hasFailed: v.optional(v.boolean()),
   backup: v.optional(v.object({ place: v.string(), time: Text, node: Text })),
 })
 
@@ -142,7 +145,7 @@ export function fatesOf(
   grants: readonly Grant[],
   survivors: readonly Holdings[],
   lost: readonly NodeId[],
-  { context: { rules }, fleet: { disks, view }, node: { group } }: OperationContext,
+  { context: { rules }, fleet: { disks, statuses, view }, node: { group } }: OperationContext,
 ): readonly Fate[] {
   const members = membersOf(group)
   const isSilent = (node: NodeId): boolean => members.includes(node) && !lost.includes(node) && !survivors.some(({ id }) => id === node)
@@ -166,8 +169,10 @@ export function fatesOf(
   const ofGrant = ({ ended, keepers, owner, workload: id }: Grant): readonly Fate[] => {
     if (ended !== undefined) return []
     if (running.get(owner)?.has(id)) return [{ id, fate: 'runs', node: owner }]
-    if (keepers !== undefined) return [ofDurable(id, keepers)]
-    return lost.includes(owner) ? [{ id, fate: 'ends' }] : []
+    if (keepers === undefined) return lost.includes(owner) ? [{ id, fate: 'ends' }] : []
+    const found = ofDurable(id, keepers)
+    const hasFailed = found.fate === 'resumes' && found.node === owner && statuses.known(id)[0]?.status === 'failed'
+    return [{ ...found, ...(hasFailed && { hasFailed }) }]
   }
   // A member that was restarted without a majority has not applied its log. It still has its copies, and what the others had published.
   const recorded = new Set(grants.map(({ workload }) => workload))

@@ -128,6 +128,9 @@ inGroup('an old copy that waits for a decision holds up no backup, and keeps its
   await fleet.simulation.sleep(10_000)
   await says(a, 'backup run --to far --keep 1', 0, 'till, of which only an old copy is left')
   expect(await says(a, 'backup run --to far --keep 1 --dry-run', 0)).not.toContain(first)
+  const { text } = await a.dwcp('cluster replace n1 n0 --dry-run')
+  expect(text).toContain('till has failed on n2')
+  expect(text).not.toContain('no workload is lost')
 })
 
 inGroup(

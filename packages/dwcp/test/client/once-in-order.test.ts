@@ -70,7 +70,7 @@ test(`requests are carried out once and in order through moves, lost answers and
     await running.advance()
     const [from, to] = round % 2 === 0 ? nodes : nodes.toReversed()
     const losing = wait(below(60)).then(() => Promise.all(relays.map((relay) => relay.loseAnswers())))
-    expect(await from?.migrate(workload, to?.address ?? '')).toMatchObject({ to: to?.id })
+    expect(await from?.migrate(workload, to?.address ?? '', { exceedDowntime: true })).toMatchObject({ to: to?.id })
     await losing
   }
   await running.finish()

@@ -139,6 +139,8 @@ test.each(ARRIVALS)(
     const last = { steps: life.steps.length, told: counter.told, program: undefined }
     const moments = life.moments.slice(first)
     const digest = await arrived.digest()
+    // On a busy host one more slice follows the answer. Nothing waits for its record, so only a checkpoint is sure to have it.
+    await arrived.checkpoint()
     await arrived.release(MOVED)
     expect(await (await b.recover('w', 1)).digest()).toBe(digest)
     for (const moment of [committed, last, ...shareOf('arrival crashes', moments, 1)])

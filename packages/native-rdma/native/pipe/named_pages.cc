@@ -59,7 +59,7 @@ class FromOffsets final : public ListedSource {
     return std::max<ssize_t>(0, count);
   }
 
-  // A disk that gets all requests at once is several times as fast. Short gaps are read too, which saves requests.
+  // Gives the disk all requests at once, so that the threads do not wait for each in turn. Short gaps are read too, which saves requests.
   void ReadAhead([[maybe_unused]] size_t first) const {
 #ifdef __linux__
     constexpr double kGapBytes = 32 << 10;

@@ -21,7 +21,7 @@ export interface Run {
   readonly lost: Map<string, { readonly backupTime: string | undefined; isDecided?: boolean }>
   /** Set during a recovery, in which the group has a single voter for a while. */
   isRecovering?: boolean
-  /** Of the last backup: how many entries each workload had acknowledged before it began. */
+  /** How many entries each workload had acknowledged before the last backup began. */
   backup?: { readonly counts: ReadonlyMap<string, number> }
 }
 

@@ -12,6 +12,7 @@ import type { Command, CommandName, Commands } from '../worker/worker-commands.j
 import type { WasmLimits } from '../worker/worker-limits.js'
 import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
+import { heldEngines, holdEngine } from './held-engines.js'
 import { returnMemorySoon } from './memory-return.js'
 import type { WasmRuntime } from './wasm-options.js'
 
@@ -121,12 +122,15 @@ export class WorkerThread {
   }
 
   /** Loads a copy of the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
-  load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
+  async load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
     const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
     const paging = { directory, image }
     this.#isOnlyFilled = setup.memoryBytes >= FILLED.leastBytes
     const ofNode = { recording: record !== undefined, dirtyTracking, paging, hasOlderPeers: this.#runtime.hasOlderPeers?.() }
-    return this.call('load', { ...setup, ...ofNode, module: new Uint8Array(module), limits })
+    const own = new Uint8Array(module)
+    const value = { ...setup, ...ofNode, module: own, limits, heldEngines: heldEngines() }
+    const engine = await this.call('load', value, { transfer: [own.buffer] })
+    if (engine !== undefined) holdEngine(engine)
   }
 
   /** Rejects with what the worker threw, with `signal.reason`, or with `ERR_WORKLOAD_CRASHED`. */

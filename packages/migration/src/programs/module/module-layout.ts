@@ -20,6 +20,11 @@ export const SECTION = {
 
 const ORDER: readonly number[] = [1, 2, 3, 4, 5, 6, 7, 8, 9, 12, 10, 11]
 
+/** All classes of one version of DWCP have the same code, so the last sections of about that size that have passed are not scanned again. */
+const REMEMBERED = { sections: 2, leastBytes: 256 << 10, mostBytes: 4 << 20 } as const
+
+let scannedCode: readonly Buffer[] = []
+
 export interface Section {
   readonly id: number
   /** The content, without number and length. */
@@ -90,15 +95,18 @@ export function readModule(bytes: Uint8Array, { skipsCode = false }: ReadOptions
   while (!reader.isAtEnd) {
     const id = reader.u8()
     const content = reader.section(reader.index())
-    layout.sections.push({ id, bytes: content.bytes.subarray(content.offset, content.endOffset) })
+    const section = content.bytes.subarray(content.offset, content.endOffset)
+    layout.sections.push({ id, bytes: section })
     if (id === SECTION.custom) continue
     const here = ORDER.indexOf(id)
     if (here < 0) throw unsupported(id === 13 ? 'it uses exception handling, whose state cannot be carried' : `unknown section ${id}`)
     if (here <= rank) throw content.error(`section ${id} is repeated or out of order`)
     rank = here
-    if (id === SECTION.code && skipsCode) continue
+    if (id === SECTION.code && (skipsCode || scannedCode.some((known) => known.equals(section)))) continue
     readSection(id, content, layout)
     content.end()
+    if (id === SECTION.code && section.length >= REMEMBERED.leastBytes && section.length <= REMEMBERED.mostBytes)
+      scannedCode = [Buffer.from(section), ...scannedCode].slice(0, REMEMBERED.sections)
   }
   return layout
 }

@@ -1,5 +1,6 @@
 import { checkBytes, checkObject, messageOf } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
+import type { ClassEngine } from '../module/class-engine.js'
 import { moduleTraits } from '../module/class-module.js'
 import { type EngineInstance, engine, type Imports } from '../module/engine-types.js'
 import { type CheckedModule, checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
@@ -13,6 +14,7 @@ import { loadCode } from './versions.js'
 
 /** A class that sleeps, with the exports of a program. Its exported memory only passes messages, and its state is in `pages`. */
 export interface ShardInstance extends EngineInstance {
+  readonly code: ClassEngine
   readonly pages: PagedMemory
   readonly laterRules: LaterRules
   /** Reads the state, so `pages` must be complete at the first call. */
@@ -49,7 +51,7 @@ export function instantiateShard({ bytes, maximumPages }: CheckedModule, imports
     rewind: () => shard().rewind(),
     enter,
   }
-  return { exports, pages, laterRules, shard, condition: () => opened?.condition }
+  return { exports, code, pages, laterRules, shard, condition: () => opened?.condition }
 }
 
 /**

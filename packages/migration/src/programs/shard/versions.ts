@@ -1,19 +1,15 @@
 import { unsupported } from '../errors.js'
+import { type ClassEngine, engineBytesOf, writeData } from '../module/class-engine.js'
 import { customSection, moduleTraits } from '../module/class-module.js'
 import { compile } from '../module/engine-types.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { SECTION } from '../module/module-layout.js'
-import { patchModule } from '../module/module-patch.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
 import type { ObjectRecord } from './records.js'
 import { keyOf, type ShardStore, TABLE } from './shard-store.js'
 
-/** One build of the class, ready to run. */
-export interface Code {
+/** One build of the class, ready to run. The builds of one version of DWCP share their engine, and so their instances. */
+export interface Code extends ClassEngine {
   readonly module: Uint8Array
-  /** The compiled module without its data. The builds of one version of DWCP share it, and so their instances. */
-  readonly engine: object
-  readonly engineBytes: Uint8Array
   /** The heap before any object was made, as its difference from zeros. */
   readonly snapshot: Uint8Array
   readonly importsEnv: boolean
@@ -30,7 +26,6 @@ export interface Ground {
 const SAMPLES = 3
 const KEPT_CODES = 4
 const KEPT_GROUNDS = 8
-const I32_CONST = 0x41
 /** So many digits of the hash of its source name a build. */
 const BUILD_DIGITS = 8
 /** With the way out behind it, a reason still fits into the list of the objects that were not upgraded. */
@@ -39,19 +34,12 @@ const MAX_REASON_LENGTH = 200
 /** @param known - Builds whose engine is used again if it is the same. @throws `ERR_MIGRATION_UNSUPPORTED` */
 export function loadCode(module: Uint8Array, maxMemoryBytes: number, known: Iterable<Code> = []): Code {
   const checked = checkModule(module, maxMemoryBytes, { skipsCode: true })
-  const { layout, initialPages } = checked
+  const { initialPages } = checked
   if (initialPages * WASM_PAGE_BYTES <= SCRATCH[1]) throw unsupported('it imports dwcp.sleep, and was not built from a class')
-  const sections = layout.sections.filter(({ id }) => id !== SECTION.custom && id !== SECTION.data)
-  const engineBytes = patchModule({ ...checked, initialPages: 1, layout: { ...layout, sections } }, { restore: false })
+  const engineBytes = engineBytesOf(checked)
   const same = [...known].find((code) => Buffer.compare(code.engineBytes, engineBytes) === 0)
   const image = new Uint8Array(initialPages * WASM_PAGE_BYTES)
-  for (const { offset, bytes } of layout.data) {
-    if (offset[0] !== I32_CONST) throw unsupported('its data has no fixed place')
-    image.set(
-      bytes,
-      offset.subarray(1, -1).reduceRight((at, byte) => 128 * at + (byte & 127), 0),
-    )
-  }
+  writeData(checked, image)
   return {
     module,
     engine: same?.engine ?? compile(engineBytes),

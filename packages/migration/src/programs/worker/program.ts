@@ -3,10 +3,11 @@ import { ByteReader, ByteWriter, messageOf } from '@dwcp/base'
 import type { DwcpError } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { invalidState, unsupported, wasmError } from '../errors.js'
-import { compile, type EngineInstance, type EngineMemory, engine } from '../module/engine-types.js'
+import { instantiate, type ProgramInstance } from '../module/class-engine.js'
+import { type EngineMemory, engine } from '../module/engine-types.js'
 import { MAX_LOG_BYTES, WASI_MODULE } from '../module/host-functions.js'
 import { type CheckedModule, WASM_PAGE_BYTES } from '../module/module-check.js'
-import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter, patchModule } from '../module/module-patch.js'
+import { PATCHED_MEMORY, PATCHED_START, patchedGetter, patchedSetter } from '../module/module-patch.js'
 import { flatMemory, type ProgramMemory } from '../module/program-memory.js'
 import { SECRET_KEY_BYTES, SecretRandom } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
@@ -62,6 +63,7 @@ export class Program {
   /** What its pointers refer to. That is its state too, unless it is a class that sleeps. */
   readonly memory: EngineMemory
   readonly pages: ProgramMemory
+  readonly instance: ProgramInstance
   readonly sleepers: ShardInstance | undefined
   /** Whether its state is not all in its pages. A slice with the budget 0 puts it there, and does nothing else. */
   isUnsaved = false
@@ -83,7 +85,6 @@ export class Program {
   admitBytes: number = Number.POSITIVE_INFINITY
   readonly #module: CheckedModule
   readonly #options: ProgramOptions
-  readonly #instance: EngineInstance
   #clientRequests: ClientRequests
   #random: SeededRandom
   #secret: SecretRandom | undefined
@@ -122,11 +123,11 @@ export class Program {
     try {
       const given = { dwcp: this.#imports(), [WASI_MODULE]: wasi }
       this.sleepers = module.sleeps ? instantiateShard(module, given, options.paging) : undefined
-      this.#instance = this.sleepers ?? new engine.Instance(compile(patchModule(module, { restore: options.restoring })), given)
+      this.instance = this.sleepers ?? instantiate(module, given, options.restoring)
     } catch (cause) {
       throw unsupported(`the engine refuses the module (${messageOf(cause)})`)
     }
-    const memory = this.#instance.exports[PATCHED_MEMORY]
+    const memory = this.instance.exports[PATCHED_MEMORY]
     if (!(memory instanceof engine.Memory)) throw unsupported('its memory is not to be had')
     this.memory = memory
     this.pages = this.sleepers?.pages ?? flatMemory(memory)
@@ -423,7 +424,7 @@ export class Program {
   }
 
   #call(name: string, ...values: readonly unknown[]): unknown {
-    const target = this.#instance.exports[name]
+    const target = this.instance.exports[name]
     return typeof target === 'function' ? target(...values) : undefined
   }
 

@@ -19,7 +19,15 @@ import { type CheckpointBatch, type CheckpointEnd, type Failures, type RecordedS
 import { RunLoop } from './run-loop.js'
 import type { SliceInput } from './slice-input.js'
 import { stateDigest } from './state-digest.js'
-import { LATER, type LeftState, plainError, type WasmStats, type WorkerMessage, type WorkerSetup } from './worker-protocol.js'
+import {
+  LATER,
+  type LeftState,
+  type LoadedEngine,
+  plainError,
+  type WasmStats,
+  type WorkerMessage,
+  type WorkerSetup,
+} from './worker-protocol.js'
 
 export interface WorkerEvents {
   /** @param isLast - Whether the program has received all requests that its slice can see. */
@@ -80,7 +88,7 @@ export class WorkerWorkload {
   }
 
   readonly handlers = {
-    load: (setup: WorkerSetup): void => {
+    load: (setup: WorkerSetup): LoadedEngine | undefined => {
       this.#setup = setup
       this.#program = new Program(checkModule(setup.module, setup.limits.maxMemoryBytes, { skipsCode: true }), {
         hash: this.#hash,
@@ -109,6 +117,10 @@ export class WorkerWorkload {
       this.#program.pages.growTo(setup.memoryBytes)
       this.#dirty = new DirtyPages(this.#program.pages, setup.dirtyTracking)
       this.#loop = this.#newLoop(this.#program, 1, 0)
+      const { code } = this.#program.instance
+      if (code === undefined) return undefined
+      const name = Buffer.from(this.#hash.xxh3_128(code.engineBytes)).toString('hex')
+      return { name, compiled: setup.heldEngines?.includes(name) ? undefined : code.engine }
     },
     /** Writes pages to the memory. The result is the same buffer, which the main thread uses again. */
     write: ({ pages, bytes }: Pages): Uint8Array => {

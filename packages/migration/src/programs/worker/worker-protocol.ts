@@ -24,6 +24,14 @@ export interface WorkerSetup {
   readonly hasOlderPeers?: boolean | undefined
   /** The files of a class that sleeps. */
   readonly paging?: PagingOptions | undefined
+  /** The names of the engines that the main thread holds. */
+  readonly heldEngines?: readonly string[]
+}
+
+/** The engine of a class that a worker has loaded. It comes `compiled` unless the main thread holds it already. */
+export interface LoadedEngine {
+  readonly name: string
+  readonly compiled: object | undefined
 }
 
 /** The numbers of a workload between two slices. */

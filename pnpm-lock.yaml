@@ -952,12 +952,30 @@ importers:
       croner:
         specifier: 11.2.0
         version: 11.2.0
+      currency.js:
+        specifier: 2.0.4
+        version: 2.0.4
+      currency.js-older:
+        specifier: npm:currency.js@2.0.3
+        version: currency.js@2.0.3
       decimal.js:
         specifier: 10.6.0
         version: 10.6.0
+      decimal.js-older:
+        specifier: npm:decimal.js@10.3.1
+        version: decimal.js@10.3.1
       devalue:
         specifier: 6.0.4
         version: 6.0.4
+      dinero.js:
+        specifier: 2.0.2
+        version: 2.0.2
+      dinero.js-1:
+        specifier: npm:dinero.js@1.9.1
+        version: dinero.js@1.9.1
+      dinero.js-older:
+        specifier: npm:dinero.js@2.0.0
+        version: dinero.js@2.0.0
       event-target-shim:
         specifier: 6.0.2
         version: 6.0.2
@@ -973,6 +991,9 @@ importers:
       luxon:
         specifier: 3.7.2
         version: 3.7.2
+      luxon-older:
+        specifier: npm:luxon@3.3.0
+        version: luxon@3.3.0
       moment-timezone:
         specifier: 0.6.6
         version: 0.6.6
@@ -3014,6 +3035,14 @@ packages:
   csv-parse@7.0.3:
     resolution: {integrity: sha512-YFd3QM/yo17vH91L1IOZuvl09zM0zEEtdfTcOCKWcMdM++MNaQSyp09slXyFCLaPXvHstQFx/xC8myiFHSMUvw==}
 
+  currency.js@2.0.3:
+    resolution: {integrity: sha512-3rtzulRMwUJHmH0EPKiO/taYEGWlLSG2rpBOaHhfaY1dPGqK595mjg4t4bksy7glHEPZry7l5xSpXECs1eFrWg==}
+    engines: {node: '>=4'}
+
+  currency.js@2.0.4:
+    resolution: {integrity: sha512-6/OplJYgJ0RUlli74d93HJ/OsKVBi8lB1+Z6eJYS1YZzBuIp4qKKHpJ7ad+GvTlWmLR/hLJOWTykN5Nm8NJ7+w==}
+    engines: {node: '>=4'}
+
   debug@4.4.3:
     resolution: {integrity: sha512-RGwwWnwQvkVfavKVt22FGLw+xYSdzARwm0ru6DhTVA3umU5hZc28V3kO4stgYryrTlLpuvgI9GiijltAjNbcqA==}
     engines: {node: '>=6.0'}
@@ -3022,6 +3051,9 @@ packages:
     peerDependenciesMeta:
       supports-color:
         optional: true
+
+  decimal.js@10.3.1:
+    resolution: {integrity: sha512-V0pfhfr8suzyPGOx3nmq4aHqabehUZn6Ch9kyFpV79TGDTWFmHqUqXdabR7QHqxzrYolF4+tVmJhUG4OURg5dQ==}
 
   decimal.js@10.6.0:
     resolution: {integrity: sha512-YpgQiITW3JXGntzdUmyUR1V812Hn8T1YVXhCu+wO3OpS4eU9l4YdD3qjyiKdV6mvV29zapkMeD390UVEf2lkUg==}
@@ -3059,6 +3091,17 @@ packages:
   devalue@6.0.4:
     resolution: {integrity: sha512-8L3d5HaKt6/wnWKRtwmJu7qrLM6YiGb6mxktIFfgjQzQzIAR5vAZdHioZv/252Pp4SN/xu47oxe7RlwoZzWTTA==}
     engines: {node: '>=18'}
+
+  dinero.js@1.9.1:
+    resolution: {integrity: sha512-1HXiF2vv3ZeRQ23yr+9lFxj/PbZqutuYWJnE0qfCB9xYBPnuaJ8lXtli1cJM0TvUXW1JTOaePldmqN5JVNxKSA==}
+
+  dinero.js@2.0.0:
+    resolution: {integrity: sha512-UTbFNSTA+7PBFQrubw004/mGxH8GPLL7a4NKoZJGISd9Pwe9YQsxJw+gO5kYRef0EiMLOptE6DH1mMBev7eQjQ==}
+    engines: {node: '>=20.0.0'}
+
+  dinero.js@2.0.2:
+    resolution: {integrity: sha512-d+4egJTvNinkb66KSed11Daqz6MWaOHzyalLu6h3p+BLrsmwKFjHjvOKivOWeM7WyoX89te+xx4cKI6zrDtCfQ==}
+    engines: {node: '>=20.0.0'}
 
   dunder-proto@1.0.1:
     resolution: {integrity: sha512-KIN/nDJBQRcXw0MLVhZE9iQHmG68qAVIBg9CqmUYjmQIhgij9U5MFvrqkUL5FbtyyzZuOeOt0zdeRe4UY7ct+A==}
@@ -3517,6 +3560,10 @@ packages:
 
   lunr@2.3.9:
     resolution: {integrity: sha512-zTU3DaZaF3Rt9rhN3uBMGQD3dD2/vFQqnvZCDv4dl5iOzq2IZQqTxu90r4E5J+nP70J3ilqVCrbho2eWaeW8Ow==}
+
+  luxon@3.3.0:
+    resolution: {integrity: sha512-An0UCfG/rSiqtAIiBPO0Y9/zAnHUZxAMiCpTd5h2smgsj7GGmcenvrvww2cqNA8/4A5ZrD1gJpHN2mIHZQF+Mg==}
+    engines: {node: '>=12'}
 
   luxon@3.7.2:
     resolution: {integrity: sha512-vtEhXh/gNjI9Yg1u4jX/0YVPMvxzHuGgCm6tC5kZyb08yjGWGnqAjGJvcXbqQR2P3MyMEFnRbpcdFS6PBcLqew==}
@@ -5770,11 +5817,17 @@ snapshots:
 
   csv-parse@7.0.3: {}
 
+  currency.js@2.0.3: {}
+
+  currency.js@2.0.4: {}
+
   debug@4.4.3(supports-color@7.2.0):
     dependencies:
       ms: 2.1.3
     optionalDependencies:
       supports-color: 7.2.0
+
+  decimal.js@10.3.1: {}
 
   decimal.js@10.6.0: {}
 
@@ -5797,6 +5850,12 @@ snapshots:
   detect-libc@2.1.2: {}
 
   devalue@6.0.4: {}
+
+  dinero.js@1.9.1: {}
+
+  dinero.js@2.0.0: {}
+
+  dinero.js@2.0.2: {}
 
   dunder-proto@1.0.1:
     dependencies:
@@ -6277,6 +6336,8 @@ snapshots:
   lru-cache@11.5.3: {}
 
   lunr@2.3.9: {}
+
+  luxon@3.3.0: {}
 
   luxon@3.7.2: {}
 

@@ -1,4 +1,5 @@
 // The runtime's way out of the engine. assembly/glue.ts has the same numbers.
+import type { SourceFile } from '../src/messages/source-file.js'
 
 interface Host {
   (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING): number
@@ -24,6 +25,12 @@ export interface Shared {
   lines?: ArrayBuffer
   /** The names of the source files, one on each line. */
   files?: string
+  /** See src/builder/declarations.ts. The imports are those of CommonJS, and the variables are those of the top level. */
+  declared?: {
+    readonly files: readonly SourceFile[]
+    readonly imports: readonly unknown[]
+    readonly variables: readonly (readonly [value: unknown, name: string, line: number])[]
+  }
   /** Makes a stream of pieces, each of which is read when somebody asks for it. */
   streamOf?: (pieces: AsyncIterator<Uint8Array>) => ReadableStream<Uint8Array>
   forms?: {

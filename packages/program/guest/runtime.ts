@@ -19,6 +19,7 @@ import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
+import { meet } from './upgrade/origins.js'
 import { split } from './upgrade/split.js'
 
 const REASONS = [
@@ -29,6 +30,8 @@ const REASONS = [
 
 const clearTimer = (id: unknown): void => void dropTimer(id)
 const performance = { timeOrigin: 0, now: () => Date.now() - performance.timeOrigin }
+/** The builder puts the functions and weak collections of the heap here. */
+const found: unknown[] = []
 const rejected = new Map<unknown, unknown>()
 
 Object.assign(globalThis, { console, fetch, Request, Response, setTimeout, setInterval, self: globalThis, global: globalThis })
@@ -108,6 +111,15 @@ Object.assign(shared, {
   },
   /** For the builder. */
   errorText,
+  found,
+  meet(): string {
+    try {
+      meet(found.splice(0))
+      return ''
+    } catch (error) {
+      return errorText(error)
+    }
+  },
   sleeps: () => String(Reflect.get(classes.get('default') ?? {}, 'sleeps') === true),
   /** The builder calls this when the top level asks for the time or for randomness. Libraries do that for harmless ends. */
   refusalOf(what: string): string {

@@ -1,9 +1,9 @@
 // Runs a built program in this thread, with a clock that the test sets. It has no log, so it cannot go on after a trap.
 
 import { randomFillSync } from 'node:crypto'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
-import { join } from 'node:path'
+import { dirname, join } from 'node:path'
 import type { UpgradeReport } from '@dwcp/interface'
 import { type BuildOptions, buildProgram } from '../src/index.ts'
 import { decodeLogLine } from '../src/messages/env.ts'
@@ -32,7 +32,10 @@ export const buildClass = (name: string, options?: BuildOptions): Promise<Uint8A
 export async function buildText(text: string | Uint8Array, others: Readonly<Record<string, string>> = {}): Promise<Uint8Array> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp program '))
   try {
-    for (const [name, content] of Object.entries({ ...others, 'main.ts': text })) await writeFile(join(folder, name), content)
+    for (const [name, content] of Object.entries({ ...others, 'main.ts': text })) {
+      await mkdir(dirname(join(folder, name)), { recursive: true })
+      await writeFile(join(folder, name), content)
+    }
     return await buildProgram(join(folder, 'main.ts'), { maxSteps: 1_000_000 })
   } finally {
     await rm(folder, { recursive: true })
@@ -50,8 +53,8 @@ export class Host {
   readonly #answers = new Map<number, Uint8Array>()
   #tickets = 0
 
-  /** @param former - The program from which it takes over, or the time at which it starts. */
-  constructor(module: Uint8Array, former?: Host | { readonly nowMs: number }) {
+  /** @param former - The program from which it takes over, what such a one has written, or the time at which it starts. */
+  constructor(module: Uint8Array, former?: Host | { readonly nowMs: number; readonly left?: string }) {
     this.nowMs = former?.nowMs ?? Date.UTC(2030, 0, 1)
     const view = (at: number, length: number): Buffer => Buffer.from(this.exports.memory.buffer, at, length)
     const dwcp = {
@@ -80,16 +83,16 @@ export class Host {
     if (!compiled.has(module)) compiled.set(module, new WebAssembly.Module(module))
     this.exports = new WebAssembly.Instance(compiled.get(module) ?? {}, { dwcp, wasi_snapshot_preview1: wasi }).exports
     this.exports.init()
-    if (!(former instanceof Host)) {
+    if (!(former instanceof Host) && former?.left === undefined) {
       this.pass(0)
       return
     }
-    this.#inbox.push(...former.#replies)
+    this.#inbox.push(...(former instanceof Host ? former.#replies : [Buffer.from(former.left ?? '')]))
     this.exports.enter()
     const { report, obstacles = [] } = JSON.parse(Buffer.from(this.#replies.pop() ?? '{}').toString())
     if (obstacles.length > 0) throw new Error(`under way: ${obstacles.join(', ')}`)
     this.report = report
-    for (const [ticket, answer] of this.#answers) former.#answers.set(ticket, answer)
+    if (former instanceof Host) for (const [ticket, answer] of this.#answers) former.#answers.set(ticket, answer)
     this.#answers.clear()
   }
 

@@ -19,7 +19,7 @@ const BEFORE = `const load = () => api.effects().load()
   const bytes = (text) => new TextEncoder().encode(text)
   const Library = (() => { function M2(day) { this.day = day }; M2.prototype.next = function () { return this.day + 1 }; return M2 })()
   export const Day = new Library(0).constructor
-  const Hidden = (() => function M3() {})()
+  const hidden = () => new (function M3() {})()
   export class Sum { get total() { return 1 } }
   export class Copying { set items(items) { this.copy = [...items] } }
   export class Vault { #key = 0; constructor() { this.make() } async make() { await null; this.#key = Math.random() } key() { return this.#key } }`
@@ -180,14 +180,14 @@ const CASES: Readonly<Record<string, Case>> = {
     former: `use() { this.answer = new Response('a') }`,
     fails: /this.answer is a Response, .* in the new class, remove/,
   },
-  "a library's class that is not exported": { former: 'use() { this.day = new Hidden() }', fails: 'export const M3 = make().constructor' },
+  'a class that a call has made': { former: 'use() { this.day = hidden() }', fails: 'export { TheClass as "M3 (made by a call)" }' },
   'upgraded removes what cannot be carried': {
     former: 'use() { this.jobs = [{ name: "a", done() {} }] }',
     next: 'jobs = []; get() { return this.jobs } upgraded(former) { for (const job of former.jobs) delete job.done }',
     gives: [{ name: 'a' }],
   },
   'upgraded copies what cannot be carried': {
-    former: 'use() { this.day = new Hidden() }',
+    former: 'use() { this.day = hidden() }',
     next: 'upgraded(former) { this.copy = { ...former.day } }',
     fails: 'this.day is an instance of M3',
   },

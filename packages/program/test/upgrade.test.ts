@@ -92,10 +92,7 @@ test.each([
   [`this.cache = new Map([['a', [{ done: Promise.resolve() }]]])`, 'this.cache.get("a")[0].done is a Promise'],
   ['this.cache = new WeakMap()', 'this.cache is a WeakMap'],
   ['this.cache = { [Symbol()]: 1 }', 'this.cache is an object with a symbol as a key'],
-  [
-    'this.cache = new Guest()',
-    'this.cache is an instance of Guest, which an upgrade cannot carry; in the new class, export the class as Guest',
-  ],
+  ['this.cache = new (class Local {})()', 'this.cache is an instance of Local (made by a call), which an upgrade cannot carry'],
 ])('after %s the upgrade fails and names it, until the new class calls it transient', (code, message) => {
   expect(() => after(code)).toThrow(message)
   expect(after(code, second).call('run', 'return this.cache')).toBe('fresh')

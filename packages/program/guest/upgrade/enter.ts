@@ -27,9 +27,9 @@ import {
   VERSION,
 } from './format.js'
 import { LEAVES } from './leaves.js'
-import { hasLost, lose, refuseLost, UseOfLost } from './lost.js'
+import { hasLost, Lost, lose, refuseLost, UseOfLost } from './lost.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
-import { countByMethod, notedLists } from './report.js'
+import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
 import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takePositions, takeSchedules } from './work.js'
 
@@ -212,6 +212,8 @@ function fill(node: Fields, key: Key, value: unknown, way: Way | undefined): voi
   if (way === 'assign') assign(node, key, value)
   // A setter may copy its value, which is still empty.
   else if (way === 'setter') whenFilled.push(() => void (node[key] = value))
+  else if (way === 'unlessLost' && value instanceof Lost)
+    noted.warnings.add('the former program could not name the function in a field `constructor`, so it has become the class of its object')
   else define(node, key, value, way !== 'hide')
 }
 

@@ -5,6 +5,7 @@ import { widenFeed } from '../feeds.js'
 import type { Fields } from '../objects.js'
 import { timers } from '../timers.js'
 import { Lost } from './lost.js'
+import { isKnown } from './origins.js'
 import { noted } from './report.js'
 
 export type Key = string | symbol
@@ -20,7 +21,8 @@ export const nameOfKey = (key: Key): string => (typeof key === 'string' ? key : 
 
 /** Whether the new class takes the field by a setter. @throws if the class has a method or a mere getter of that name. */
 export function hasSetter(sample: object, key: Key): boolean {
-  let holder: object | null = sample
+  // The values of decimal.js and big.js have a `constructor` of their own.
+  let holder: object | null = key === 'constructor' ? null : sample
   for (; holder !== null && holder !== Object.prototype && holder !== Error.prototype; holder = Reflect.getPrototypeOf(holder)) {
     const found = Reflect.getOwnPropertyDescriptor(holder, key)
     if (found === undefined) continue
@@ -40,7 +42,13 @@ export function assign(object: Fields, key: Key, value: unknown): void {
   // The id of a timer that the new constructor has set is worth more than that of one which has ended, or than none.
   if (typeof fresh === 'number' && timers.has(fresh) && typeof (value ?? 0) === 'number') return
   if (typeof value === 'number' && endedTimers.has(value)) return
-  if (typeof fresh === 'function' && value !== null && value !== undefined && !(value instanceof Lost))
+  if (
+    typeof fresh === 'function' &&
+    value !== null &&
+    value !== undefined &&
+    !(value instanceof Lost) &&
+    !(isKnown(fresh) && isKnown(value))
+  )
     throw clash(object, key, 'a function')
   if (typeof fresh === 'object' && fresh !== null) compare(nameOfKey(key), fresh, value)
   if (!Reflect.set(object, key, value)) throw clash(object, key, 'read-only')

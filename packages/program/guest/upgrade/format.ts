@@ -15,6 +15,7 @@ import type { StoredEnv } from '../env.js'
 import { host, PRIVATE_KEYS } from '../host.js'
 import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
+import type { Origin } from './origins.js'
 
 export const VERSION = 3
 
@@ -45,6 +46,8 @@ export interface ShapeDetails {
   readonly hidden?: readonly string[]
   /** What the one object of this shape is made from, if its class is in SEALED. */
   readonly sealed?: readonly unknown[] | undefined
+  /** Is absent for a built-in class, and if a program of 3.2.0 or before has written the shape. */
+  readonly origin?: Origin | undefined
 }
 
 /** What was under way. The first programs did not write it, and left only when they had no calls and effects. */
@@ -87,6 +90,8 @@ export interface FirstPart {
 
 /** No export can have this name. */
 export const FEED = '@dwcp/program Feed'
+
+export const ERRORS: readonly Function[] = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError, AggregateError]
 
 /** The keys of an object's #private fields. One whose name lacks the `#` marks that it has #private methods, and has no value. */
 export function privateKeysOf(object: Fields): symbol[] {

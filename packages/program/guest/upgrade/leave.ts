@@ -1,16 +1,16 @@
-import { Feed } from '../../src/feed.js'
 import { env, envStatus } from '../env.js'
 import { dismissReader } from '../feeds.js'
 import { home } from '../home.js'
-import { ANSWER, CLASS_OF, host } from '../host.js'
-import { classes, endTrials, type Fields, objects } from '../objects.js'
+import { ANSWER, host } from '../host.js'
+import { endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
 import { allSchedules } from '../schedules.js'
 import { sessionsToCarry } from '../sockets/sessions.js'
+import { DINERO, makerOfDinero } from './dinero.js'
+import { type Family, familyOf } from './families.js'
 import {
   AGAIN,
   BIG_INT,
-  FEED,
   type Header,
   HOLES,
   type Kind,
@@ -19,28 +19,19 @@ import {
   NODE,
   NUMBER,
   ODD_NUMBER,
-  privateKeysOf,
   SHAPE,
   type Shape,
-  transientOf,
   UNDEFINED,
   VERSION,
 } from './format.js'
-import { EXTENDED, LEAF_NAMES, LEAVES, SEALED } from './leaves.js'
+import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
+import { isKnown } from './origins.js'
 import { describeWork } from './work.js'
 
 type Key = string | symbol
 
 /** How the objects of one prototype are written. */
-interface Family {
-  readonly kind: Kind
-  readonly name: string | null
-  readonly leaf: string | undefined
-  readonly lost: string | undefined
-  /** Gives the data of an object whose class is in SEALED. */
-  readonly split: ((value: never) => readonly unknown[]) | undefined
-  readonly privateKeys: readonly symbol[]
-  readonly transient: ReadonlySet<unknown>
+interface Layouts extends Family {
   readonly layouts: Map<string, Layout>
   last: Layout | undefined
 }
@@ -60,12 +51,10 @@ const PART_TOKENS = 8192
 const PIECE_LENGTH = 300_000
 /** The keys of a typed array can only be listed with all its indexes, so that is done for at most so many items in all. */
 const LISTED_ITEMS = 250_000
-const BASES = [Array, Map, Set, Error] as const
-const KINDS: readonly Kind[] = ['Array', 'Map', 'Set', 'Error']
 
 /** Writes the fields of all objects for the next program. The engine is slow, so the loops here are plain. */
 export function leave(): void {
-  const families = new Map<unknown, Family>()
+  const families = new Map<unknown, Layouts>()
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
   const layouts: Layout[] = []
@@ -91,6 +80,8 @@ export function leave(): void {
       else tokens.push(AGAIN, index)
     } else if (value === undefined) tokens.push(UNDEFINED)
     else if (typeof value === 'bigint') tokens.push(BIG_INT, String(value))
+    else if (seen.has(value)) tokens.push(AGAIN, seen.get(value))
+    else if (isKnown(value)) writeLeaf(value, FUNCTION)
     else tokens.push(LOST, `a ${typeof value}`)
     if (tokens.length > PART_TOKENS) flush()
   }
@@ -114,17 +105,15 @@ export function leave(): void {
   function mention(value: Fields): void {
     const prototype = Reflect.getPrototypeOf(value)
     let family = families.get(prototype)
-    if (family === undefined) families.set(prototype, (family = familyOf(value, prototype)))
+    if (family === undefined) families.set(prototype, (family = { ...familyOf(value, prototype), layouts: new Map(), last: undefined }))
+    if (family.name === '' && 'toJSON' in value && makerOfDinero(value) !== undefined) return writeLeaf(value, DINERO)
     if (family.leaf !== undefined) {
       const own = ownKeysOfLeaf(value)
       if (own.length > 0) {
         if (own.some((key) => typeof key === 'symbol')) return void tokens.push(LOST, `a ${family.leaf} with a symbol as a key`)
         tokens.push(LEAF, EXTENDED, 2)
       }
-      const parts: unknown[] = Reflect.apply(LEAVES.get(family.leaf)?.split ?? Array, undefined, [value])
-      tokens.push(LEAF, family.leaf, parts.length)
-      for (let i = 0; i < parts.length; i++) write(parts[i])
-      seen.set(value, mentioned++)
+      writeLeaf(value, family.leaf)
       if (own.length === 0) return
       const properties: Fields = Object.create(null)
       for (const key of own)
@@ -143,6 +132,13 @@ export function leave(): void {
     layouts.push(layout)
   }
 
+  function writeLeaf(value: object, leaf: string): void {
+    const parts: unknown[] = Reflect.apply(LEAVES.get(leaf)?.split ?? Array, undefined, [value])
+    tokens.push(LEAF, leaf, parts.length)
+    for (let i = 0; i < parts.length; i++) write(parts[i])
+    seen.set(value, mentioned++)
+  }
+
   function ownKeysOfLeaf(leaf: Fields): readonly Key[] {
     const items = ArrayBuffer.isView(leaf) && !(leaf instanceof DataView) ? Number(leaf['length']) : 0
     if (listedItems + items > LISTED_ITEMS || leaf === env) return []
@@ -151,7 +147,7 @@ export function leave(): void {
     return Reflect.ownKeys(leaf).slice(leaf instanceof RegExp ? 1 : items)
   }
 
-  function layoutOf(value: Fields, family: Family, sealed?: unknown[]): Layout | undefined {
+  function layoutOf(value: Fields, family: Layouts, sealed?: unknown[]): Layout | undefined {
     const { last } = family
     let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
@@ -172,7 +168,7 @@ export function leave(): void {
       (key) => !family.transient.has(typeof key === 'string' ? key : key.description),
     )
     const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
-    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed }]
+    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed, origin: family.origin }]
     tokens.push(SHAPE, shape)
     family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown }
     family.layouts.set(signature, family.last)
@@ -238,36 +234,4 @@ export function sendPart(tokens: readonly unknown[]): void {
     if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
     host(ANSWER, -1, (end < text.length ? '+' : 'J') + text.slice(start, end))
   }
-}
-
-function familyOf(value: Fields, prototype: object | null): Family {
-  const base = BASES.findIndex((Base) => value instanceof Base)
-  const kind = KINDS[base] ?? 'Object'
-  const isOwn = prototype === (BASES[base] ?? Object).prototype
-  const [sealedName, sealed] = [...SEALED].find(([, one]) => one.prototype === prototype) ?? []
-  const name = sealed ? String(sealedName) : prototype === null ? null : isOwn ? '' : nameOf(prototype)
-  // Only an ordinary object keeps all that it has in its keys. A promise or a WeakMap does not.
-  // Nor does an object of a Web API, whose class the user cannot export.
-  const isOfRuntime = Reflect.getOwnPropertyDescriptor(globalThis, name ?? '')?.value?.prototype === prototype
-  const isOrdinary = kind !== 'Object' || sealed !== undefined || isOwn || (!isOfRuntime && host(CLASS_OF, value) === host(CLASS_OF, {}))
-  return {
-    kind,
-    name: name ?? null,
-    leaf: LEAF_NAMES.get(prototype),
-    lost: name === undefined ? 'an object whose prototype belongs to no class' : isOrdinary ? undefined : `a ${name}`,
-    split: sealed?.split,
-    privateKeys: privateKeysOf(value),
-    transient: transientOf(prototype),
-    layouts: new Map(),
-    last: undefined,
-  }
-}
-
-/** A class that is not exported goes by its own name, so that the next program can still export it. The bundler may have put `_` first. */
-function nameOf(prototype: object): string | undefined {
-  if (prototype === Feed.prototype) return FEED
-  const exported = [...classes].filter(([, Class]) => Class.prototype === prototype).map(([name]) => name)
-  if (exported.length > 0) return exported.includes('default') ? 'default' : exported[0]
-  const Class = Object.hasOwn(prototype, 'constructor') ? prototype.constructor : undefined
-  return typeof Class === 'function' && Class.name !== '' ? Class.name.replace(/^_/, '') : undefined
 }

@@ -4,8 +4,10 @@ import { ENV_PROTOTYPE, env } from '../env.js'
 import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
 import { urlOf } from '../web/url.js'
+import { DINERO, makeDinero, splitDinero } from './dinero.js'
 import { whenFilled } from './fields.js'
 import { lose, propertiesOfViews } from './lost.js'
+import { type Reference, referenceToFunction, remedyByExport, resolve } from './origins.js'
 
 interface Leaf {
   readonly split: (value: never) => readonly unknown[]
@@ -89,7 +91,19 @@ const extended: Leaf = {
     return leaf
   },
 }
-export const LEAVES: ReadonlyMap<unknown, Leaf> = new Map(KINDS.map(([name, , leaf]) => [name, leaf])).set(EXTENDED, extended)
+/** The kind of a class or a function that the top level has made. It is code, so the next program's own takes its place. */
+export const FUNCTION = 'function'
+const code: Leaf = {
+  split: (value: unknown) => [JSON.stringify(referenceToFunction(value))],
+  make(text: string) {
+    const reference: Reference = JSON.parse(text)
+    return resolve(reference) ?? lose(`the function ${reference[1].label}`, remedyByExport(reference[1].label))
+  },
+}
+export const LEAVES: ReadonlyMap<unknown, Leaf> = new Map(KINDS.map(([name, , leaf]) => [name, leaf]))
+  .set(EXTENDED, extended)
+  .set(FUNCTION, code)
+  .set(DINERO, { split: splitDinero, make: makeDinero })
 
 /**
  * The built-in objects that keep their data out of reach, by the names of their classes. Each is made from a list of JSON in its shape,

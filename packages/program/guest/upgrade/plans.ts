@@ -3,14 +3,15 @@ import { Feed } from '../../src/feed.js'
 import { type Class, classes, type Fields } from '../objects.js'
 import { construct } from '../set-up.js'
 import { hasSetter, type Key, nameOfKey } from './fields.js'
-import { FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
+import { ERRORS, FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
 import { SEALED } from './leaves.js'
 import { lose } from './lost.js'
+import { type Origin, remedyByExport, resolve, resolveBareName } from './origins.js'
 import { noted } from './report.js'
 import { distinctNames } from './take-over.js'
 
 /** How a value gets into its field. `put` is the quickest, and `assign` is for an object whose constructor has run. */
-export type Way = 'put' | 'assign' | 'setter' | 'define' | 'hide'
+export type Way = 'put' | 'assign' | 'setter' | 'define' | 'hide' | 'unlessLost'
 
 /** How the nodes of one shape are made and filled. */
 export interface Plan {
@@ -31,7 +32,6 @@ export const SHELLS: Readonly<Record<Kind, () => Fields>> = {
   Error: () => Object(new Error()),
 }
 
-const ERRORS = [TypeError, RangeError, SyntaxError, ReferenceError, URIError, EvalError, AggregateError]
 /** What the engine does not enumerate in an error. The first programs did not write that down. */
 const HIDDEN_IN_ERRORS = ['message', 'cause', 'stack', 'errors']
 
@@ -56,7 +56,7 @@ export function rootPlanOf([kind, , keys]: Shape, sample: Fields, takesOver: boo
   return plan
 }
 
-export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed } = {}]: Shape): Plan {
+export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed, origin } = {}]: Shape): Plan {
   const keys = given.map(String)
   const planFor = (make: () => Fields, sample?: object): Plan => {
     const wayOf = (key: string): Way => (sample && hasSetter(sample, key) ? 'setter' : key === '__proto__' ? 'define' : 'put')
@@ -66,24 +66,39 @@ export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_
   const makeSealed = SEALED.get(name)?.make
   if (sealed !== undefined && makeSealed !== undefined) return planFor(() => Reflect.apply(makeSealed, undefined, sealed))
   if (name === '') return planFor(shell)
-  const Class = name === null ? undefined : classes.get(name)
-  const prototype = name === null ? null : (Class ?? (name === FEED ? Feed : ERRORS.find((one) => one.name === name)))?.prototype
-  if (prototype === undefined) return { ...planFor(() => loseInstance(String(name))), isLost: true }
+  if (name === null) return planFor(instanceMaker(kind, null))
+  const BuiltIn = name === FEED ? Feed : ERRORS.find((one) => one.name === name)
+  if (BuiltIn !== undefined && origin === undefined && !classes.has(name)) return planFor(instanceMaker(kind, BuiltIn.prototype))
+  const Class = origin === undefined ? resolveBareName(name) : resolve([name, origin])
+  if (typeof Class !== 'function') return { ...planFor(() => loseInstance(name, origin, Class === 'several')), isLost: true }
+  const { prototype } = Class
+  const shown = origin?.isExported === false ? origin.name : name
   // Only its constructor can give an object its #private members and its transient fields.
-  if (Class !== undefined && (given.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0)) {
-    const sample = constructInstance(Class, String(name))
+  if (given.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0) {
+    const sample = constructInstance(Class, shown)
     const unused = [sample]
-    for (const key of keys) if (transientOf(prototype).has(key)) noted.dropped.add(`${name}.${key}`)
-    return constructedPlan(kind, () => unused.pop() ?? constructInstance(Class, String(name)), sample, given)
+    for (const key of keys) if (transientOf(prototype).has(key)) noted.dropped.add(`${shown}.${key}`)
+    return constructedPlan(kind, () => unused.pop() ?? constructInstance(Class, shown), sample, given)
   }
-  const make = kind === 'Object' ? () => Object.create(prototype) : () => Object.setPrototypeOf(shell(), prototype)
-  return planFor(make, Class && make())
+  const make = instanceMaker(kind, prototype)
+  const plan = planFor(make, make())
+  if (origin !== undefined || !keys.includes('constructor')) return plan
+  // An older program could not write the function that each value of decimal.js or big.js has in this field.
+  const makeWithClass = (): Fields => Object.assign(make(), { constructor: Class })
+  return { ...plan, make: makeWithClass, ways: plan.ways.map((way, at) => (keys[at] === 'constructor' ? 'unlessLost' : way)) }
 }
 
-function loseInstance(name: string): Fields {
+function instanceMaker(kind: Kind, prototype: object | null): () => Fields {
+  return kind === 'Object' ? () => Object.create(prototype) : () => Object.setPrototypeOf(SHELLS[kind](), prototype)
+}
+
+function loseInstance(name: string, origin: Origin | undefined, isAmbiguous: boolean): Fields {
+  if (origin?.hasWeakData) return lose(`an instance of ${origin.label} with data in a WeakMap`)
+  if (origin !== undefined) return lose(`an instance of ${name}`, remedyByExport(name))
   if (SEALED.has(name)) return lose(`a ${name} of a program that an older DWCP has built`)
-  const how = `export the class as ${name} (that of a library as in \`export const ${name} = make().constructor\`), or `
-  return lose(`an instance of ${name}`, how)
+  if (isAmbiguous)
+    return lose(`an instance of one of several classes ${name}`, `if all are of one class, ${remedyByExport(`former ${name}`)}`)
+  return lose(`an instance of ${name}`, remedyByExport(name))
 }
 
 function isMark(key: Shape[2][number] | undefined): boolean {

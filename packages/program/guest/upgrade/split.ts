@@ -6,7 +6,7 @@ import { timers } from '../timers.js'
 import { firstParts, nextPart } from './enter.js'
 import { type Header, NUMBER } from './format.js'
 import { sendPart } from './leave.js'
-import { fromBase64 } from './leaves.js'
+import { FUNCTION, fromBase64 } from './leaves.js'
 import {
   collectionOf,
   fieldOf,
@@ -88,7 +88,7 @@ function claim(owners: Map<Vertex, string>, vertex: Vertex, name: string): void 
   }
   const other = owners.get(vertex)
   if (other === undefined) owners.set(vertex, name)
-  else if (vertex.form !== 'Env' && vertex.form !== 'StandIn') tellShard(['shared', other, name])
+  else if (vertex.form !== 'Env' && vertex.form !== 'StandIn' && vertex.form !== FUNCTION) tellShard(['shared', other, name])
 }
 
 function ownHeader({ env: _env, work, ...header }: Header, timerIds: readonly number[]): Header {

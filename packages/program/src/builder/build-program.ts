@@ -4,6 +4,7 @@ import { fileURLToPath } from 'node:url'
 import { checkInteger, checkObject, checkSignal, checkString, packageFolder } from '@dwcp/base'
 import { ProgramError } from '../messages/program-error.js'
 import { bundle } from './bundle.js'
+import { withDeclarations } from './declarations.js'
 import { withEnvIfUsed } from './env-use.js'
 import { withLineTable } from './line-table.js'
 import { partsFor } from './parts.js'
@@ -62,13 +63,15 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const path = file instanceof URL ? fileURLToPath(file) : resolve(file)
   if (!(await stat(path).catch(() => undefined))?.isFile()) throw new ProgramError('ERR_PROGRAM_BUILD', `there is no file ${path}`)
   if (!isProgramSource(path)) throw new ProgramError('ERR_PROGRAM_BUILD', `${basename(path)} is no source; its name must end in .ts or .js`)
-  const { code: bundled, map, source, warnings } = await bundle(path, onFile)
-  const { code, importsEnv } = withEnvIfUsed(bundled)
+  const bundled = await bundle(path, onFile)
+  const { map, source, warnings } = bundled
+  const { code, importsEnv } = withEnvIfUsed(bundled.code)
   for (const warning of warnings) onWarning(warning)
   const scripts = await Promise.all(['runtime', ...partsFor(code)].map(async (name) => String(await guestFile(`${name}.js`))))
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
-  const { memory, sleeps } = await snapshot(engine, { scripts, name: basename(path), ...withLineTable(code, map), maxHeapBytes, maxSteps })
+  const lined = withLineTable(withDeclarations(code, bundled), map)
+  const { memory, sleeps } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
   return writeModule(engine, memory, { source, importsEnv, sleeps })
 }
 

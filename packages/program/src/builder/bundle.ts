@@ -14,6 +14,9 @@ export interface Bundle {
   /** A hash of the files that went into it. Neither their places nor the versions of our tools change it. */
   readonly source: string
   readonly warnings: readonly string[]
+  /** The content of each file, by its path from the folder of the main file. */
+  readonly inputs: ReadonlyMap<string, Buffer>
+  readonly main: string
 }
 
 const MOST_ERRORS = 5
@@ -49,16 +52,19 @@ export async function bundle(file: string, onFile: (path: string) => void): Prom
   })
   const inputs = Object.keys(metafile.inputs).filter((name) => !/^(<stdin>|dwcp:|\(disabled\):|<data:)/.test(name))
   const hashes: string[] = []
+  const contents = new Map<string, Buffer>()
   const uses: MissingGlobal[] = []
   for (const name of inputs) {
     const content = await readSource(resolve(folder, name.replace(/ with \{.*\}$/, '')))
     hashes.push(sha256(content))
+    contents.set(name, content)
     const isUsed = (metafile.outputs['program.js']?.inputs[name]?.bytesInOutput ?? 0) > 0
     if (isUsed && /\.([cm]?[jt]s|[jt]sx)$/i.test(name)) uses.push(...(await missingGlobals(name, decodeText(content))))
   }
   for (const path of ofPages) hashes.push(sha256(await readSource(path)))
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)
-  return { code, map, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
+  const main = metafile.inputs['<stdin>']?.imports[0]?.path ?? ''
+  return { code, map, inputs: contents, main, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
 }
 
 const runtime: Plugin = {

@@ -2,6 +2,7 @@
 import { seededRandom } from '@dwcp/base'
 import { ProgramError } from '../messages/program-error.js'
 import type { LineTable } from './line-table.js'
+import { functionsAndWeakMaps } from './live-objects.js'
 
 /** What is evaluated, and the limits that the program keeps. */
 export interface SnapshotOptions {
@@ -142,6 +143,15 @@ export async function snapshot(
   call('qjs_set_promise_rejection_handler', 1)
   isWatching = true
   evaluate(options.code, 'program.js')
+  call('qjs_run_gc')
+  const found = call('qjs_get_prop_string', shared, place('found'))
+  const slot = place(new Uint8Array(8))
+  for (const [index, value] of functionsAndWeakMaps(memory(), call('qjs_get_runtime_ptr')).entries()) {
+    memory().set(value, slot)
+    call('qjs_set_prop_uint32', found, index, slot)
+  }
+  const failure = ask('meet', shared)
+  if (failure !== '') throw refused(failure)
   const sleeps = ask('sleeps', shared) === 'true'
   call('qjs_run_gc')
   eraseFreeBlocks()

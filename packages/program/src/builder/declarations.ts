@@ -1,0 +1,55 @@
+// Tells the runtime where the classes and functions of a bundle come from, and what their source calls them. The bundler renames what
+// would clash, in the order of the imports, so the names in the bundle say nothing about the next build.
+import { createHash } from 'node:crypto'
+import { eachMapping, TraceMap } from '@jridgewell/trace-mapping'
+import type { SourceFile } from '../messages/source-file.js'
+import type { Bundle } from './bundle.js'
+
+/** The bundler begins the code of each file with such a comment. */
+const FILE_COMMENT = /^ {2}\/\/ (.+)$/
+const PACKAGE = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)\/(.*)$/
+const TOP_LEVEL = /^ {2}(?:var|class|(?:async )?function\*?) $/
+const COMMON_JS_IMPORT = /^ {2}var (import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?:, 1)?\);$/
+const NAME = /^[\p{ID_Continue}$]+/u
+const SERVE = '$dwcp.serve('
+
+/** Adds the statement that sets `declared` of guest/host.ts. No line moves, so the line table stays right. */
+export function withDeclarations(code: string, { map, inputs, main }: Bundle): string {
+  const texts = code.split('\n')
+  const files: (SourceFile & { renamed: Record<string, string> })[] = []
+  const fileOfLine: number[] = []
+  const imports: string[] = []
+  for (const [index, text] of texts.entries()) {
+    const path = FILE_COMMENT.exec(text)?.[1] ?? ''
+    const content = inputs.get(path)
+    if (content !== undefined) files.push({ line: index + 1, ...placeOf(path, main), ...traitsOf(content), renamed: {} })
+    fileOfLine.push(files.length - 1)
+    const imported = COMMON_JS_IMPORT.exec(text)?.[1]
+    if (imported !== undefined) imports.push(`typeof ${imported} === 'object' && ${imported}`)
+  }
+  const variables = new Map<string, string>()
+  eachMapping(new TraceMap(map), ({ generatedLine: line, generatedColumn: column, name: original }) => {
+    if (original === null && column > 18) return
+    const text = texts[line - 1] ?? ''
+    const name = NAME.exec(text.slice(column, column + 200))?.[0]
+    const file = files[fileOfLine[line - 1] ?? -1]
+    if (name === undefined || file === undefined) return
+    const before = text.slice(Math.max(0, column - 20), column)
+    if (TOP_LEVEL.test(before)) variables.set(name, `[${name}, ${JSON.stringify(original ?? name)}, ${line}]`)
+    else if (original !== null && (/\b(class|function) $/.test(before) || text.startsWith(' = ', column + name.length)))
+      file.renamed[name] = original
+  })
+  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}] }`
+  const at = code.lastIndexOf(SERVE)
+  return `${code.slice(0, at)}$dwcp.declared = ${declared}; ${code.slice(at)}`
+}
+
+/** Neither the version of a package nor the name of the main file is a part of it, since both change from one build to the next. */
+function placeOf(path: string, main: string): Pick<SourceFile, 'place' | 'file'> {
+  const [, name, file = ''] = PACKAGE.exec(path) ?? []
+  return { place: path === main ? 'main file' : (name ?? path), file }
+}
+
+function traitsOf(content: Buffer): Pick<SourceFile, 'hash' | 'hasWeakMaps'> {
+  return { hash: createHash('sha256').update(content).digest('hex').slice(0, 8), hasWeakMaps: content.includes('WeakMap') }
+}

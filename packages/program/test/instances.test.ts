@@ -1,0 +1,146 @@
+// Which class an instance has after an upgrade.
+import { readFileSync } from 'node:fs'
+import { mkdtemp, rm, symlink, writeFile } from 'node:fs/promises'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { describe, expect, test } from 'vitest'
+import { buildProgram } from '../src/index.ts'
+import { buildText, Host } from './host.ts'
+
+const RUN = (names: string): string =>
+  `export default class Shop { run(code) { return new Function('${names}', code).call(this, ${names}) } }`
+
+function after(former: Uint8Array, code: string, next: Uint8Array): Host {
+  const host = new Host(former)
+  host.call('run', code)
+  return host.upgrade(next)
+}
+
+describe('classes of the program', async () => {
+  const FILES = {
+    'billing.ts': 'export class Amount { constructor(value) { this.value = value } euros() { return this.value / 100 } }',
+    'lib/prices.ts': 'export class Amount { constructor(value) { this.value = value } euros() { return this.value } }',
+    'others.ts': `const slots = new WeakMap()
+      export class Slotted { constructor() { slots.set(this, 1) } }
+      const make = (factor) => class Scaled { value = 1; get() { return this.value * factor } }
+      export const Double = make(2), Triple = make(3), twins = [make(4), make(5)]
+      export function Bare(cents) { this.cents = cents; this.constructor = Bare }
+      Bare.prototype = { plus(cents) { return new this.constructor(this.cents + cents) } }`,
+  }
+  const CENTS = `import { Amount as Cents } from './billing.ts'`
+  const EUROS = `import { Amount as Euros } from './lib/prices.ts'`
+  const REST = `import * as others from './others.ts'; ${RUN('Cents, Euros, others')}`
+  const [first, reordered, withoutCents, told] = await Promise.all([
+    buildText(`${CENTS}; ${EUROS}; export { Euros as Amount }; ${REST}`, FILES),
+    buildText(`${EUROS}; ${CENTS}; ${REST}`, FILES),
+    buildText(`${EUROS}; const Cents = 0; export { Euros as Amount }; ${REST}`, FILES),
+    buildText(
+      `${EUROS}; import { Amount as Cents } from './moved.ts'; const Five = others.twins[1]
+      export { Cents as 'Amount (billing.ts)', Cents as 'former Amount', Five as 'Scaled (others.ts, no. 2)' }; ${REST}`,
+      { ...FILES, 'moved.ts': FILES['billing.ts'] },
+    ),
+  ])
+  const BOTH = 'this.owed = new Cents(1250); this.price = new Euros(3)'
+  const EUROS_OF_BOTH = 'return [this.owed.euros(), this.price.euros()]'
+
+  test('two of one name stay two, whichever is exported or imported first', () => {
+    for (const former of [first, reordered])
+      for (const next of [first, reordered]) expect(after(former, BOTH, next).call('run', EUROS_OF_BOTH)).toEqual([12.5, 3])
+  })
+
+  test('one that is gone is not taken for its namesake, and an export says where it has moved', () => {
+    expect(() => after(first, BOTH, withoutCents)).toThrow(
+      /this.owed is an instance of Amount \(billing.ts\), .* as "Amount \(billing.ts\)"/,
+    )
+    expect(after(first, BOTH, told).call('run', EUROS_OF_BOTH)).toEqual([12.5, 3])
+  })
+
+  test('those of one factory are told apart by their variables, or else refused', () => {
+    const next = after(first, 'this.all = [new others.Triple(), new others.Double()]', reordered)
+    expect(next.call('run', 'return this.all.map((one) => one.get())')).toEqual([3, 2])
+    expect(() => after(first, 'this.twin = new others.twins[1]()', first)).toThrow('an instance of Scaled (others.ts, no. 2)')
+    expect(after(first, 'this.twin = new others.twins[1]()', told).call('run', 'return this.twin.get()')).toBe(5)
+  })
+
+  test('a value may hold its own constructor', () => {
+    expect(after(first, 'this.sum = new others.Bare(1)', reordered).call('run', 'return this.sum.plus(2).cents')).toBe(3)
+  })
+
+  test('an instance whose data is in a WeakMap is refused', () => {
+    expect(() => after(first, 'this.one = new others.Slotted()', first)).toThrow('Slotted (others.ts) with data in a WeakMap')
+  })
+
+  // Each is what the first of these programs has left when 3.2.0 had built it.
+  const LEFT: Record<string, string> = JSON.parse(readFileSync(new URL('left-by-3.2.0.json', import.meta.url), 'utf8'))
+  const takeOver = (code: string, next: Uint8Array): Host => new Host(next, { nowMs: 0, left: LEFT[code] ?? '' })
+
+  test('a state of 3.2.0 is taken over if each name fits one class', () => {
+    expect(takeOver('this.price = new Euros(3)', withoutCents).call('run', 'return this.price.euros()')).toBe(3)
+    expect(() => takeOver('this.one = new others.Slotted()', first)).toThrow('this.one is an instance of Slotted')
+  })
+
+  test('a name of 3.2.0 that fits two classes is refused until an export decides', () => {
+    for (const next of [first, reordered])
+      expect(() => takeOver('this.owed = new Cents(1250)', next)).toThrow('one of several classes Amount')
+    expect(takeOver('this.owed = new Cents(1250)', told).call('run', 'return this.owed.euros()')).toBe(12.5)
+  })
+})
+
+describe('values of libraries', async () => {
+  async function build(suffix: string): Promise<Uint8Array> {
+    const folder = await mkdtemp(join(tmpdir(), 'dwcp-libraries-'))
+    const text = `import Decimal from 'decimal.js${suffix}'
+      import currency from 'currency.js${suffix}'
+      import * as luxon from 'luxon${suffix}'
+      import { dinero, add, toDecimal } from 'dinero.js${suffix}'
+      import Dinero from 'dinero.js-1'
+      const Rough = Decimal.clone({ precision: 3 })
+      ${RUN('Decimal, Rough, currency, luxon, dinero, add, toDecimal, Dinero')}`
+    try {
+      await symlink(join(import.meta.dirname, '../node_modules'), join(folder, 'node_modules'))
+      await writeFile(join(folder, `shop${suffix}.ts`), text)
+      return await buildProgram(join(folder, `shop${suffix}.ts`), { onWarning() {} })
+    } finally {
+      await rm(folder, { recursive: true })
+    }
+  }
+  const [older, newer] = await Promise.all([build('-older'), build('')])
+
+  test.each([
+    [`new Decimal('0.1')`, `[value.plus('0.2').toString(), value instanceof Decimal]`, ['0.3', true]],
+    ['[new Rough(1), new Decimal(1)]', 'value.map((one) => one.div(3).toString())', ['0.333', '0.33333333333333333333']],
+    [`currency(1234.5, { symbol: '€' })`, 'value.add(0.25).format()', '€1,234.75'],
+    [`dinero({ amount: 1250, currency: { code: 'EUR', base: 10, exponent: 2 }, scale: 3 })`, 'toDecimal(add(value, value))', '2.500'],
+    [
+      `Dinero({ amount: 1250, currency: 'EUR' }).setLocale('de-DE')`,
+      '[value.multiply(2).toObject(), value.getLocale()]',
+      [{ amount: 2500, currency: 'EUR', precision: 2 }, 'de-DE'],
+    ],
+    [
+      `luxon.DateTime.fromISO('2030-03-30T12:00', { zone: 'Europe/Berlin' })`,
+      'value.plus({ days: 1 }).toISO()',
+      '2030-03-31T12:00:00.000+02:00',
+    ],
+    [
+      'luxon.Interval.after(luxon.DateTime.utc(2030), luxon.Duration.fromObject({ hours: 36 }))',
+      `[value.length('days'), value.end.toISO()]`,
+      [1.5, '2030-01-02T12:00:00.000Z'],
+    ],
+    ['luxon.Duration.fromObject({ hours: 2 })', `value.plus({ minutes: 5 }).as('minutes')`, 125],
+  ])('%s computes right in another version of its package, and after the way back', (made, computed, result) => {
+    const next = after(older, `this.value = ${made}`, newer)
+    const compute = `const { value } = this; return ${computed}`
+    expect(next.call('run', compute)).toEqual(result)
+    expect(next.upgrade(older).call('run', compute)).toEqual(result)
+  })
+
+  test('a Decimal that 3.2.0 has left gets the constructor of its class, with a warning', async () => {
+    const left = JSON.parse(readFileSync(new URL('left-by-3.2.0.json', import.meta.url), 'utf8'))[`this.sum = new Decimal('0.1')`]
+    const path = JSON.stringify(join(import.meta.dirname, '../node_modules/decimal.js/decimal.mjs'))
+    const next = new Host(await buildText(`import Decimal from ${path}; ${RUN('Decimal')}`), { nowMs: 0, left })
+    expect(next.call('run', `return this.sum.plus('0.2').toString()`)).toBe('0.3')
+    expect(next.report?.warnings).toEqual([expect.stringContaining('`constructor`')])
+    // With a clone of it, there are two that it could have been.
+    expect(() => new Host(newer, { nowMs: 0, left })).toThrow('one of several classes Decimal')
+  })
+})

@@ -2,7 +2,7 @@
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { expect, onTestFinished, test, vi } from 'vitest'
+import { expect, onTestFinished, test } from 'vitest'
 import { readSpecs, type Spec } from '../src/index.ts'
 import { OPTIONS, startHost } from './machine-hosts.ts'
 import { Members, stateOf, type TestMember } from './members.ts'
@@ -53,27 +53,8 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
   )
   await eventually(() => expect(call(a, 'cart-0', 'version')).rejects.toThrow('broken'))
   await callOften(50, a, 'cart-0', 'version')
-  await reaches(a, /^halted: .*cart-0 cannot be rolled back, and keeps the new program: the new program has converted count/)
+  await reaches(a, /^halted: .*cart-0 cannot be rolled back, and keeps the new program: the program \S+ has the method upgraded/)
   expect(await call(a, 'cart-0', 'add')).toBe(100 * (acknowledged + 1) + 1)
-})
-
-test('a release that has converted a field does not go back, although its report was lost', LONG, async () => {
-  const members = new Members('a')
-  const a = await members.start('a')
-  await a.control.apply(await specsOf(members, GOOD), { wait: true })
-  await Promise.all([call(a, 'cart', 'add'), callOften(50, a, 'cart', 'version')])
-  const { operations } = a.node
-  const operate = operations.call.bind(operations)
-  // A repeated order, as that of a new leader, gets no report.
-  vi.spyOn(operations, 'call').mockImplementation(async (name, args, caller) => {
-    if (name === 'upgrade' && Object(args).isDeclared) await operate(name, args, caller)
-    return operate(name, args, caller)
-  })
-  await a.control.apply(await specsOf(members, `${BAD}; upgraded(former) { this.count = former.count * 100 }`))
-  await eventually(() => expect(call(a, 'cart', 'version')).rejects.toThrow('broken'))
-  await callOften(50, a, 'cart', 'version')
-  await reaches(a, /cannot be rolled back, and keeps the new program: the new program has converted count/)
-  expect(await call(a, 'cart', 'add')).toBe(101)
 })
 
 test('later failures take all shards back, through a change of the owner and of the leader', LONG, async () => {

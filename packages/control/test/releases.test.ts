@@ -202,12 +202,11 @@ test('the former code gets no state that it would lose or misread', () => {
   const release = { from: 'v1', to: 'v2', atMs: 0 }
   const lists = { kept: ['a'], added: [], changed: [], dropped: [], transient: [], warnings: [] }
   const tried = { objects: 1, ...lists, keptSchedules: [], endedTimers: [], endedCalls: [], unawaitedEffects: [] }
-  expect(whyUnfit({ ...release, converted: ['a'] }, tried)).toContain('has converted a')
   expect(whyUnfit(release, { ...tried, dropped: ['b'] })).toContain('would drop b')
   expect(whyUnfit(release, { ...tried, added: ['b'] })).toContain('no longer has b')
   expect(whyUnfit(release, { ...tried, mistyped: ['a'] })).toContain('another type in a')
   const harmless = { ...tried, added: ['a'], changed: ['c'], mistyped: ['d'], warnings: ['2 calls were under way'] }
-  expect(whyUnfit({ ...release, converted: ['c'], mistyped: ['d'] }, harmless)).toBeUndefined()
+  expect(whyUnfit({ ...release, mistyped: ['d'] }, harmless)).toBeUndefined()
 })
 
 /** One workload with a health check, which has just got v2 and begins to fail. */

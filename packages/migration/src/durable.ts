@@ -1,6 +1,7 @@
 export type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, LogRecord, StoppedBy, StoredWorkload } from '@dwcp/interface'
 export { hasFileHashes } from '@dwcp/native-rdma/pipe'
 export { openPeerPipe, type PeerPipe, type ReceiveRun } from './engine/pages/peer-pipe.js'
+export { hasUpgradedMethod } from './programs/fields/upgraded-method.js'
 export { inspectCheckpoint } from './programs/log/checkpoint-copies.js'
 export { sha256OfFile } from './programs/log/checkpoint-file.js'
 export { programDigest } from './programs/log/checkpoint-format.js'

@@ -127,15 +127,17 @@ export class Leader {
 
   async #settle(action: Action, order: Promise<Outcome>): Promise<void> {
     const { logger, report, store } = this.#parts
-    const { changes, error, losses }: Outcome & { error?: unknown } = await unlessAborted(this.#signal, order).catch((reason: unknown) => ({
-      error: reason,
-    }))
+    const { error, losses, mistyped }: Outcome & { error?: unknown } = await unlessAborted(this.#signal, order).catch(
+      (reason: unknown) => ({
+        error: reason,
+      }),
+    )
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
       if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's command to ${action.action} it has failed`)
       const lost = losses === undefined ? [] : [{ ...entryOf(action), what: 'upgraded', why: losses }]
-      const release = memo.release && { ...changes, ...memo.release }
+      const release = memo.release && { ...memo.release, mistyped: memo.release.mistyped ?? mistyped }
       await this.#remember(action.subject, { ...memo, release, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)
     }
     this.#busy.delete(action.subject)

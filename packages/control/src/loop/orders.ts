@@ -1,13 +1,14 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
-import { type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
 import type { Declared } from '../plan/declared.js'
+import type { Release } from '../plan/health-types.js'
 import { releaseTakenBack } from '../plan/outcome.js'
 import type { Action } from '../plan/plan-types.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
-import { changesIn, whyUnfit } from './going-back.js'
+import { programsSince, whyNoWayBack, whyUnfit } from './going-back.js'
 import { startImage, upgradeImage } from './image-orders.js'
 import type { Parts } from './parts.js'
 import { settingsNamed } from './released-settings.js'
@@ -23,15 +24,16 @@ interface Order extends Action {
 /** What an upgrade has dropped or ended, and what going back needs to know of it. */
 export interface Outcome {
   readonly losses?: string | undefined
-  readonly changes?: ReturnType<typeof changesIn> | undefined
+  readonly mistyped?: Release['mistyped']
 }
 
 const LOSSES_LENGTH_MAX = 1000
+const NAMES_MAX = 20
 const Upgraded = v.object({ upgrade: v.custom<UpgradeReport>(isRecord) })
 
 /** Gives the order that an action stands for. */
 export async function carryOut(parts: Parts, order: Order, signal: AbortSignal): Promise<Outcome> {
-  const { node, ownCallers, store } = parts
+  const { node, ownCallers } = parts
   const { action, epoch, workload } = order
   const { demand, isDurable, name, spec } = workload
   const caller = { signal }
@@ -52,22 +54,7 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   if (back !== undefined && settingsNamed(parts, workload, back.fromSettings) === undefined)
     throw controlError('ERR_CONTROL_FAILED', 'its former settings are not stored: apply a spec with those settings')
   if (order.keepsProgram) return {}
-  if (back !== undefined) {
-    if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
-      throw controlError('ERR_CONTROL_PROGRAM', 'its former program is not stored: apply a spec with that program')
-    const module = Buffer.from(await order.module()).toString('base64')
-    // An older owner makes no dry run. Its upgrade still fails if the state cannot be carried.
-    const tried = await call('upgrade', { module, dryRun: true }).catch((error: unknown) =>
-      isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
-    )
-    // The report of the release may have been lost with a leader. What its `upgraded` converts then shows when that runs once more.
-    const again = async (): Promise<unknown> =>
-      call('upgrade', { module: Buffer.from(await order.module(back.to)).toString('base64'), dryRun: true })
-    const redone = back.converted === undefined ? await again().catch(() => undefined) : undefined
-    const converted = back.converted ?? (v.is(Upgraded, redone) ? redone.upgrade.changed : undefined)
-    const unfit = v.is(Upgraded, tried) ? whyUnfit({ ...back, converted }, tried.upgrade) : undefined
-    if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
-  }
+  if (back !== undefined) await requireWayBack(parts, { ...order, back, call }, signal)
   let answer: unknown
   if (action === 'start') await node.run(await runnableOf(order), options)
   else if (action === 'upgrade')
@@ -78,7 +65,38 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   else await call(action)
   // The next plan must see the result, which another member may have written to the log.
   await node.ownership.current(name)
-  return v.is(Upgraded, answer) ? { losses: lossesOf(answer.upgrade), changes: changesIn(answer.upgrade) } : {}
+  if (!v.is(Upgraded, answer)) return {}
+  const { mistyped, objects, tried = objects } = answer.upgrade
+  const isSample = tried < objects && (await hasUpgradedMethod(await order.module()))
+  return { losses: lossesOf(answer.upgrade, isSample), mistyped: mistyped?.slice(0, NAMES_MAX) }
+}
+
+/** @throws `ERR_CONTROL_PROGRAM`, `ERR_CONTROL_FAILED`, and the errors of a dry run. */
+async function requireWayBack(
+  { contents, store }: Parts,
+  {
+    back,
+    call,
+    module,
+    workload: { spec },
+  }: Order & { readonly back: Release; readonly call: (operation: string, args: object) => Promise<unknown> },
+  signal: AbortSignal,
+): Promise<void> {
+  const refuse = (why: string | undefined): void => {
+    if (why !== undefined) throw controlError('ERR_CONTROL_FAILED', `${why}. Apply a program that can take this state`)
+  }
+  if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
+    throw controlError('ERR_CONTROL_PROGRAM', 'its former program is not stored: apply a spec with that program')
+  const revisions = contents.revisions(spec)
+  // A release that has replaced failing ones goes back over those too.
+  const first = revisions.findLast((one) => one.spec['program'] === back.from)?.number
+  const between = back.unfit === undefined ? [] : [back.unfit, ...programsSince(revisions, first)]
+  refuse(await whyNoWayBack(store, { name: spec.name, to: back.from, over: [back.to, ...between] }, signal))
+  // An older owner makes no dry run. Its upgrade still fails if the state cannot be carried.
+  const tried = await call('upgrade', { module: Buffer.from(await module()).toString('base64'), dryRun: true }).catch((error: unknown) =>
+    isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
+  )
+  if (v.is(Upgraded, tried)) refuse(whyUnfit(back, tried.upgrade))
 }
 
 async function runnableOf({ module, workload: { name, spec } }: Order): Promise<Runnable> {
@@ -88,7 +106,8 @@ async function runnableOf({ module, workload: { name, spec } }: Order): Promise<
   return shards > 1 ? shardedModule(name, await module(), shards) : module()
 }
 
-function lossesOf(report: UpgradeReport): string | undefined {
+/** @param isSample - Whether `upgraded` has yet to run for objects that the report does not cover. */
+function lossesOf(report: UpgradeReport, isSample: boolean): string | undefined {
   const counted = (all: UpgradeReport['endedCalls']): string[] => all.map(({ count, method }) => `${count}${method && ` of ${method}`}`)
   const parts = {
     dropped: report.dropped,
@@ -97,6 +116,7 @@ function lossesOf(report: UpgradeReport): string | undefined {
     'waiting calls ended': counted(report.endedCalls),
     'effects whose results nobody takes': counted(report.unawaitedEffects),
     warning: report.warnings,
+    'upgraded was tried on': isSample ? [`${report.tried} of ${report.objects} objects, and dwcp logs names what the others lose`] : [],
   }
   const named = Object.entries(parts).flatMap(([name, items]) => (items.length === 0 ? [] : [`${name}: ${items.join(', ')}`]))
   return named.join('; ').slice(0, LOSSES_LENGTH_MAX) || undefined

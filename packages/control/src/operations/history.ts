@@ -1,9 +1,10 @@
 import type { OperationCall } from '@dwcp/core'
 import { controlError } from '../errors.js'
+import { programsSince, whyNoWayBack } from '../loop/going-back.js'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
-import type { Spec, SpecName } from '../specs/spec.js'
+import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { holdersOf } from '../store/image-copies.js'
 import { isSameRelease, type Revision, releaseOf } from '../store/revisions.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
@@ -82,6 +83,7 @@ export async function rollBack(
   const code = 'image' in target.spec ? 'image' : 'program'
   if (target.isProgramGone)
     throw refusal([`${name}: the ${code} of revision ${target.number} is no longer stored: apply a file that has that ${code}`])
+  await requireWayBack(parts, { current: stored.spec, revisions, target }, call.signal)
   // Workloads that a lower count left behind would keep the bad release, and a tenant may not lower it at all.
   const count = 'count' in stored.spec ? stored.spec.count : undefined
   const keepsCount = Number(count) > Number(target.spec['count']) && (call.tenant !== undefined || revisions.at(-1)?.halt !== undefined)
@@ -106,6 +108,26 @@ export const rollbackTarget = (
   to: number | undefined,
 ): SpecRevision | undefined =>
   revisions.findLast(({ halt, number, spec }) => (to === undefined ? halt === undefined && !isSameRelease(spec, current) : number === to))
+
+/** Refuses what the loop's own rollback would. It counts on the current program having run, unless its release has halted. */
+async function requireWayBack(
+  parts: Parts,
+  { current, revisions, target }: { current: Spec<string>; revisions: readonly SpecRevision[]; target: SpecRevision },
+  signal: AbortSignal,
+): Promise<void> {
+  const { program: to } = target.spec
+  if (current.kind !== 'workload' || typeof to !== 'string') return
+  const { plan } = new Status(parts)
+  const names = namesOf(current).filter((one) => (parts.node.ownership.known(one) ?? { ended: '' }).ended === undefined)
+  const running = names.flatMap((one) => plan.programOf?.(one) ?? current.program ?? [])
+  const last = revisions.findLastIndex(({ halt, spec }) => halt === undefined || running.some((one) => one === spec['program']))
+  const since = programsSince(revisions.slice(0, last + 1), target.number)
+  if (names.length === 0 || [...running, ...since.slice(-1)].every((one) => one === to)) return
+  const why = await whyNoWayBack(parts.store, { name: current.name, to, over: [...running, ...since] }, signal)
+  if (why === undefined) return
+  const remedy = `Apply a program that can take this state. If that of revision ${target.number} can, apply a spec with "program: ${to}"`
+  throw refusal([`${current.name} cannot be rolled back: ${why}. ${remedy}`])
+}
 
 /** After a halt, other programs run than the spec names, so the differences of the specs do not show what is replaced. */
 function programChange(parts: Parts, spec: Spec<string>, target: SpecRevision): string | undefined {

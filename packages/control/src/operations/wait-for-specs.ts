@@ -2,7 +2,9 @@ import { sleep } from '@dwcp/base'
 import type { OperationCall } from '@dwcp/core'
 import { controlError } from '../errors.js'
 import type { Parts } from '../loop/parts.js'
-import type { StoredSpec } from '../plan/plan-types.js'
+import type { Memo, StoredSpec } from '../plan/plan-types.js'
+import { isImageVersion } from '../specs/image-specs.js'
+import { namesOf } from '../specs/spec.js'
 import { digestOfSpec } from '../store/contents.js'
 import { isOwnSpec } from '../tenants/rules.js'
 import { type Status, troubleInWords } from './read-status.js'
@@ -19,6 +21,8 @@ export interface AwaitedSpec {
 }
 
 const POLL_MS = 25
+/** How long the report of an upgrade is awaited once the workload runs. It never comes if the leader has died meanwhile. */
+const REPORT_WAIT_MS = 10_000
 /** The states in which a spec needs nothing more, and those from which only its user can help it. */
 const SETTLED = [
   'running',
@@ -56,6 +60,7 @@ export async function waitForSpecs(
     if (records.length === 0) throw unknownSpec(parts, spec.kind, spec.name, tenant)
   }
   const told = new Map<string, string>()
+  let unsettledMs = store.clock.monotonicMs()
   // Ends when the caller cancels, at the latest.
   for (;;) {
     const startMs = store.clock.monotonicMs()
@@ -63,6 +68,7 @@ export async function waitForSpecs(
     const why = whyReplaced()
     if (why !== undefined) throw controlError('ERR_CONTROL_REPLACED', why)
     const all = named.flatMap((spec) => storedOf(spec) ?? []).map(({ spec }) => now.of(spec))
+    const isReportDue = all.some(({ spec }) => spec.kind === 'workload' && namesOf(spec).some((one) => isUnreported(contents.memo(one))))
     const costMs = store.clock.monotonicMs() - startMs
     for (const { spec: _, ...one } of all) {
       const key = `${one.kind} ${one.name}`
@@ -72,11 +78,20 @@ export async function waitForSpecs(
     }
     const stuck = all.find(({ state }) => STUCK.includes(state))
     if (stuck !== undefined) throw controlError('ERR_CONTROL_FAILED', troubleInWords(stuck.name, stuck))
-    if (all.every(({ state }) => SETTLED.includes(state))) return
+    const isSettled = all.every(({ state }) => SETTLED.includes(state))
+    if (!isSettled) unsettledMs = store.clock.monotonicMs()
+    if (isSettled && (!isReportDue || store.clock.monotonicMs() - unsettledMs > REPORT_WAIT_MS)) return
     await sleep(store.clock, Math.max(POLL_MS, 10 * costMs), signal)
     store.closing.throwIfAborted()
   }
 }
+
+/**
+ * Whether the leader has ordered an upgrade, and has yet to note its outcome, which moves `upgradedMs` on. Any other member may see the
+ * new program run before that.
+ */
+const isUnreported = (memo: Memo | undefined): boolean =>
+  memo?.upgradedMs !== undefined && memo.upgradedMs === memo.release?.atMs && !isImageVersion(memo.release.to) && !memo.errors
 
 function whyNotAwaited({ digest, isDeleted, kind, name }: AwaitedSpec, stored: StoredSpec | undefined): string | undefined {
   const spec = stored?.isDeleted ? undefined : stored?.spec

@@ -59,7 +59,7 @@ export function following(previous: Release | undefined, release: Release, watch
   const isFailing = previous.worse !== undefined || ((hadTrapped || wasUnwell) && atMs - previous.atMs < watchMs)
   if (!isFailing) return release
   const isReturn = previous.from === to && previous.fromSettings === toSettings
-  const isOpen = !isReturn && previous.stuck === undefined && previous.converted === undefined
+  const isOpen = !isReturn && previous.stuck === undefined
   // A program that stays keeps the trap that it has had.
   const longer = { from: previous.from, fromSettings: previous.fromSettings, to, toSettings, atMs, ...(from === to && { hadTrapped }) }
   return { ...(isOpen ? longer : release), unfit: from, unfitSettings: fromSettings }

@@ -52,7 +52,6 @@ export const ReleaseSchema: v.GenericSchema<Release> = v.object({
   wasUnwell: Flag,
   unfit: Text,
   unfitSettings: Text,
-  converted: Texts,
   mistyped: Texts,
   worse: Text,
   isBack: Flag,

@@ -69,6 +69,8 @@ const FEATURES = [
   'image-options',
   // Its control plane reads specs with `image`, and it keeps their images.
   'declared-images',
+  // Its shards carry an object that has slept with the settings of each release.
+  'settings-of-sleepers',
 ] as const
 
 /** Something that a node understands from some version on. */

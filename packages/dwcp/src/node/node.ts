@@ -10,6 +10,7 @@ import type { ShardRouter } from '../kinds/programs/calls/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../kinds/programs/calls/shards.js'
 import { joinReports } from '../kinds/programs/calls/upgrade-reports.js'
 import { handOverAccess } from '../kinds/programs/durable/hand-over-access.js'
+import { envOfModule } from '../kinds/programs/settings/module-settings.js'
 import { ShardOrders } from '../kinds/programs/shard-orders.js'
 import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
@@ -200,6 +201,8 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         isDeclared,
       )
       const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
+      const settings = first.isRepeated && !isLaterShard(workload) ? envOfModule(bytes)?.settings : undefined
+      if (settings !== undefined) await env.set(workload, settings)
       const upgrade = joinReports([first.report, ...later])
       return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first.note && { note: first.note }) }
     },

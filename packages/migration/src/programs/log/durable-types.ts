@@ -59,6 +59,13 @@ export interface UpgradeOptions {
   readonly interruptible?: string | undefined
   /** Whether a keeper has 3.1.0 or less. Objects that sleep are then upgraded by its rules, since it may have to replay the log. */
   readonly hasOlderKeeper?: boolean | undefined
+  /** Whether a keeper has 3.2.0 or less. Objects that sleep are then carried with the present settings, and not those of their release. */
+  readonly hasKeeperOfPresentSettings?: boolean | undefined
+  /**
+   * Only for objects that sleep: says that the module is the build that runs, apart from its settings. It takes those and the present limit
+   * of its memory, and only the objects that could not be carried are tried again. `keepFormer` is not called.
+   */
+  readonly isRepeated?: boolean | undefined
   /** Is given the report of a class when the upgrade has succeeded. */
   readonly onReport?: (report: UpgradeReport) => void
 }

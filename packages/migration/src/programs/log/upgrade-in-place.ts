@@ -2,6 +2,7 @@
 import type { UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
+import { hasUpgradedMethod } from '../fields/upgraded-method.js'
 import { moduleTraits } from '../module/class-module.js'
 import type { NextBuild } from '../shard/shard.js'
 import { NO_WAY_BACK } from '../shard/shard-upgrade.js'
@@ -24,17 +25,24 @@ export interface InPlaceParts {
 
 /** On how many objects a new build is tried, and for how long. Calls wait for that of an upgrade, and not for that of a dry run. */
 const TRIALS = { upgrade: { objects: 16, ms: 50 }, dryRun: { objects: 1000, ms: 5000 } }
+const PRESENT_SETTINGS =
+  'a replica has an older version, so upgraded gets the settings of the time when each object is carried; keep them until all are'
 
 /** If it fails after the program was changed, the instance is retired. @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_TRAPPED` */
 export async function upgradeInPlace(
   instance: Instance,
   options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
 ): Promise<UpgradeReport> {
-  const { checkpointer, disk, keepFormer, log, revivals } = options
-  const next = { ...(await nextBuildOf(instance, options)), hasOlderKeeper: options.hasOlderKeeper }
-  const report = await trial(instance, next, { ...TRIALS.upgrade, ...options.runtime.limits })
+  const { checkpointer, disk, hasKeeperOfPresentSettings, hasOlderKeeper, isRepeated, keepFormer, log, revivals } = options
+  const given = await nextBuildOf(instance, options)
+  // The state from before the first of these upgrades is found by the digest of the module.
+  const next = { ...given, hasKeeperOfPresentSettings, hasOlderKeeper, ...(isRepeated && { isRepeated, module: instance.module }) }
+  const converts = hasUpgradedMethod(next.module)
+  // What the report says of a conversion must not depend on the load of the host.
+  const limits = converts ? { ...TRIALS.upgrade, ms: TRIALS.dryRun.ms } : TRIALS.upgrade
+  const report = await trial(instance, next, { ...limits, ...options.runtime.limits })
   await checkpointer.take()
-  await keepFormer?.(encodeParts(disk.read(true)), log.index)
+  if (!isRepeated) await keepFormer?.(encodeParts(disk.read(true)), log.index)
   // A checkpoint writes its own pages and those of the one before it. These two leave few of either for the pause.
   await checkpointer.take()
   await checkpointer.take()
@@ -44,7 +52,7 @@ export async function upgradeInPlace(
     await checkpointer.takeWithModule(instance)
     if (instance.failure !== null) await revivals.revive(instance, log.index, true)
     else if (wasRunning) await instance.thread.call('run', undefined)
-    return report
+    return converts && hasKeeperOfPresentSettings ? { ...report, warnings: [...report.warnings, PRESENT_SETTINGS] } : report
   } catch (error) {
     instance.isRetired = true
     throw error

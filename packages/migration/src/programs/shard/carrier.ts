@@ -4,6 +4,7 @@ import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
 import { nodeRequest, type Objects } from './objects.js'
 import type { ObjectRecord } from './records.js'
+import { envFor } from './released-settings.js'
 import type { ShardHost } from './shard-host.js'
 import type { ShardStore } from './shard-store.js'
 import { type Code, type Ground, groundOf, type Versions } from './versions.js'
@@ -25,6 +26,7 @@ export interface Target {
 export interface Carried {
   readonly heap: Heap
   readonly ground: Ground
+  readonly env: string | undefined
   readonly outcomes: readonly Outcome[]
 }
 
@@ -77,14 +79,15 @@ export class Carrier {
     const heap = awake.borrow(ground, ground.layers)
     const begun = this.#serve(heap, objects.beginning(record.name, code, env), run)
     const entered = begun.trap === undefined ? run(heap, this.#turn('enter', inbox)) : begun
-    return entered.trap ?? { heap, ground, outcomes: [...outcomes, entered] }
+    return entered.trap ?? { heap, ground, env, outcomes: [...outcomes, entered] }
   }
 
   /** Carries it to a version of the shard. */
   carryTo(record: ObjectRecord, version: number, run: Run, earlier?: Carried): Carried | string {
     const { store, versions } = this.#parts
     if (!versions.has(version)) return 'the shard has had no room to keep a version through which it has to go'
-    return this.carry(record, { code: versions.code(version), ground: versions.ground(version), env: store.state.env }, run, earlier)
+    const target = { code: versions.code(version), ground: versions.ground(version), env: envFor(store.state, version) }
+    return this.carry(record, target, run, earlier)
   }
 
   /** @throws Error */

@@ -92,6 +92,8 @@ export interface ShardState {
   converts: boolean
   /** The first and the last of an unbroken row of upgrades by the rules that came after 3.1.0, and the builds that the last one names. */
   ordered?: { readonly since: number; readonly version: number; readonly upgradesFrom: readonly string[] } | undefined
+  /** The settings in JSON with which the present version and those in `stops` began. */
+  releasedSettings?: Map<number, string>
   held?: Map<string, HeldQueue>
   /** How many objects have been offered each version, and no later one. */
   readonly offered: Map<number, number>

@@ -15,10 +15,12 @@ import { FULL, isRefusal, type Listener, nodeRequest, Objects, type Refusal, rea
 import type { PagedMemory } from './paged-memory.js'
 import { Readers } from './readers.js'
 import { PRESENCE } from './records.js'
+import { keepSettings } from './released-settings.js'
 import { mustResultWait } from './reserve.js'
 import { badRequest, failureAnswer, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
+import { untried } from './upgrade-trial.js'
 import { Upgrades } from './upgrades.js'
 import { type Code, Versions } from './versions.js'
 
@@ -30,6 +32,10 @@ export interface NextBuild {
   readonly firstPart: Uint8Array | undefined
   /** Whether a node that may have to replay the log knows only the rules of 3.1.0 for upgrades. */
   readonly hasOlderKeeper?: boolean | undefined
+  /** Whether such a node carries each object with the present settings, as 3.2.0 does. */
+  readonly hasKeeperOfPresentSettings?: boolean | undefined
+  /** Whether it is the present build. The objects that have it already are then not carried again. */
+  readonly isRepeated?: boolean | undefined
 }
 
 /** A node does not pass on the requests of clients before a class has its env, since a constructor may read it. */
@@ -167,7 +173,8 @@ export class Shard {
     const { state } = this.#store
     const memory = this.#memory
     const neededBytes = 2 * this.#versions.current.module.length - (next.hasOlderKeeper ? 0 : this.#versions.spareBytes)
-    if (next.maxMemoryBytes < memory.lengthBytes || this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes)
+    const lacksRoom = !next.isRepeated && this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes
+    if (next.maxMemoryBytes < memory.lengthBytes || lacksRoom)
       throw new Error('the shard has no room for one more version of the class; delete objects, or give the workload more memory')
     const code = this.#versions.load(next.module, next.maxMemoryBytes)
     const [{ envChange = {} } = {}]: { envChange?: object }[] = next.firstPart
@@ -177,12 +184,21 @@ export class Shard {
     if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
     const commit = (): void => {
       memory.maxBytes = next.maxMemoryBytes
+      const mayKeep = !next.hasKeeperOfPresentSettings
+      // The present version may have come from a shared heap, or from an older node.
+      if (mayKeep && !state.releasedSettings?.has(state.version)) keepSettings(state)
       // The env may have changed since the trial.
       this.#setEnv(this.#upgrades.changeEnv(code, envChange).env)
-      this.#upgrades.begin(code, !next.hasOlderKeeper)
+      if (next.isRepeated) {
+        this.#versions.reload()
+        this.#upgrades.retry()
+      } else this.#upgrades.begin(code, !next.hasOlderKeeper)
+      // Other settings may be the cure for the objects that could not be carried.
+      if (mayKeep && (!next.isRepeated || state.notUpgraded > 0)) keepSettings(state)
       state.traps.clear()
       this.save()
     }
+    if (next.isRepeated) return { report: untried(state.objects), commit }
     return { report: this.#upgrades.rehearse(code, env, limits, !next.hasOlderKeeper), commit }
   }
 

@@ -72,6 +72,9 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   return { ...counts, ...joinReports(reports, warnings) }
 }
 
+/** The report of an upgrade that has tried no object. */
+export const untried = (objects: number): UpgradeReport => ({ objects, tried: 0, notCarried: 0, ...joinReports([], []) })
+
 /** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */
 function attemptsOf({
   carrier,

@@ -5,6 +5,7 @@ import { GRACE_MS, type HeldCalls } from './held-calls.js'
 import { nodeRequest } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
 import type { ShardHost } from './shard-host.js'
+import { keyOf, TABLE, textIn } from './shard-store.js'
 import { rehearse, type TrialLimits } from './upgrade-trial.js'
 import { type Code, groundOf } from './versions.js'
 
@@ -81,6 +82,18 @@ export class Upgrades {
     state.sweep = { after: state.sweep?.after ?? 0, last: state.lastNumber, atMs: 0, ...(state.sweep && { againAfter: 0 }) }
   }
 
+  /** Offers the present build once more to the objects that could not be carried. The others keep their heaps. */
+  retry(): void {
+    const { objects, store, versions } = this.#parts
+    for (const key of store.keys(keyOf(TABLE.notUpgraded, []), store.state.notUpgraded)) {
+      const record = objects.named(textIn(key))
+      if (record === undefined || record.offered < store.state.version) continue
+      this.#offer(record, store.state.version - 1)
+      objects.touch(record)
+    }
+    this.begin(versions.current)
+  }
+
   /** Carries the next object that is behind. It comes back to the busy ones when they have had their time. */
   sweep(): void {
     const { objects, store } = this.#parts
@@ -140,7 +153,9 @@ export class Upgrades {
     if (!this.#fits(record, version, carried)) return this.giveUp(record, FULL)
     const formerBase = record.base
     const base = objects.joinBase(record.name, version, 'carried')
-    Object.assign(record, { base, ground: 'new', isBusy: heap.isBusy, envChanges: store.state.envChanges })
+    // A heap that has got the settings of its release takes the present ones before its next turn.
+    const envChanges = carried.env === store.state.env ? store.state.envChanges : 0
+    Object.assign(record, { base, ground: 'new', isBusy: heap.isBusy, envChanges })
     objects.records.setNotUpgraded(record, undefined)
     objects.records.setWake(record, heap.wakeMs)
     for (const outcome of outcomes) objects.deliver(record, outcome)

@@ -113,6 +113,13 @@ export class Versions {
     this.#collect()
   }
 
+  /** Loads the present build anew, for another limit of the memory. All objects must be saved. */
+  reload(): void {
+    this.current = this.load(this.current.module)
+    this.#codes.clear()
+    this.#grounds.clear()
+  }
+
   /** The version that an object is offered next. One that could not take a version is offered that again. */
   nextFor(record: ObjectRecord): number {
     const { state } = this.#store

@@ -18,7 +18,22 @@ export interface UpgradeOptions {
   readonly isDeclared?: boolean | undefined
 }
 
+/** What an upgrade has done to one shard. */
+export interface UpgradeOutcome {
+  readonly report?: UpgradeReport | undefined
+  readonly note?: string | undefined
+  /** Is set if the shard had the program already. Its settings may then still be the former ones. */
+  readonly isRepeated?: boolean
+}
+
 const MAX_NAMES = 100
+
+/** A class that 3.0.0 has built gives no report, so its warning becomes a note. */
+export function withWarning({ note, report }: UpgradeOutcome, warning: string | undefined): UpgradeOutcome {
+  if (warning === undefined) return { note, report }
+  if (report === undefined) return { note: [warning, note].filter(Boolean).join('; ') }
+  return { note, report: { ...report, warnings: [warning, ...report.warnings] } }
+}
 
 /** Logs an upgrade, as a warning if it has dropped or ended something. */
 export function logUpgrade(logger: Logger, workload: string, report: UpgradeReport | undefined): void {

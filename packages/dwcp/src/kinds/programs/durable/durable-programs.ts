@@ -12,7 +12,6 @@ import {
   type ReplicaStore,
   type StoredBytes,
   type StoredWorkload,
-  type UpgradeReport,
   type WorkloadId,
   type WorkloadImage,
   type WorkloadSpec,
@@ -29,12 +28,14 @@ import {
 import type { DurableParts } from '../../../durable/durable-parts.js'
 import type { DurableWorkloads, LifeCycleHooks } from '../../../durable/durable-workloads.js'
 import { ForeignArrival } from '../../../workloads/handed-over.js'
+import { traitsOf } from '../../../workloads/owned-programs.js'
 import { requireNotStopped } from '../../../workloads/stopped.js'
 import { kindInWords, PROGRAM_KIND } from '../../kind-names.js'
-import { logUpgrade } from '../calls/upgrade-reports.js'
+import { logUpgrade, type UpgradeOutcome, withWarning } from '../calls/upgrade-reports.js'
 import { programOf } from '../driver.js'
 import { type FormerState, FormerStates } from './former-states.js'
 import { Holds } from './holds.js'
+import { isRepeated, repeatNote, returnWarning } from './repeated-upgrades.js'
 
 export interface ProgramStoreParts extends DurableParts {
   readonly wasm: WasmDriverOptions | undefined
@@ -182,12 +183,11 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     await this.formerStates.forget(id)
   }
 
-  /** Does nothing if the program is declared and runs already. That is decided in the turn, since the same order may be under way. */
-  upgrade(
-    id: WorkloadId,
-    module: Uint8Array,
-    isDeclared: boolean,
-  ): Promise<{ report?: UpgradeReport | undefined; note?: string | undefined }> {
+  /**
+   * Does nothing if the program is declared and runs already, and never runs `upgraded` twice for one build. That is decided in the turn,
+   * since the same order may be under way.
+   */
+  upgrade(id: WorkloadId, module: Uint8Array, isDeclared: boolean): Promise<UpgradeOutcome> {
     const { logger, rules, table } = this.#parts
     return this.#life.inTurn(id, async () => {
       const workload = this.require(id)
@@ -196,11 +196,29 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
       requireNotStopped(workload)
       using _upgrading = table.mark(id, 'upgrading')
       const note = isDeclared ? undefined : await rules.beforeManualUpgrade(id, program)
-      const report = await this.formerStates.upgrade(this.require(id), module, rules.declaredOf(id)?.healthMethod)
+      const interruptible = rules.declaredOf(id)?.healthMethod
+      if (isRepeated(workload, module)) {
+        // Objects that sleep may have been left behind, and any upgrade revives a program that has failed.
+        if (traitsOf(workload).sleeps) await this.formerStates.upgrade(workload, module, { isRepeated: true })
+        else if (workload.durableStats().state === 'failed') await workload.revive()
+        table.changed(id)
+        return { isRepeated: true, note: [repeatNote(id), note].filter(Boolean).join('; ') }
+      }
+      const warning = returnWarning(workload, module, this.formerStates.formerProgramOf(workload))
+      const outcome = withWarning({ report: await this.formerStates.upgrade(this.require(id), module, { interruptible }), note }, warning)
       table.changed(id)
-      logUpgrade(logger, id, report)
-      return { report, note }
+      logUpgrade(logger, id, outcome.report)
+      return outcome
     })
+  }
+
+  /** Says what `upgrade` would do, by trying it on a copy of the state. */
+  async tryUpgrade(id: WorkloadId, module: Uint8Array): Promise<UpgradeOutcome> {
+    const workload = this.require(id)
+    requireNotStopped(workload)
+    if (isRepeated(workload, module)) return { isRepeated: true, note: repeatNote(id) }
+    const warning = returnWarning(workload, module, this.formerStates.formerProgramOf(workload))
+    return withWarning({ report: await workload.tryUpgrade(module) }, warning)
   }
 
   /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */

@@ -4,9 +4,10 @@ import { mkdir, open, readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
-import { type DurableWorkload, programDigest } from '@dwcp/migration/durable'
+import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import type { DurableParts } from '../../../durable/durable-parts.js'
+import type { Feature } from '../../../fleet/features.js'
 import { splitHead } from '../../../stream-head.js'
 
 /** Describes the checkpoint that a workload had when it was upgraded. */
@@ -98,6 +99,11 @@ export class FormerStates implements Disposable {
     throw new DwcpError('ERR_CORE_NO_FORMER_STATE', message, { details: { workload: workload.id } })
   }
 
+  /** The digest of the program before the last upgrade, for as long as its state is kept. */
+  formerProgramOf(workload: DurableWorkload): string | undefined {
+    return this.#find(workload)?.formerProgram
+  }
+
   /** The state from before the upgrade that gave the workload its present program. */
   #find(workload: DurableWorkload): (FormerState & { readonly path: string }) | undefined {
     const fitting = this.#statesOf(workload.id).filter(
@@ -108,10 +114,14 @@ export class FormerStates implements Disposable {
   }
 
   /** Upgrades a workload, and keeps its former state in place of any earlier one. A disk that has no room for it does not stop the upgrade. */
-  async upgrade(workload: DurableWorkload, module: Uint8Array, interruptible?: string): Promise<UpgradeReport | undefined> {
+  async upgrade(
+    workload: DurableWorkload,
+    module: Uint8Array,
+    options: Pick<UpgradeOptions, 'interruptible' | 'isRepeated'>,
+  ): Promise<UpgradeReport | undefined> {
     const { clock, logger, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload
-    const earlier = this.#statesOf(id)
+    const earlier = options.isRepeated ? [] : this.#statesOf(id)
     const path = this.#newPath()
     const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {
       const life = workload.position?.life ?? ''
@@ -122,9 +132,11 @@ export class FormerStates implements Disposable {
       )
     }
     let report: UpgradeReport | undefined
-    const hasOlderKeeper = ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, 'ordered-upgrades'))
+    const lacks = (feature: Feature): boolean | undefined =>
+      ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, feature))
+    const older = { hasOlderKeeper: lacks('ordered-upgrades'), hasKeeperOfPresentSettings: lacks('settings-of-sleepers') }
     await workload
-      .upgrade(module, { keepFormer, interruptible, hasOlderKeeper, onReport: (given) => (report = given) })
+      .upgrade(module, { ...options, ...older, keepFormer, onReport: (given) => (report = given) })
       .catch(async (error: unknown) => {
         await this.#remove(path)
         throw error

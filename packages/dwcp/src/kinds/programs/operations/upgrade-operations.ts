@@ -3,7 +3,6 @@ import * as v from 'valibot'
 import { DryRunSchema } from '../../../operations/entry/dry-run.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { shardedModule } from '../../../workloads/shard-count.js'
-import { requireNotStopped } from '../../../workloads/stopped.js'
 import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 import { laterShards } from '../calls/shards.js'
 import { joinReports, type UpgradedWorkload } from '../calls/upgrade-reports.js'
@@ -34,14 +33,14 @@ export async function tryUpgrade(workload: WorkloadId, module: Uint8Array, conte
   const { node, runtime, signal } = context
   const count = countOf(workload, context)
   const programs = await durableOf(workload, context)
-  requireNotStopped(programs.require(workload))
-  const reports = [await programs.require(workload).tryUpgrade(count > 1 ? shardedModule(workload, module, count) : module)]
+  const { note, report } = await programs.tryUpgrade(workload, count > 1 ? shardedModule(workload, module, count) : module)
+  const reports = [report]
   for (const shard of laterShards(workload, count)) {
     const args = { workload: shard, module: Buffer.from(module).toString('base64'), dryRun: true }
     reports.push(v.parse(Tried, await node.operations.call('upgrade', args, { signal })).upgrade)
   }
   const upgrade = joinReports(reports)
-  return { ...runtime.table.status(workload), ...(upgrade && { upgrade }) }
+  return { ...runtime.table.status(workload), ...(upgrade && { upgrade }), ...(note && { note }) }
 }
 
 /** @throws `ERR_CORE_NOT_DURABLE`, `ERR_CORE_UNKNOWN_WORKLOAD` */

@@ -30,6 +30,15 @@ export function withSettings(workload: WorkloadId, module: Uint8Array | undefine
   return Buffer.concat([module, encodeCustomSection(SETTINGS_SECTION, JSON.stringify(settings))])
 }
 
+/** Gives the module without the settings that {@link withSettings} has added. */
+export function withoutSettings(module: Uint8Array): Uint8Array {
+  const settings = customSection(module, SETTINGS_SECTION)
+  if (settings === undefined) return module
+  const end = settings.byteOffset - module.byteOffset + settings.length
+  const { length } = encodeCustomSection(SETTINGS_SECTION, new TextDecoder().decode(settings))
+  return Buffer.concat([module.subarray(0, end - length), module.subarray(end)])
+}
+
 /** Its errors never have a value. @throws TypeError, RangeError */
 export function checkEnv(what: 'settings' | 'secrets', values: Readonly<Record<string, string | null>>, mayDelete = false): void {
   checkObject(what, values)

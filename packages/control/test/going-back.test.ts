@@ -1,0 +1,63 @@
+// The loop, a rollback and a manual upgrade take classes on a real node back to former code, or refuse to.
+import { writeFileSync } from 'node:fs'
+import { join } from 'node:path'
+import { buildProgram } from '@dwcp/program'
+import { expect, test } from 'vitest'
+import type { Spec } from '../src/index.ts'
+import { Members, type TestMember } from './members.ts'
+
+const LONG = { timeout: 180_000 }
+const EUROS = 'pay(euros) { this.euros = euros } balance() { return 100 * (this.euros ?? 0) } isWell() {}'
+const CENTS = 'balance() { return this.cents ?? 0 }'
+const CONVERTS = "upgraded(former) { if ('euros' in former) this.cents = 100 * former.euros }"
+const HEALTH = { health: { method: 'isWell', grace: '0s', timeout: '1min' } }
+
+function build({ home }: Members, body: string): Promise<Uint8Array> {
+  writeFileSync(join(home, 'wallet.ts'), `export default class { ${body} }`)
+  return buildProgram(join(home, 'wallet.ts'))
+}
+
+const specOf = (program: Uint8Array | string, keys: object = {}): readonly Spec[] => [
+  { kind: 'workload', name: 'wallet', program, upgradePause: '0s', ...keys },
+]
+const call = ({ node }: TestMember, object: string, method: string, ...args: unknown[]): Promise<unknown> =>
+  node.programs.call({ workload: 'wallet', object }, method, args)
+
+test('no rollback passes a method upgraded, whatever the objects that were tried have shown', LONG, async () => {
+  const members = new Members('a')
+  const sleeper = (body: string): Promise<Uint8Array> => build(members, `static sleeps = true; ${body}`)
+  const first = await sleeper(EUROS)
+  const second = await sleeper(`${CONVERTS} ${CENTS} isWell() { return false }`)
+  const third = await sleeper(`${CENTS} isWell() {}`)
+  const a = await members.start('a')
+  await a.control.apply(specOf(first, HEALTH), { wait: true })
+  for (let index = 0; index < 16; index++) await call(a, `user-${index}`, 'balance')
+  await call(a, 'zoe', 'pay', 70)
+
+  const refusal = /cannot be rolled back.*has the method upgraded, which may have converted the state/
+  await expect(a.control.apply(specOf(second, HEALTH), { wait: true })).rejects.toThrow(refusal)
+  expect((await a.control.records({ subject: 'wallet' })).map(({ why }) => why)).toContainEqual(
+    expect.stringContaining('upgraded was tried on: 17 of 18 objects'),
+  )
+  await expect(a.control.rollback('wallet')).rejects.toThrow(refusal)
+  // The class that runs has no such method now, but one on the way has.
+  await a.control.apply(specOf(third, HEALTH), { wait: true })
+  await expect(a.control.rollback('wallet', { dryRun: true })).rejects.toThrow(refusal)
+  expect((await a.control.history('wallet')).revisions).toHaveLength(3)
+  expect(await call(a, 'zoe', 'balance')).toBe(7000)
+})
+
+test('a rollback does not run the former upgraded again, and a spec that names its program is warned', LONG, async () => {
+  const members = new Members('a')
+  const first = await build(members, `${EUROS} upgraded() { this.note = 'seen' }`)
+  const second = await build(members, EUROS)
+  const a = await members.start('a')
+  for (const program of [first, second]) await a.control.apply(specOf(program), { wait: true })
+  const refusal = await a.control.rollback('wallet').then(() => '', String)
+  expect(refusal).toContain('could convert the state a second time')
+
+  const losses: unknown[] = []
+  const { changes } = await a.control.apply(specOf(/"program: (\S+)"/.exec(refusal)?.[1] ?? ''))
+  await a.control.wait(changes, { onProgress: (status) => losses.push(status.losses) })
+  expect(losses.at(-1)).toContain('may convert a field twice')
+})

@@ -1,0 +1,50 @@
+import { writeData } from '../module/class-engine.js'
+import { moduleTraits } from '../module/class-module.js'
+import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { BLOCK_BYTES } from '../shard/paged-memory.js'
+import { EngineHeap, VALUE_BYTES } from './engine-heap.js'
+
+const MAX_MEMORY_BYTES = 2 ** 31
+/** Any module can claim to be a class, and its structures may have cycles. A real one takes about a hundredth of these reads. */
+const MAX_READS = 5_000_000
+/** Reading so many bytes of a string counts as much as reading one word. */
+const BYTES_PER_READ = 16
+
+/**
+ * Whether a module was built from a class that has or inherits the method `upgraded`. It reads the module's data and runs none of its
+ * code, so it answers for the builds of every version of DWCP.
+ */
+export function hasUpgradedMethod(module: Uint8Array): boolean {
+  if (moduleTraits(module).source === undefined) return false
+  try {
+    const heap = snapshotOf(module)
+    const classes = heap.object(heap.variables().get('classes'))
+    const main = [...heap.keys(classes)].find((key) => heap.text(key) === 'default')
+    if (main === undefined) return false
+    let holder = heap.object(heap.property(heap.object(main + VALUE_BYTES), 'prototype'))
+    while (holder !== 0 && heap.property(holder, 'upgraded') === undefined) holder = heap.prototypeOf(holder)
+    return holder !== 0
+  } catch {
+    // No builder has written this module, so it has no runtime that would call the method.
+    return false
+  }
+}
+
+function snapshotOf(module: Uint8Array): EngineHeap {
+  const checked = checkModule(module, MAX_MEMORY_BYTES, { skipsCode: true })
+  const memory = Buffer.alloc(checked.initialPages * WASM_PAGE_BYTES)
+  writeData(checked, memory)
+  let reads = 0
+  class BoundedHeap extends EngineHeap {
+    override word(address: number): number {
+      if (++reads > MAX_READS) throw new RangeError('the heap has no end')
+      return super.word(address)
+    }
+
+    override string(string: number): string {
+      reads += (this.word(string) % 2 ** 31) / BYTES_PER_READ
+      return super.string(string)
+    }
+  }
+  return new BoundedHeap((index) => memory.subarray(index * BLOCK_BYTES, (index + 1) * BLOCK_BYTES))
+}

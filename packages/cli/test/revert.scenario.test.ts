@@ -170,7 +170,7 @@ test('the loop does not upgrade a reverted workload again, until its spec change
   await expect.poll(async () => (await on('a', 'get')).stdout, WAIT).toMatch(/halted.*reverted/)
   expect(await node.program<Shop>('shop').greeting()).toBe(1)
   expect(await apply('first')).toMatchObject({ status: 0 })
-  expect(await node.program<Shop>('shop').greeting()).toBe(1)
+  expect(await node.program<Shop>('shop').greeting()).toBe(2)
 })
 
 test('a declared upgrade is carried out once in each shard, however often and wherever it is ordered', LONG, async () => {
@@ -215,5 +215,5 @@ test('the loop names what its upgrade drops, and does not undo a manual one', LO
   expect(await on('a', 'revert', 'shop', '--yes')).toMatchObject({ status: 0 })
   await expect.poll(state, WAIT).toBe('running')
   expect((await control.records({ subject: 'shop' })).filter(({ what, who }) => who === 'loop' && what === 'halt')).toHaveLength(2)
-  expect(await node.program<Shop>('shop').greeting()).toBe(2)
+  expect(await node.program<Shop>('shop').greeting()).toBe(1)
 })

@@ -58,6 +58,8 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/pipe.scenario.test.ts',
   'packages/dwcp/test/programs/accepted-work.scenario.test.ts',
   'packages/dwcp/test/programs/export-model.scenario.test.ts',
+  'packages/dwcp/test/programs/keys.scenario.test.ts',
+  'packages/dwcp/test/programs/login.scenario.test.ts',
   'packages/dwcp/test/programs/waiting-work.scenario.test.ts',
   'packages/dwcp/test/sleepers/full-shard.scenario.test.ts',
   'packages/dwcp/test/sleepers/on-disk.scenario.test.ts',

@@ -13,3 +13,11 @@ export function joinBytes(pieces: readonly Uint8Array[]): Uint8Array {
   }
   return whole
 }
+
+export function toBase64(bytes: Uint8Array, options?: { readonly alphabet: 'base64url'; readonly omitPadding: boolean }): string {
+  return Reflect.get(Uint8Array.prototype, 'toBase64').call(bytes, options)
+}
+
+export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
+  return Reflect.get(Uint8Array, 'fromBase64')(text)
+}

@@ -169,8 +169,9 @@ const CASES: Readonly<Record<string, Case>> = {
     gives: [true, true, true],
   },
   'a key that is not extractable': {
-    former: `async use() { this.key = await crypto.subtle.generateKey({ name: 'HMAC', hash: 'SHA-256' }, false, ['sign']) }`,
-    fails: 'this.key is a CryptoKey that is not extractable',
+    former: `async use() { this.key = await crypto.subtle.generateKey({ name: 'HMAC', hash: 'SHA-256' }, false, ['sign']) }
+      async get() { return [this.key.extractable, (await crypto.subtle.sign('HMAC', this.key, bytes('a'))).byteLength] }`,
+    gives: [false, 32],
   },
   "a library's class that is a function and is exported": {
     former: 'use() { this.day = new Library(4) } get() { return this.day.next() }',

@@ -1,13 +1,15 @@
 // The built-in objects that refer to nothing, but for a view to its buffer. Each is written as the list from which it is made again.
-import type { webcrypto } from 'node:crypto'
+import { fromBase64, toBase64 } from '../bytes.js'
+import { makeKey, storedKeys } from '../crypto/stored-keys.js'
 import { ENV_PROTOTYPE, env } from '../env.js'
-import { host, RESULT_OF } from '../host.js'
 import { effects, program, StandIn, standIns } from '../outbox.js'
 import { urlOf } from '../web/url.js'
 import { DINERO, makeDinero, splitDinero } from './dinero.js'
 import { whenFilled } from './fields.js'
 import { lose, propertiesOfViews } from './lost.js'
 import { type Reference, referenceToFunction, remedyByExport, resolve } from './origins.js'
+
+export { fromBase64, toBase64 }
 
 interface Leaf {
   readonly split: (value: never) => readonly unknown[]
@@ -118,16 +120,11 @@ export const SEALED: ReadonlyMap<unknown, Leaf & { readonly prototype: unknown }
       make: (message: string, name: string) => new DOMException(message, name),
     },
   ],
-  ['CryptoKey', { prototype: Reflect.get(globalThis, 'CryptoKey').prototype, split: splitKey, make: makeKey }],
+  [
+    'CryptoKey',
+    { prototype: Reflect.get(globalThis, 'CryptoKey').prototype, split: (key: object) => storedKeys.get(key) ?? [], make: makeKey },
+  ],
 ])
-
-export function toBase64(bytes: Uint8Array): string {
-  return Reflect.get(Uint8Array.prototype, 'toBase64').call(bytes)
-}
-
-export function fromBase64(text: string): Uint8Array<ArrayBuffer> {
-  return Reflect.get(Uint8Array, 'fromBase64')(text)
-}
 
 /** Whether the length of a view follows that of its buffer. No property says so, so the buffer is resized for a moment. */
 function followsBuffer(view: ArrayBufferView): boolean {
@@ -150,16 +147,4 @@ function followsBuffer(view: ArrayBufferView): boolean {
     buffer.resize(bytes)
     new Uint8Array(buffer).set(tail, kept)
   }
-}
-
-/** The engine's `crypto.subtle` has done its work when it returns, so its promises need no waiting. */
-function splitKey(key: webcrypto.CryptoKey): unknown[] {
-  const format = ({ secret: 'raw', private: 'pkcs8', public: 'spki' } as const)[key.type]
-  const bytes = key.extractable ? host(RESULT_OF, crypto.subtle.exportKey(format, key)) : undefined
-  return bytes instanceof ArrayBuffer ? [format, toBase64(new Uint8Array(bytes)), key.algorithm, key.usages] : []
-}
-
-function makeKey(format: 'raw', text: string, algorithm: webcrypto.KeyAlgorithm, usages: webcrypto.KeyUsage[]): object {
-  const key = host(RESULT_OF, crypto.subtle.importKey(format, fromBase64(text), algorithm, true, usages))
-  return key === undefined ? lose(`a CryptoKey for ${algorithm.name}`) : Object(key)
 }

@@ -6,6 +6,8 @@ const WORDS: Readonly<Record<string, RegExp>> = {
   streams:
     /\b(Readable(Byte)?|Writable|Transform|Text(En|De)coder)Stream|QueuingStrategy\b|\.(getReader|pipeTo|pipeThrough|tee|stream)\(|\.body\??\.(cancel|locked|values)\b/,
   blobs: /\b(Blob|[Ff]ormData|(new|extends|instanceof) File)\b|\.blob\(/,
+  // The engine's own `digest` is right.
+  subtle: /(?<![-\w])subtle(?![-\w]|\.digest\b)|\bCryptoKey\b/,
   // A library that only asks whether there is an Intl, or a Segmenter, can do without.
   intl: /(?<!typeof )\bIntl\b(?!\??\.Segmenter)/,
   casing: /\btoLocale(Upper|Lower)Case\b/,

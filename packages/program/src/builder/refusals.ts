@@ -9,7 +9,10 @@ import { IN_APPLICATION, missingGlobals } from './globals.js'
 /** What a program uses instead of a module of Node. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^(fs|sqlite)/, "keep data in the class's fields, which are durable, or import a .txt or .json file"],
-  [/^crypto/, 'use the global `crypto`, which has `randomUUID`, `getRandomValues` and `subtle`'],
+  [
+    /^crypto/,
+    'use the global `crypto`, which has `randomUUID`, `getRandomValues` and `subtle`, and for tokens the package "jose" in place of "jsonwebtoken"',
+  ],
   [/^http/, 'use `fetch` to call out, and a method `fetch(request)` to serve'],
   [/^(buffer|string_decoder)/, 'use `Uint8Array`, `TextEncoder` and `TextDecoder`'],
   [/^(url|querystring)/, 'use the globals `URL` and `URLSearchParams`'],

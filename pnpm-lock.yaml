@@ -915,6 +915,9 @@ importers:
       '@jridgewell/trace-mapping':
         specifier: 0.3.31
         version: 0.3.31
+      acorn:
+        specifier: 8.19.0
+        version: 8.19.0
       esbuild:
         specifier: 0.27.7
         version: 0.27.7

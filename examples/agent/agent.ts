@@ -28,6 +28,9 @@ export default class Agent {
   }
 
   async fetch(request: Request) {
+    const last = this.turns.at(-1)
+    // An upgrade carries no work, so an answer that was under way does not go on.
+    if (last?.state === 'answering' && this.stop === undefined) last.state = 'cut off'
     const { pathname } = new URL(request.url)
     if (pathname === '/') return new Response(page, { headers: { 'content-type': 'text/html; charset=utf-8' } })
     switch (`${request.method} ${/^\/objects\/[^/]+(.*)/.exec(pathname)?.[1]}`) {
@@ -43,11 +46,6 @@ export default class Agent {
       default:
         return new Response(null, { status: 404 })
     }
-  }
-
-  /** An upgrade carries no work, so an answer that was under way does not go on. */
-  upgraded(former: { turns: Turn[] }) {
-    for (const turn of former.turns) if (turn.state === 'answering') turn.state = 'cut off'
   }
 
   _ask(question: string) {

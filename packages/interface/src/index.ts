@@ -132,7 +132,7 @@ export {
   TRAFFIC_CLASSES,
   type TrafficClass,
 } from './transport.js'
-export type { UpgradeReport, UpgradeWork } from './upgrade-report.js'
+export type { ClassMigration, UpgradeReport, UpgradeWork } from './upgrade-report.js'
 export type {
   ExportControl,
   ExportSteering,

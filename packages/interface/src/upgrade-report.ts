@@ -1,3 +1,13 @@
+/** One numbered migration of a class, as the section `dwcp.migrations` of its module lists it. @public */
+export interface ClassMigration {
+  readonly number: number
+  /** The hash of its way up, and of the user's code that this refers to. */
+  readonly digest: string
+  /** The digests of the former forms that it corrects. */
+  readonly replaces: readonly string[]
+  readonly hasDown: boolean
+}
+
 /** A number of timers, calls or effects that one method has begun. @public */
 export interface UpgradeWork {
   /** It is `constructor` for what follows from one, and empty where the former program is too old to say. */
@@ -16,11 +26,13 @@ export interface UpgradeReport {
   /** Only for objects that sleep: how many were tried for this report, and how many of those cannot be carried. */
   readonly tried?: number | undefined
   readonly notCarried?: number | undefined
+  /** The numbers of the newest migration in the former class and in the new one. Absent if they are the same. */
+  readonly migrated?: { readonly from: number; readonly to: number } | undefined
   /** The fields that have their former values. */
   readonly kept: readonly string[]
   /** The fields that only the new class has. */
   readonly added: readonly string[]
-  /** The fields that `upgraded` has read and given another value. */
+  /** The fields that a migration has set, changed or deleted, or that `upgraded` has read and given another value. */
   readonly changed: readonly string[]
   /** The fields whose former values are gone. */
   readonly dropped: readonly string[]

@@ -13,6 +13,7 @@ export { loadWorkload, workloadPath } from './programs/driver/bundled-programs.j
 export { createWasmDriver, type WasmRunOptions } from './programs/driver/wasm-driver.js'
 export type { WasmDriverOptions } from './programs/driver/wasm-options.js'
 export type { WasmWorkload } from './programs/driver/wasm-workload.js'
+export { type MigrationPlan, planMigrations } from './programs/module/class-migrations.js'
 export { customSection, type ModuleTraits, moduleTraits, NODE_REQUEST_BYTE } from './programs/module/class-module.js'
 export { HashChainVerifier, hashChain } from './programs/samples/hash-chain.js'
 export { kv } from './programs/samples/kv.js'

@@ -47,6 +47,8 @@ export const turn: {
   owner: Owner | undefined
   /** Whether the code of several objects has gone on in this turn, so that `owner` may be wrong. */
   isMixed: boolean
+  /** Is set while a migration runs, with what it has tried to use and must not. */
+  migration?: { used?: string } | undefined
 } = { call: undefined, cause: undefined, hasStarted: false, owner: undefined, isMixed: false }
 
 /** The objects that were deleted. Their code may still run for a while. */
@@ -135,7 +137,13 @@ export function tooLong(what: string, lengthBytes: number): RangeError {
   return new RangeError(`${what} has ${lengthBytes} bytes, and ${MAX_MESSAGE_BYTES} are allowed; send it in parts`)
 }
 
+export function refuseInMigration(used: string): never {
+  if (turn.migration !== undefined) turn.migration.used = used
+  throw new Error(`it has used ${used}, and a migration has only the stored fields`)
+}
+
 export function checkStarted(what: string): void {
+  if (turn.migration !== undefined) refuseInMigration(what)
   if (!turn.hasStarted)
     throw new Error(
       `${what} cannot be used at the top level, which runs when the program is built; use it in the constructor or in a method`,

@@ -13,11 +13,7 @@ export function contentsOf(value: unknown, holder: object): readonly unknown[] {
     const one = all[index]
     if (!isObject(one) || seen.has(one)) continue
     seen.add(one)
-    try {
-      addParts(one, all)
-    } catch {
-      // It is a proxy that refuses to be read, or only claims to be a collection.
-    }
+    partsOf(one, all, MAX_ENTRIES)
   }
   return all
 }
@@ -31,7 +27,17 @@ export function isObject(value: unknown): value is object {
   return typeof value === 'object' && value !== null
 }
 
-function addParts(one: object, all: unknown[]): void {
+/** Adds the keys and values that an object holds itself to a list. */
+export function partsOf(one: object, all: unknown[] = [], limit: number = Number.POSITIVE_INFINITY): unknown[] {
+  try {
+    addParts(one, all, limit)
+  } catch {
+    // It is a proxy that refuses to be read, or only claims to be a collection.
+  }
+  return all
+}
+
+function addParts(one: object, all: unknown[], limit: number): void {
   if (one instanceof Date) all.push(one.getTime())
   else if (one instanceof URL || one instanceof URLSearchParams) all.push(String(one))
   else if (one instanceof Headers) all.push(JSON.stringify([...one]))
@@ -41,7 +47,7 @@ function addParts(one: object, all: unknown[]): void {
     const isCollection = one instanceof Map || one instanceof Set
     const keys = Reflect.ownKeys(one).concat(host(PRIVATE_KEYS, one))
     all.push(keys.length, isCollection && one.size)
-    for (const key of keys.slice(0, MAX_ENTRIES)) all.push(key, Reflect.getOwnPropertyDescriptor(one, key)?.value)
-    if (isCollection && one.size > 0) for (const [key, item] of one.entries()) if (all.push(key, item) > MAX_ENTRIES) break
+    for (const key of keys.slice(0, limit)) all.push(key, Reflect.getOwnPropertyDescriptor(one, key)?.value)
+    if (isCollection && one.size > 0) for (const [key, item] of one.entries()) if (all.push(key, item) > limit) break
   }
 }

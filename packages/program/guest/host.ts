@@ -3,6 +3,8 @@ import type { SourceFile } from '../src/messages/source-file.js'
 
 interface Host {
   (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING): number
+  /** Gives bits for the clock and for randomness if they were used since the last time, and one if a job of a promise waits. */
+  (operation: typeof TAKE_USES): number
   /** Runs the jobs of promises until there are none. */
   (operation: typeof RUN_JOBS): void
   /** Frees the garbage that refers to itself. */
@@ -59,3 +61,4 @@ export const IS_ENTERING = 12
 export const RESULT_OF = 13
 export const COLLECT = 14
 export const GRANT = 15
+export const TAKE_USES = 16

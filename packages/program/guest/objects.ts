@@ -6,6 +6,7 @@ import { home, tellShard } from './home.js'
 import { followPromises } from './promise-owners.js'
 import { construct } from './set-up.js'
 import { endTimersOf } from './timers.js'
+import { addMigrations } from './upgrade/migration-list.js'
 
 export type Fields = Record<string | symbol, unknown>
 export type Class = (new (name?: string) => Fields) & { readonly transient?: unknown }
@@ -30,6 +31,7 @@ export function addClasses(exported: object): void {
     const prototype = typeof value === 'function' ? Object.getOwnPropertyDescriptor(value, 'prototype') : undefined
     if (prototype !== undefined && (name !== 'default' || !prototype.writable)) classes.set(name, value)
   }
+  addMigrations(classes.get('default') ?? {})
 }
 
 /** Gives an object, which is made if it is new. The code that runs next is that object's. */

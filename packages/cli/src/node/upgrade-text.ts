@@ -5,10 +5,12 @@ export function upgradeLines(report: UpgradeReport | undefined): string[] {
   if (report === undefined) return []
   const counted = (all: readonly UpgradeWork[]): string[] =>
     all.map(({ method, count }) => (method === '' ? String(count) : `${count} of ${method}`))
+  const { migrated } = report
   const parts = {
+    migrated: migrated ? [`from ${migrated.from} ${migrated.to < migrated.from ? 'down ' : ''}to ${migrated.to}`] : [],
     kept: report.kept,
     added: report.added,
-    'changed by upgraded': report.changed,
+    [migrated ? 'changed' : 'changed by upgraded']: report.changed,
     dropped: report.dropped,
     transient: report.transient,
     'schedules kept': counted(report.keptSchedules),

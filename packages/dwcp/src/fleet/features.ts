@@ -71,6 +71,8 @@ const FEATURES = [
   'declared-images',
   // Its shards carry an object that has slept with the settings of each release.
   'settings-of-sleepers',
+  // It runs classes with numbered migrations, and keeps their copies.
+  'migrations',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -16,7 +16,7 @@ export interface Outcome {
   /** What it has replied while no request was open, as in `leave` and `enter`. */
   readonly replies: Uint8Array[]
   /** Why it was stopped. All that it has done in this call is then undone. */
-  trap?: { readonly message: string; readonly note: string | undefined }
+  trap?: { readonly message: string; readonly note: string | undefined; readonly cause: unknown }
 }
 
 interface Input {
@@ -44,7 +44,8 @@ const compiled = new WeakMap<Uint8Array, object>()
 export class Engine {
   /** When the class wants its next slice. It is the time of the last one while there is more to do. */
   wakeMs: number = Number.NEGATIVE_INFINITY
-  readonly #module: Uint8Array
+  /** The module with which it began. */
+  readonly module: Uint8Array
   readonly #key = randomBytes(32)
   readonly #inputs: Input[] = []
   #exports: Exports
@@ -56,7 +57,7 @@ export class Engine {
   #outcome: Outcome = { answers: [], lines: [], replies: [] }
 
   constructor(module: Uint8Array) {
-    this.#module = module
+    this.module = module
     this.#exports = this.#instantiate()
   }
 
@@ -80,8 +81,8 @@ export class Engine {
   }
 
   /** Replies with the parts of the state. The engine can go on only after a {@link replay}. */
-  leave(nowMs: number): Outcome {
-    return this.#attempt({ name: 'leave', nowMs, inbox: [] })
+  leave(nowMs: number, orders: readonly Uint8Array[]): Outcome {
+    return this.#attempt({ name: 'leave', nowMs, inbox: orders.map((bytes) => ({ ticket: -1, bytes })) })
   }
 
   enter(nowMs: number, parts: readonly Uint8Array[]): Outcome {
@@ -101,7 +102,12 @@ export class Engine {
       if (input.name !== 'leave') this.#inputs.push(input)
       return this.#outcome
     } catch (error) {
-      const outcome = { answers: [], replies: [], lines: this.#outcome.lines, trap: { message: messageOf(error), note: this.#note } }
+      const outcome = {
+        answers: [],
+        replies: [],
+        lines: this.#outcome.lines,
+        trap: { message: messageOf(error), note: this.#note, cause: error },
+      }
       this.replay()
       return outcome
     }
@@ -158,7 +164,7 @@ export class Engine {
       clock_time_get: (_id: number, _precision: bigint, at: number) => void view(at, 8).writeBigUInt64LE(BigInt(this.#nowMs) * 1_000_000n),
       random_get: (at: number, length: number) => view(at, length).set(random(length)),
     }
-    const module = this.#module
+    const { module } = this
     const imports = { dwcp, wasi_snapshot_preview1: wasi }
     this.#sleepers = moduleTraits(module).sleeps ? instantiateSleepers(module, imports) : undefined
     if (this.#sleepers === undefined && !compiled.has(module)) compiled.set(module, new WebAssembly.Module(module))

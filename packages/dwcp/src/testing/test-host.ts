@@ -1,7 +1,8 @@
 // Does for one class what its node would: it passes requests, runs effects, undoes traps and upgrades. Its clock stands still.
 import timers from 'node:timers/promises'
 import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
-import { DwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
+import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
+import { planMigrations } from '@dwcp/migration'
 import {
   decodeEffects,
   decodeLogLine,
@@ -158,13 +159,15 @@ export class TestHost {
 
   #upgradeInPlace(module: Uint8Array): UpgradeReport {
     const { trap, replies } = this.#engine.upgrade(this.nowMs, module)
+    if (isDwcpError(trap?.cause, 'ERR_WORKLOAD_VERSION')) throw trap.cause
     if (trap !== undefined) throw new DwcpError('ERR_WORKLOAD_TRAPPED', `the upgrade has failed: ${trap.message}`)
     this.#run()
     return JSON.parse(String(replies.at(-1))).report
   }
 
   #handOver(next: Engine): UpgradeReport {
-    const left = this.#engine.leave(this.nowMs)
+    const plan = planMigrations(this.#engine.module, next.module)
+    const left = this.#engine.leave(this.nowMs, plan.orders)
     const entered = left.trap ? left : next.enter(this.nowMs, left.replies)
     const { report, obstacles = [] }: { report: UpgradeReport; obstacles?: string[] } = JSON.parse(String(entered.replies.at(-1) ?? '{}'))
     if (entered.trap !== undefined || obstacles.length > 0) {
@@ -179,7 +182,7 @@ export class TestHost {
     this.#take({ lines: [], replies: [], answers: [...this.#askers.keys()].map((ticket) => ({ ticket, bytes: new Uint8Array(0) })) })
     this.#poll(0)
     this.#run()
-    return report
+    return { ...report, ...plan.report }
   }
 
   #tell(bytes: Uint8Array, asker?: Asker): number {

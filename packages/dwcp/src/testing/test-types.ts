@@ -95,7 +95,7 @@ export interface TestProgram<Class> {
    * Hands the state to the class in another file. Like a node, it first gives calls and effects under way up to 10 s of the clock. If it
    * fails, the former class goes on.
    *
-   * @throws `ERR_PROGRAM_BUILD`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`
+   * @throws `ERR_PROGRAM_BUILD`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_VERSION`
    */
   upgrade(file: string | URL | Uint8Array): Promise<UpgradeReport>
 }

@@ -30,8 +30,8 @@ const DURABLE_CODES = ['ERR_WORKLOAD_DAMAGED', 'ERR_WORKLOAD_DISK_FAILED', 'ERR_
 
 /** What goes wrong with durable workloads only. It is a type of its own, because programs may handle every {@link WasmErrorCode}. */
 export type DurableErrorCode = (typeof DURABLE_CODES)[number]
-export type WorkloadErrorCode = WasmErrorCode | DurableErrorCode
-export const WORKLOAD_ERROR_CODES: readonly WorkloadErrorCode[] = [...CODES, ...DURABLE_CODES]
+export type WorkloadErrorCode = WasmErrorCode | DurableErrorCode | 'ERR_WORKLOAD_VERSION'
+export const WORKLOAD_ERROR_CODES: readonly WorkloadErrorCode[] = [...CODES, ...DURABLE_CODES, 'ERR_WORKLOAD_VERSION']
 
 const RETRYABLE: ReadonlySet<WorkloadErrorCode> = new Set([
   'ERR_WORKLOAD_BUSY',

@@ -63,6 +63,7 @@
 @inline const IS_OWN_HEAP: usize = 1104
 @inline const FIRST_BLOCK: usize = 1108
 @inline const USED: usize = 1112
+@inline const USES: usize = 1116
 @inline const GRANTED: usize = 1120
 @inline const INBOX: usize = 4096
 @inline const INBOX_BYTES = 65536
@@ -84,7 +85,8 @@
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses }
+const enum Use { Clock = 1, Randomness = 2, Job = 4 }
 const enum Reason { Steps, Memory, Granted }
 
 /** The builder calls this before it runs the user's code. `firstBlock` is where the allocator's growing segment begins. */
@@ -329,7 +331,11 @@ export function split(): void {
 /** host(operation, value, text, buffer) */
 export function host_call(name: usize, nameLength: i32, self: usize, count: i32, values: usize): usize {
   const operation = <i32>numberOf(load<usize>(values))
-  if (operation == Operation.Random) return newNumber(random())
+  if (operation == Operation.Random) {
+    use(Use.Randomness)
+    return newNumber(random())
+  }
+  if (operation == Operation.TakeUses) return newNumber(takeUses())
   if (operation == Operation.NextPart) return nextPart()
   if (operation == Operation.Hold) return newNumber(hold())
   if (operation == Operation.IsEntering) return newNumber(load<i32>(IS_ENTERING))
@@ -354,6 +360,16 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
     dropText(text)
   }
   return newUndefined()
+}
+
+function use(what: i32): void {
+  store<i32>(USES, load<i32>(USES) | what)
+}
+
+function takeUses(): i32 {
+  const uses = load<i32>(USES) | (hasJob() ? Use.Job : 0)
+  store<i32>(USES, 0)
+  return uses
 }
 
 /** Answers a ticket, or replies if that is -1. Returns the length, and sends nothing if that is too much. */
@@ -404,8 +420,8 @@ export function host_promise_rejection(promise: usize, reason: usize, isHandled:
 }
 
 // What else the engine imports. It has no time zone, no modules and no files.
-export function clock_time_get(id: i32, precision: i64, at: usize): i32 { return timeOfDay(0, precision, at) }
-export function random_get(pointer: usize, length: i32): i32 { return secretBytes(pointer, length) }
+export function clock_time_get(id: i32, precision: i64, at: usize): i32 { use(Use.Clock); return timeOfDay(0, precision, at) }
+export function random_get(pointer: usize, length: i32): i32 { use(Use.Randomness); return secretBytes(pointer, length) }
 export function host_get_timezone_offset(high: i32, low: i32): i32 { return 0 }
 export function host_module_normalize(base: usize, name: usize): usize { return 0 }
 export function host_module_load(name: usize, lengthAt: usize): usize { return 0 }

@@ -28,6 +28,7 @@ import {
 } from './format.js'
 import { LEAVES } from './leaves.js'
 import { hasLost, Lost, lose, refuseLost, UseOfLost } from './lost.js'
+import { isBehind, migrateUp, storedPlanOf } from './migrated-fields.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
@@ -69,7 +70,8 @@ export function enter(): void {
   if (sessions !== undefined) takeSessions(sessions)
   try {
     for (const finish of whenFilled.splice(0)) finish()
-    for (const [name, former] of formers) takeOver(objectNamed(name), former)
+    if (isBehind(header)) migrateUp(formers, header)
+    else for (const [name, former] of formers) takeOver(objectNamed(name), former)
   } catch (thrown) {
     if (thrown instanceof UseOfLost) refuseLost(formers.size > 0 ? formers : objects)
     throw thrown
@@ -152,7 +154,8 @@ function readState(header: Header, tokens: any[]): State {
     return node
   }
 
-  const takesOver = typeof objectNamed(home.name)['upgraded'] === 'function'
+  const migrates = isBehind(header)
+  const takesOver = migrates || typeof objectNamed(home.name)['upgraded'] === 'function'
   const rootPlans: Plan[] = []
   const formers = new Map<string, Fields>()
   const initial = new Map<Fields, readonly unknown[]>()
@@ -167,7 +170,8 @@ function readState(header: Header, tokens: any[]): State {
     const { effects } = constructing
     const object = objectNamed(name)
     if (constructing.effects > (name === home.name ? 0 : effects)) initial.set(object, dataOf(object))
-    const plan = (rootPlans[token - NODE] ??= rootPlanOf(shapes[token - NODE] ?? NO_SHAPE, object, takesOver))
+    const shape = shapes[token - NODE] ?? NO_SHAPE
+    const plan = (rootPlans[token - NODE] ??= migrates ? storedPlanOf(shape) : rootPlanOf(shape, object, takesOver))
     const former = takesOver ? plan.make() : object
     if (takesOver) formers.set(name, former)
     add(former, plan, object)

@@ -78,7 +78,7 @@ function compare(name: string, fresh: object, value: unknown): void {
     if (fresh instanceof Feed)
       throw new Error(`${name} was ${was} and is a Feed now, which the former value would hide; ${remedyFor(name)}`)
     noted.mistyped.add(name)
-    noted.warnings.add(`${name} is still ${was}, although the new constructor makes it ${is}; upgraded(former) can convert it`)
+    noted.warnings.add(`${name} is still ${was}, although the new constructor makes it ${is}; a migration can convert it`)
   }
 }
 
@@ -89,5 +89,5 @@ function clash(object: object, key: Key, what: string): Error {
 }
 
 function remedyFor(name: string): string {
-  return `take it in upgraded(former), or drop it with \`static transient = ['${name}']\``
+  return `move or delete it in a migration, or drop it with \`static transient = ['${name}']\``
 }

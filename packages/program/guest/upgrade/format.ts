@@ -8,7 +8,7 @@
 // of that shape. The content of a node is its length and items if it has any, and then the values of its shape's keys.
 //
 // Older programs ignore what they do not know. So a state has version 2 only if they would lose something by that,
-// and version 3 only if it has sessions.
+// version 3 only if it has sessions, and version 4 only if it has reached a migration.
 import type { UpgradeWork } from '@dwcp/interface'
 import type { EnvChange } from '../../src/messages/env.js'
 import type { StoredEnv } from '../env.js'
@@ -17,7 +17,7 @@ import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
 import type { Origin } from './origins.js'
 
-export const VERSION = 3
+export const VERSION = 4
 
 /** In an array, at its first hole: a count, and as many pairs of an index and a value, in place of the remaining items. */
 export const HOLES = -1
@@ -70,6 +70,8 @@ export interface Work {
 
 export interface Header {
   readonly version: number
+  /** The number of the migration that its objects have reached. It is absent for 0. */
+  readonly migration?: number
   readonly incarnation: string
   readonly lastId: number
   readonly objects: number

@@ -25,6 +25,7 @@ import {
   VERSION,
 } from './format.js'
 import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
+import { migrateDown, shapeOfStored } from './migrated-fields.js'
 import { isKnown } from './origins.js'
 import { describeWork } from './work.js'
 
@@ -58,6 +59,7 @@ export function leave(): void {
   const seen = new Map<object, number>()
   const nodes: Fields[] = []
   const layouts: Layout[] = []
+  const storedLayouts = new Map<string, Layout>()
   let shapes = 0
   let mentioned = 0
   let listedItems = 0
@@ -175,7 +177,21 @@ export function leave(): void {
     return family.last
   }
 
+  /** Writes other fields in the place of those that a named object has. */
+  function mentionWith(object: Fields, fields: Fields): void {
+    const { shape, keys } = shapeOfStored(fields)
+    const signature = JSON.stringify(shape)
+    const layout = storedLayouts.get(signature) ?? { token: NODE + shapes++, kind: shape[0], own: keys, keys, shown: keys.length }
+    if (!storedLayouts.has(signature)) tokens.push(SHAPE, shape)
+    storedLayouts.set(signature, layout)
+    if (tokens.push(layout.token) > PART_TOKENS) flush()
+    seen.set(object, mentioned++)
+    nodes.push(fields)
+    layouts.push(layout)
+  }
+
   endTrials()
+  const { migration, lowered } = migrateDown()
   // The shard cannot tell which of its held requests were this heap's.
   while (home.isOwn && dismissReader());
   const { incarnation, lastId } = numbering
@@ -183,10 +199,11 @@ export function leave(): void {
   const schedules = allSchedules()
   const sessions = sessionsToCarry()
   const hasSessions = sessions !== undefined
-  const version = hasSessions ? VERSION : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1
+  const version = migration > 0 ? VERSION : hasSessions ? 3 : schedules.length + work.calls.length + work.effects.length > 0 ? 2 : 1
   const timers = work.timers.reduce((sum, { count }) => sum + count, 0)
   const header: Header = {
     version,
+    ...(migration > 0 && { migration }),
     incarnation,
     lastId,
     objects: objects.size,
@@ -198,7 +215,9 @@ export function leave(): void {
   tokens.push({ ...header, env: home.isOwn ? undefined : envStatus.stored } satisfies Header)
   objects.forEach((object, name) => {
     tokens.push(name)
-    write(object)
+    const fields = lowered?.get(name)
+    if (fields === undefined) write(object)
+    else mentionWith(object, fields)
   })
   if (header.hasSchedules) write(schedules)
   if (hasSessions) write(sessions)

@@ -1,7 +1,7 @@
 import type { Fields } from '../objects.js'
 import { privateKeysOf } from './format.js'
 
-/** Stands where something could not be carried. `upgraded` may delete or replace it, and any other use fails the upgrade. */
+/** Stands where something could not be carried. A migration or `upgraded` may delete or replace it, and any other use fails the upgrade. */
 export class Lost {
   declare private readonly brand: never
 }
@@ -96,6 +96,6 @@ function explain(holder: Step['key'], keys: readonly string[], { what, remedy }:
   const fault = `is ${what}, which an upgrade cannot carry`
   if (typeof holder !== 'string') return `${keys.length > 0 ? `${path} of ` : ''}${holder.what} ${fault}; ${remedy}${holder.remedy}`
   const place = holder === '' ? path : `${path} of the object ${JSON.stringify(holder)}`
-  const drop = `remove it from former in upgraded(former), or let it begin afresh with \`static transient = ['${keys[0]?.slice(1) ?? ''}']\``
+  const drop = `delete it in a migration, or let it begin afresh with \`static transient = ['${keys[0]?.slice(1) ?? ''}']\``
   return `${place} ${fault}; in the new class, ${remedy}${drop}`
 }

@@ -49,11 +49,16 @@ export function rootPlanOf([kind, , keys]: Shape, sample: Fields, takesOver: boo
   }
   const plan = constructedPlan(kind, SHELLS[kind], sample, keys)
   const strays = names.filter((name) => !name.startsWith('#') && !transient.has(name) && !(name in sample))
-  if (strays.length > 0 && added.some((name) => !transient.has(name)))
-    noted.warnings.add(
-      `the new class does not declare ${strays.join(', ')}; if a field has got another name, move its value in upgraded(former)`,
-    )
+  if (added.some((name) => !transient.has(name))) warnOfStrays(strays)
   return plan
+}
+
+/** Call this if the class also has a new field, with the stored fields that it does not declare. */
+export function warnOfStrays(strays: readonly string[]): void {
+  if (strays.length > 0)
+    noted.warnings.add(
+      `the new class does not declare ${strays.join(', ')}; if a field has got another name, move its value in a migration`,
+    )
 }
 
 export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed, origin } = {}]: Shape): Plan {

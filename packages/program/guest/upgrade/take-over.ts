@@ -151,7 +151,7 @@ function itemsOf(value: object): unknown[] {
 }
 
 /** Carries the items of a class that extends a collection. */
-function carryItems(object: object, former: object): void {
+export function carryItems(object: object, former: object): void {
   if (object instanceof Map && former instanceof Map) {
     Map.prototype.clear.call(object)
     for (const [key, item] of former) Map.prototype.set.call(object, key, item)

@@ -19,6 +19,7 @@ import { constructing, fieldsOfSetUp } from '../set-up.js'
 import { timers } from '../timers.js'
 import type { Header, Work } from './format.js'
 import { fromBase64, toBase64 } from './leaves.js'
+import { migrations } from './migration-list.js'
 import { countByMethod, noted } from './report.js'
 
 const methodOf = (call: Held | undefined): string => call?.method ?? 'constructor'
@@ -68,14 +69,14 @@ export function takeSchedules(carried: readonly Schedule[], { work }: Header): v
     if (twin?.everyMs === undefined || former.everyMs === undefined || twin.everyMs === former.everyMs) setSchedule(former)
     else setSchedule({ ...former, everyMs: twin.everyMs, dueMs: Math.min(former.dueMs, twin.dueMs) })
     if (twin === undefined && twins.some(isAdded))
-      noted.warnings.add(`the former constructor's schedule ${nameOf(former)} continues beside the new one; upgraded can unschedule it`)
+      noted.warnings.add(`the former constructor's schedule ${nameOf(former)} continues beside the new one; a method can unschedule it`)
   }
   const setOf = groupByTarget(allSchedules())
   for (const one of fresh) {
     const set = setOf.get(one.target) ?? []
     const isSet = set.some(({ args, everyMs, method }) => method === one.method && args === one.args && everyMs === one.everyMs)
     if (!isSet && (set.some(({ id }) => id === one.id) || (signatures.size > 0 && !signatures.has(signatureOf(one)))))
-      noted.warnings.add(`the new constructor's schedule ${nameOf(one)} is discarded; give it a new id, or set it in upgraded`)
+      noted.warnings.add(`the new constructor's schedule ${nameOf(one)} is discarded; give it a new id`)
   }
 }
 
@@ -91,7 +92,7 @@ export function checkSchedules(): void {
   const missing = countByMethod(allSchedules().filter(({ target, method }) => !hasMethod(target, method)))
   if (missing.length === 0) return
   const names = missing.map(({ method, count }) => `${method} (${count})`).join(', ')
-  throw new Error(`the new code lacks methods that are scheduled: ${names}; keep them, or unschedule them in upgraded(former)`)
+  throw new Error(`the new code lacks methods that are scheduled: ${names}; keep them until those schedules have run or been cancelled`)
 }
 
 /**
@@ -157,10 +158,10 @@ export function methodsAtWork(upgradedMs: number): string[] {
 /** The methods whose work an upgrade to this class may end. */
 const interruptible = (): string[] => staticList('interruptible')
 
-/** What a shard has to know of this class to upgrade objects to it. Without `upgraded`, it cannot take the fields of another build. */
+/** What a shard has to know of this class to upgrade objects to it. Without `upgraded` or migrations, it cannot take the fields of another build. */
 export function upgradeRules(): object {
   const converts = 'upgraded' in Object(classes.get('default')?.prototype)
-  return { interruptible: interruptible(), converts, upgradesFrom: converts ? staticList('upgradesFrom') : [] }
+  return { interruptible: interruptible(), converts, upgradesFrom: converts || migrations.size > 0 ? staticList('upgradesFrom') : [] }
 }
 
 function staticList(name: string): string[] {

@@ -7,6 +7,7 @@ import { bundle } from './bundle.js'
 import { withDeclarations } from './declarations.js'
 import { withEnvIfUsed } from './env-use.js'
 import { withLineTable } from './line-table.js'
+import { describeMigrations } from './migration-digests.js'
 import { partsFor } from './parts.js'
 import { snapshot } from './snapshot.js'
 import { writeModule } from './write-module.js'
@@ -71,8 +72,8 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const engine = await guestFile('engine.wasm')
   signal?.throwIfAborted()
   const lined = withLineTable(withDeclarations(code, bundled), map)
-  const { memory, sleeps } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
-  return writeModule(engine, memory, { source, importsEnv, sleeps })
+  const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
+  return writeModule(engine, memory, { source, importsEnv, sleeps, migrations: await describeMigrations(code, map, migrations) })
 }
 
 function emitWarning(warning: string): void {

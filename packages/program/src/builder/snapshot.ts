@@ -3,6 +3,7 @@ import { seededRandom } from '@dwcp/base'
 import { ProgramError } from '../messages/program-error.js'
 import type { LineTable } from './line-table.js'
 import { functionsAndWeakMaps } from './live-objects.js'
+import type { ListedMigration } from './migration-digests.js'
 
 /** What is evaluated, and the limits that the program keeps. */
 export interface SnapshotOptions {
@@ -37,7 +38,7 @@ const WITHOUT_SOURCE_TEXT = 16
 export async function snapshot(
   engine: Uint8Array,
   options: SnapshotOptions,
-): Promise<{ readonly memory: Buffer; readonly sleeps: boolean }> {
+): Promise<{ readonly memory: Buffer; readonly sleeps: boolean; readonly migrations: readonly ListedMigration[] }> {
   const random = seededRandom(1)
   const refused = (text: string): ProgramError => refusedIn(options.name, text)
   let shared = 0
@@ -153,9 +154,10 @@ export async function snapshot(
   const failure = ask('meet', shared)
   if (failure !== '') throw refused(failure)
   const sleeps = ask('sleeps', shared) === 'true'
+  const migrations = JSON.parse(ask('placesOfMigrations', shared))
   call('qjs_run_gc')
   eraseFreeBlocks()
-  return { memory: memory().fill(0, SCRATCH_START, SCRATCH_END), sleeps }
+  return { memory: memory().fill(0, SCRATCH_START, SCRATCH_END), sleeps, migrations }
 }
 
 /** Puts the place first, as a compiler does. */

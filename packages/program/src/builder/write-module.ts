@@ -1,4 +1,5 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
+import type { ClassMigration } from '@dwcp/interface'
 
 const CUSTOM = 0
 const IMPORTS = 2
@@ -7,6 +8,8 @@ const EXPORTS = 7
 const DATA = 11
 const PROGRAM_EXPORTS = ['memory', 'init', 'step', 'busy', 'full', 'leave', 'enter', 'rewind']
 const SLEEPER_EXPORTS = [...PROGRAM_EXPORTS, 'serve', 'fire', 'due', 'steps', 'eraseFree', 'size', 'split']
+/** Nodes that do not know migrations refuse a module with an export of such a name, and show the name. */
+const MIGRATIONS_EXPORT = '$dwcp.migrations need a node that is newer than 3.2'
 /** Fewer zeros than this do not pay for the head of another segment. */
 const GAP_WORDS = 16
 
@@ -16,10 +19,11 @@ interface Description {
   readonly importsEnv: boolean
   /** Whether each object gets a heap of its own. */
   readonly sleeps: boolean
+  readonly migrations: readonly ClassMigration[]
 }
 
 /** The engine with this memory as its data, with only the exports of a program, and with the sections that describe a class. */
-export function writeModule(engine: Uint8Array, memory: Buffer, { source, importsEnv, sleeps }: Description): Uint8Array {
+export function writeModule(engine: Uint8Array, memory: Buffer, { source, importsEnv, sleeps, migrations }: Description): Uint8Array {
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
   const pages = memory.length / 65_536
@@ -29,10 +33,11 @@ export function writeModule(engine: Uint8Array, memory: Buffer, { source, import
     const content = sections.take(sections.varint())
     if (id === MEMORY) section(id, new ByteWriter().varint(1).varint(0).varint(pages).finish())
     else if (id === IMPORTS && sleeps) section(id, sleeperImports(content))
-    else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content))
+    else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content, migrations.length > 0))
     else section(id, id === DATA ? segments(memory) : content)
   }
-  for (const [name, content] of Object.entries({ 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source } }))
+  const described = { 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source } }
+  for (const [name, content] of Object.entries({ ...(migrations.length > 0 && { 'dwcp.migrations': migrations }), ...described }))
     section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
   return module.finish()
 }
@@ -46,14 +51,15 @@ function sleeperImports(content: Uint8Array): Uint8Array {
   return Buffer.from(Buffer.from(content).toString('latin1').replace('\u0004wake', '\u0005sleep'), 'latin1')
 }
 
-function onlyExports(names: readonly string[], content: Uint8Array): Uint8Array {
+function onlyExports(names: readonly string[], content: Uint8Array, hasMigrations: boolean): Uint8Array {
   const all = readerOf(content)
-  const kept = new ByteWriter().varint(names.length)
+  const kept = new ByteWriter().varint(names.length + Number(hasMigrations))
   for (let left = all.varint(); left > 0; left--) {
     const name = all.take(all.varint())
     const kind = all.varint()
     const index = all.varint()
     if (names.includes(Buffer.from(name).toString())) kept.varint(name.length).raw(name).varint(kind).varint(index)
+    if (hasMigrations && Buffer.from(name).toString() === 'leave') kept.text(MIGRATIONS_EXPORT).varint(kind).varint(index)
   }
   return kept.finish()
 }

@@ -80,7 +80,7 @@ const State = v.object({
 
 /**
  * The digest by which a durable workload knows its program: `sha-256:` and the hash of the module. That of a module with later imports
- * goes on with `;abi=2` or `;abi=3`, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
+ * goes on with `;abi=` and a number, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
  * `;source=` and the hash of the user's code.
  */
 export function programDigest(module: Uint8Array): string {

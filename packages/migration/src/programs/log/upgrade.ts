@@ -2,6 +2,7 @@ import { ByteWriter, codeOf, sleep } from '@dwcp/base'
 import { type DwcpError, systemClock, type UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
+import { type MigrationPlan, planMigrations } from '../module/class-migrations.js'
 import { drainNotice, moduleTraits } from '../module/class-module.js'
 import { checkFunction } from '../module/module-check.js'
 import { readModule } from '../module/module-layout.js'
@@ -24,6 +25,12 @@ export interface Change extends InPlaceParts {
 
 type NewProgram = Pick<Change, 'profile' | 'runtime'> & { readonly module: Uint8Array }
 
+/** What the two programs get beside the state. */
+interface Handover {
+  readonly firstPart: Uint8Array | undefined
+  readonly plan: MigrationPlan
+}
+
 /** A new program that has taken over. A class that sleeps has done so in its former instance, and has its checkpoint. */
 export interface Successor {
   readonly next: Instance
@@ -42,16 +49,16 @@ const UNDERSTOOD_BYTE = 0x4a
  * Loads a new program and hands it the state of `former`. That runs on while the new one is compiled and until it has nothing under way.
  * It is then retired, even if the handover fails.
  *
- * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`
+ * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_VERSION`
  */
 export async function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
   if (moduleTraits(former.module).sleeps) return { next: former, report: await upgradeInPlace(former, options) }
-  return withNew(former, options, async (next, firstPart) => {
+  return withNew(former, options, async (next, handover) => {
     const busy = await stopWhenIdle(former, options)
     former.isRetired = true
     former.limit = 'upgradeTimeoutMs'
     if (canRewind(former)) await options.keepFormer?.(encodeParts(former.checkpoint(options.epoch)), options.log.index)
-    const { refused, report, obstacles: working } = await carry(former, next, firstPart)
+    const { refused, report, obstacles: working } = await carry(former, next, handover)
     const obstacles = working.filter((method) => method !== options.interruptible)
     if (obstacles.length > 0) throw stillBusy(former, busy, options, `, or let the new class allow that with ${allowing(obstacles)}`)
     await next.thread.call('record', { failure: null, refused })
@@ -64,13 +71,13 @@ export async function successorOf(former: Instance, options: Change & NewProgram
 export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<UpgradeReport | undefined> {
   try {
     if (moduleTraits(copy.module).sleeps) return await tryInPlace(copy, options)
-    return await withNew(copy, options, async (next, firstPart) => {
+    return await withNew(copy, options, async (next, handover) => {
       copy.watch()
       const busy = await copy.thread.call('stopUnlessBusy', true)
       // Only the classes that can be rewound can leave in the middle of their work.
       if (busy > 0 && !hasExport(copy.module, 'rewind'))
         throw wasmError('ERR_WORKLOAD_BUSY', `"${copy.workload.id}" has ${busy} calls and effects under way; try again`, { busy })
-      const { report, obstacles } = await carry(copy, next, firstPart)
+      const { report, obstacles } = await carry(copy, next, handover)
       await next.close()
       const waits = `${busy} calls and effects were under way; an upgrade first waits up to ${options.runtime.limits.stopTimeoutMs} ms for them`
       const fails = obstacles.length === 0 ? '' : `, and then fails without ${allowing(obstacles)}`
@@ -84,13 +91,13 @@ export async function tryUpgrade(copy: Instance, options: NewProgram): Promise<U
 async function carry(
   former: Instance,
   next: Instance,
-  firstPart: Uint8Array | undefined,
+  { firstPart, plan }: Handover,
 ): Promise<Pick<LeftState, 'refused'> & Pick<Successor, 'report'> & { readonly obstacles: readonly string[] }> {
   former.limit = next.limit = 'upgradeTimeoutMs'
-  const left = await former.thread.call('leave', undefined)
+  const left = await former.thread.call('leave', plan.orders)
   const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
-  return { refused: left.refused, report, obstacles }
+  return { refused: left.refused, report: report && { ...report, ...plan.report }, obstacles }
 }
 
 const allowing = (methods: readonly string[]): string => `\`static interruptible = [${methods.map((method) => `'${method}'`).join(', ')}]\``
@@ -104,19 +111,20 @@ const hasExport = (module: Uint8Array, name: string): boolean => readModule(modu
 async function withNew<Result>(
   former: Instance,
   options: NewProgram,
-  use: (next: Instance, firstPart: Uint8Array | undefined) => Promise<Result>,
+  use: (next: Instance, handover: Handover) => Promise<Result>,
 ): Promise<Result> {
   const { runtime, profile } = options
   const { id } = former.workload
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)
   checkExport('running', former.module, 'leave')
   checkExport('new', module, 'enter')
+  const plan = planMigrations(former.module, module)
   const firstPart = await runtime.firstPartOf?.(id, module)
   const next = new Instance(runtime, { id, profile, module, maxMemoryBytes })
   try {
     await next.load({ seed: 0, restoring: false, memoryBytes: 0 })
     next.watch()
-    return await use(next, firstPart)
+    return await use(next, { firstPart, plan })
   } catch (error) {
     // If a worker was ended because it did not return, that is the better explanation.
     const end =

@@ -1,7 +1,8 @@
 // What a node reads from a module without loading it, above all from one that was built from a class (docs/reference/wasm-abi.md).
 
 import { ByteWriter, checkBytes, checkString } from '@dwcp/base'
-import { nodeRequestHead } from '@dwcp/interface'
+import { type ClassMigration, nodeRequestHead } from '@dwcp/interface'
+import * as v from 'valibot'
 import { FIRST_FUNCTIONS } from './host-functions.js'
 import { SECTION } from './module-layout.js'
 import { ModuleReader } from './module-reader.js'
@@ -18,8 +19,11 @@ export interface ModuleTraits {
   readonly source: string | undefined
   /** Is set for a class whose objects have heaps of their own. */
   readonly sleeps?: boolean
+  /** Is set for a class that has numbered migrations. They are in their order. */
+  readonly migrations?: readonly ClassMigration[]
 }
 
+const MigrationList = v.array(v.object({ number: v.number(), digest: v.string(), replaces: v.array(v.string()), hasDown: v.boolean() }))
 const HEAD_BYTES = 8
 const CLASS_SECTION = 'dwcp.program'
 /**
@@ -42,10 +46,12 @@ export function moduleTraits(module: Uint8Array): ModuleTraits {
     const section = new TextDecoder().decode(customSection(module, CLASS_SECTION))
     const imports = importsOf(module)
     const source = /"source":\s*"([\da-f]{64})"/.exec(section)?.[1]
+    const migrations = customSection(module, 'dwcp.migrations')
     return {
       hasLaterImports: imports.some((name) => !FIRST_FUNCTIONS.has(name)),
       source,
       ...(imports.includes('sleep') && { sleeps: true }),
+      ...(migrations && { migrations: v.parse(MigrationList, JSON.parse(new TextDecoder().decode(migrations))) }),
     }
   } catch {
     // Loading the module says what is wrong with it.
@@ -88,9 +94,9 @@ export const trapNotice = (note: string): Uint8Array => Buffer.from(`${nodeReque
 export const drainNotice = (stage: 1 | 2): Uint8Array => Buffer.from(nodeRequestHead('drain', stage))
 
 /** The version of the ABI that a module needs. */
-export function abiOf(module: Uint8Array): '1' | '2' | '3' {
-  const { hasLaterImports, sleeps } = moduleTraits(module)
-  return sleeps ? '3' : hasLaterImports ? '2' : '1'
+export function abiOf(module: Uint8Array): '1' | '2' | '3' | '4' {
+  const { hasLaterImports, migrations, sleeps } = moduleTraits(module)
+  return migrations ? '4' : sleeps ? '3' : hasLaterImports ? '2' : '1'
 }
 
 function importsOf(module: Uint8Array): string[] {

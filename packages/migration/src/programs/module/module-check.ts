@@ -5,6 +5,8 @@ import { type ModuleLayout, type ReadOptions, readModule } from './module-layout
 
 /** The names of exports that the patch adds begin with this. A module must not use it. */
 export const RESERVED_PREFIX = '$dwcp.'
+/** A class with migrations has an export whose name begins so, to make older nodes refuse it. */
+const MIGRATIONS_MARK = `${RESERVED_PREFIX}migrations `
 /** Bytes of a WebAssembly page, which is the unit of growth. */
 export const WASM_PAGE_BYTES: number = 65_536
 const MAX_PAGES = 65_536
@@ -78,7 +80,8 @@ function checkImports(layout: ModuleLayout): void {
 
 function checkExports(layout: ModuleLayout): void {
   for (const [name, { kind }] of layout.exports) {
-    if (name.startsWith(RESERVED_PREFIX)) throw unsupported(`it exports "${name}"; names that begin with ${RESERVED_PREFIX} are the host's`)
+    if (name.startsWith(RESERVED_PREFIX) && !name.startsWith(MIGRATIONS_MARK))
+      throw unsupported(`it exports "${name}"; names that begin with ${RESERVED_PREFIX} are the host's`)
     if (kind === 'table') throw unsupported(`it exports the table "${name}", which could be changed from outside`)
   }
   checkFunction(layout, 'step', 'i32->i32', true)

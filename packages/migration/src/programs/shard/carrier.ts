@@ -1,4 +1,6 @@
+import { messageOf } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
+import { planMigrations } from '../module/class-migrations.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
@@ -25,6 +27,7 @@ export interface Target {
 /** The heap that has taken over, and what both heaps have sent. */
 export interface Carried {
   readonly heap: Heap
+  readonly module: Uint8Array
   readonly ground: Ground
   readonly env: string | undefined
   readonly outcomes: readonly Outcome[]
@@ -63,14 +66,16 @@ export class Carrier {
 
   /** @param earlier - Has the state, if the record's heap no longer has. @returns why it has failed, if it has. */
   carry(record: ObjectRecord, { code, ground, env }: Target, run: Run, earlier?: Carried): Carried | string {
-    const { objects } = this.#parts
+    const { objects, versions } = this.#parts
     const { awake } = objects
     const outcomes: Outcome[] = []
     let inbox: Uint8Array[] = []
     if (record.base === 0 && earlier === undefined) inbox = splitAtZeros(record.diff)
     else {
+      const orders = ordersFor(earlier?.module ?? versions.code(versions.versionOf(record.base)).module, code.module)
+      if (typeof orders === 'string') return orders
       const former = earlier?.heap ?? awake.load(record)
-      const left = run(former, this.#turn('leave', []))
+      const left = run(former, this.#turn('leave', orders))
       if (left.trap !== undefined) return left.trap
       awake.release(former, earlier?.ground ?? awake.groundOf(record))
       inbox = repliesOf(left)
@@ -79,7 +84,7 @@ export class Carrier {
     const heap = awake.borrow(ground, ground.layers)
     const begun = this.#serve(heap, objects.beginning(record.name, code, env), run)
     const entered = begun.trap === undefined ? run(heap, this.#turn('enter', inbox)) : begun
-    return entered.trap ?? { heap, ground, env, outcomes: [...outcomes, entered] }
+    return entered.trap ?? { heap, module: code.module, ground, env, outcomes: [...outcomes, entered] }
   }
 
   /** Carries it to a version of the shard. */
@@ -114,6 +119,15 @@ export class Carrier {
 
   #turn(call: Turn['call'], inbox: readonly Uint8Array[]): Turn {
     return { call, inbox, ticket: -1, nowMs: this.#host.now() }
+  }
+}
+
+/** @returns what `leave` has to receive, or why an object cannot go from the one module to the other. */
+function ordersFor(former: Uint8Array, next: Uint8Array): readonly Uint8Array[] | string {
+  try {
+    return planMigrations(former, next).orders
+  } catch (error) {
+    return messageOf(error)
   }
 }
 

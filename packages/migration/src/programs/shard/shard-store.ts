@@ -84,8 +84,12 @@ export interface ShardState {
   /** Counts the upgrades from 1. The versions in `modules` are stored, since objects still need them. */
   version: number
   modules: number[]
-  /** The former versions that no object may skip, since they or their successors have the method `upgraded`. */
+  /** The former versions that no object may skip, as those that have the method `upgraded`, or whose successors have it. */
   stops: number[]
+  /** The stops of a class with migrations. An object that fails at one goes on without it, as it would have done awake. */
+  optionalStops?: readonly number[] | undefined
+  /** Whether the present version needs to be no stop if the next one has all its migrations. */
+  isSkippable?: true | undefined
   /** When the last upgrade was ordered, the methods whose work it may end, and whether its class has `upgraded`. */
   upgradedMs: number
   interruptible: readonly string[]

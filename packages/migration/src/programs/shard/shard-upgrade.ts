@@ -1,4 +1,4 @@
-import { messageOf } from '@dwcp/base'
+import { codeOf, messageOf } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
 import { wasmError } from '../errors.js'
 import type { NextBuild, Shard } from './shard.js'
@@ -14,7 +14,7 @@ interface Upgraded {
 export class ShardUpgrade {
   #commit: (() => void) | undefined
 
-  /** @throws `ERR_WORKLOAD_TRAPPED` */
+  /** @throws `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_VERSION` */
   prepare({ sleepers }: Upgraded, { next, limits }: { next: NextBuild; limits: Parameters<Shard['prepareUpgrade']>[1] }): UpgradeReport {
     this.#commit = undefined
     if (sleepers === undefined) throw wasmError('ERR_WORKLOAD_STATE', 'the program is no class that sleeps')
@@ -23,6 +23,7 @@ export class ShardUpgrade {
       this.#commit = commit
       return report
     } catch (cause) {
+      if (codeOf(cause) === 'ERR_WORKLOAD_VERSION') throw cause
       throw wasmError('ERR_WORKLOAD_TRAPPED', `the upgrade has failed: ${messageOf(cause)}`)
     }
   }

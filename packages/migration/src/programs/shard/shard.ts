@@ -7,6 +7,7 @@ import {
   SOCKETS_METHOD,
   type UpgradeReport,
 } from '@dwcp/interface'
+import { planMigrations } from '../module/class-migrations.js'
 import { Effects } from './effects.js'
 import { HeldCalls } from './held-calls.js'
 import type { LaterRules } from './later-rules.js'
@@ -20,6 +21,7 @@ import { mustResultWait } from './reserve.js'
 import { badRequest, failureAnswer, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
+import { isSkippable } from './stops.js'
 import { untried } from './upgrade-trial.js'
 import { Upgrades } from './upgrades.js'
 import { type Code, Versions } from './versions.js'
@@ -172,6 +174,8 @@ export class Shard {
   ): { readonly report: UpgradeReport; readonly commit: () => void } {
     const { state } = this.#store
     const memory = this.#memory
+    const plan = planMigrations(this.#versions.current.module, next.module)
+    this.#versions.requireMigrations(next.module)
     const neededBytes = 2 * this.#versions.current.module.length - (next.hasOlderKeeper ? 0 : this.#versions.spareBytes)
     const lacksRoom = !next.isRepeated && this.#store.roomBytes + next.maxMemoryBytes - memory.maxBytes < neededBytes
     if (next.maxMemoryBytes < memory.lengthBytes || lacksRoom)
@@ -182,6 +186,9 @@ export class Shard {
       : []
     const { answer, env } = this.#upgrades.changeEnv(code, envChange)
     if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
+    const report = next.isRepeated
+      ? untried(state.objects)
+      : { ...this.#upgrades.rehearse(code, env, limits, !next.hasOlderKeeper), ...plan.report }
     const commit = (): void => {
       memory.maxBytes = next.maxMemoryBytes
       const mayKeep = !next.hasKeeperOfPresentSettings
@@ -192,14 +199,13 @@ export class Shard {
       if (next.isRepeated) {
         this.#versions.reload()
         this.#upgrades.retry()
-      } else this.#upgrades.begin(code, !next.hasOlderKeeper)
+      } else this.#upgrades.begin(code, !next.hasOlderKeeper, isSkippable(next.module, report))
       // Other settings may be the cure for the objects that could not be carried.
       if (mayKeep && (!next.isRepeated || state.notUpgraded > 0)) keepSettings(state)
       state.traps.clear()
       this.save()
     }
-    if (next.isRepeated) return { report: untried(state.objects), commit }
-    return { report: this.#upgrades.rehearse(code, env, limits, !next.hasOlderKeeper), commit }
+    return { report, commit }
   }
 
   /** @returns whether it was the notice of a trap. */

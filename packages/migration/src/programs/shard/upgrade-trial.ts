@@ -76,21 +76,18 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
 export const untried = (objects: number): UpgradeReport => ({ objects, tried: 0, notCarried: 0, ...joinReports([], []) })
 
 /** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */
-function attemptsOf({
-  carrier,
-  isOrdered,
-  objects,
-  store,
-  target,
-  versions,
-}: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
+function attemptsOf({ carrier, isOrdered, objects, target, versions }: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
   const { converts, upgradesFrom = [] } = carrier.rulesOf(target.code)
-  const { stops, version } = store.state
-  const allStops = converts || store.state.converts ? [...stops, version] : stops
-  const inOrder = (record: ObjectRecord, run: Run): Carried | string => {
+  const { stops, optionalStops = [] } = versions.stopsBefore({ module: target.code.module, converts })
+  const inOrder = (record: ObjectRecord, run: Run, leftOut = optionalStops.filter((stop) => stop <= record.offered)): Carried | string => {
     const from = isOrdered ? versions.versionOf(record.base) : record.offered
     let carried: Carried | string | undefined = isOrdered ? versions.gapBefore(record) : undefined
-    for (const stop of allStops) if (stop > from && typeof carried !== 'string') carried = carrier.carryTo(record, stop, run, carried)
+    for (const stop of stops) {
+      if (stop <= from || leftOut.includes(stop) || typeof carried === 'string') continue
+      carried = carrier.carryTo(record, stop, run, carried)
+      // The failed step has used up the copy, so the way begins again.
+      if (typeof carried === 'string' && optionalStops.includes(stop)) return inOrder(record, run, [...leftOut, stop])
+    }
     if (typeof carried !== 'string') return carrier.carry(record, target, run, carried)
     if (!isOrdered || upgradesFrom.includes(versions.buildOf(record))) return carrier.carry(record, target, run)
     return versions.withWayOut(record, carried)

@@ -56,7 +56,7 @@ export class Upgrades {
     const { objects, store, versions } = this.#parts
     const { converts, version } = store.state
     const failed = versions.nextFor(record)
-    const goesOn = failed < version && (!versions.isOrdered || versions.isWelcome(record))
+    const goesOn = failed < version && (!versions.isOrdered || versions.isWelcome(record) || versions.isOptional(failed))
     if (!goesOn || !versions.isOrdered) {
       const isStop = versions.isOrdered && reason !== FULL && (converts || failed < version || versions.gapBefore(record) !== undefined)
       const listed = isStop ? versions.withWayOut(record, reason) : reason.split('\n')[0]
@@ -72,12 +72,12 @@ export class Upgrades {
    *
    * @param isOrdered - Whether all nodes that may replay the log know the rules that came after 3.1.0.
    */
-  begin(code: Code, isOrdered = false): void {
+  begin(code: Code, isOrdered = false, isSkippable = false): void {
     const { versions } = this.#parts
     const { state } = this.#parts.store
     const { converts, interruptible, upgradesFrom = [] } = this.#carrier.rulesOf(code)
     if (code !== versions.current) versions.upgrade(code, converts, isOrdered ? upgradesFrom : undefined)
-    Object.assign(state, { converts, interruptible, upgradedMs: this.#host.now() })
+    Object.assign(state, { converts, interruptible, isSkippable: isSkippable || undefined, upgradedMs: this.#host.now() })
     // If each upgrade began with the first object, frequent ones would never reach the last.
     state.sweep = { after: state.sweep?.after ?? 0, last: state.lastNumber, atMs: 0, ...(state.sweep && { againAfter: 0 }) }
   }

@@ -1,11 +1,13 @@
 import { unsupported } from '../errors.js'
 import { type ClassEngine, engineBytesOf, writeData } from '../module/class-engine.js'
+import { lowestNumberOf, numberOf, requireMigrationsFrom } from '../module/class-migrations.js'
 import { customSection, moduleTraits } from '../module/class-module.js'
 import { compile } from '../module/engine-types.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
 import type { ObjectRecord } from './records.js'
 import { keyOf, type ShardStore, TABLE } from './shard-store.js'
+import { type Successor, stopsAfter } from './stops.js'
 
 /** One build of the class, ready to run. The builds of one version of DWCP share their engine, and so their instances. */
 export interface Code extends ClassEngine {
@@ -86,7 +88,28 @@ export class Versions {
 
   code(version: number): Code {
     if (version === this.#store.state.version) return this.current
-    return cached(this.#codes, version, KEPT_CODES, () => this.load(this.#store.getBlob(keyOf(TABLE.module, [version])) ?? Buffer.alloc(0)))
+    return cached(this.#codes, version, KEPT_CODES, () => this.load(this.#moduleOf(version)))
+  }
+
+  #moduleOf(version: number): Uint8Array {
+    if (version === this.#store.state.version) return this.current.module
+    return this.#store.getBlob(keyOf(TABLE.module, [version])) ?? Buffer.alloc(0)
+  }
+
+  /** The stops that there are once a class has replaced the present one. */
+  stopsBefore(next: Successor): ReturnType<typeof stopsAfter> {
+    return stopsAfter(this.#store.state, next, (version) => this.#moduleOf(version))
+  }
+
+  /** @throws `ERR_WORKLOAD_VERSION` if a module has given up a migration that some object has not run. */
+  requireMigrations(next: Uint8Array): void {
+    const { bases, offered } = this.#store.state
+    const lowest = lowestNumberOf(this.current.module)
+    if (lowestNumberOf(next) <= lowest) return
+    const used = new Set([...bases.values()].map(({ version }) => version))
+    // The state that a shared heap has left may have any number.
+    const numbers = [...(offered.has(0) ? [lowest] : []), ...[...used].map((version) => numberOf(this.#moduleOf(version)))]
+    requireMigrationsFrom(Math.min(...numbers), next)
   }
 
   load(module: Uint8Array, maxMemoryBytes: number = this.#maxMemoryBytes()): Code {
@@ -103,7 +126,7 @@ export class Versions {
     const spare = upgradesFrom && roomBytes - 2 * this.current.module.length < reserveBytes ? this.#spare : []
     for (const one of spare) this.#store.setBlob(keyOf(TABLE.module, [one]))
     state.modules = state.modules.filter((one) => !spare.includes(one))
-    if (converts || state.converts) state.stops.push(state.version)
+    Object.assign(state, this.stopsBefore({ module: next.module, converts }))
     this.#store.setBlob(keyOf(TABLE.module, [state.version]), this.current.module)
     // They were compiled for the former limit of the memory.
     this.#codes.clear()
@@ -125,7 +148,11 @@ export class Versions {
     const { state } = this.#store
     if (this.hasFailed(record) && this.isWelcome(record)) return state.version
     const from = this.isOrdered ? this.versionOf(record.base) : record.offered
-    return state.stops.find((stop) => stop > from) ?? state.version
+    return state.stops.find((stop) => stop > (this.isOptional(stop) ? Math.max(from, record.offered) : from)) ?? state.version
+  }
+
+  isOptional(stop: number): boolean {
+    return this.#store.state.optionalStops?.includes(stop) === true
   }
 
   hasFailed({ base, offered }: ObjectRecord): boolean {
@@ -219,6 +246,7 @@ export class Versions {
     // The next upgrade tries a listed object again from the version that it runs.
     const oldest = this.isOrdered && state.notUpgraded > 0 ? 0 : Math.min(...state.offered.keys())
     state.stops = state.stops.filter((version) => version > oldest)
+    state.optionalStops &&= state.optionalStops.filter((version) => version > oldest)
     const isNeeded = (version: number): boolean => used.has(version) || state.stops.includes(version)
     for (const version of state.modules) if (!isNeeded(version)) this.#store.setBlob(keyOf(TABLE.module, [version]))
     state.modules = state.modules.filter(isNeeded)

@@ -202,9 +202,9 @@ export class Program {
   }
 
   /** Lets the program write its state for its successor. It must not run afterwards. @throws `ERR_WORKLOAD_TRAPPED` */
-  leave(): Uint8Array {
+  leave(orders: readonly Uint8Array[]): Uint8Array {
     const parts = new ByteWriter()
-    this.#entering = []
+    this.#entering = orders.toReversed()
     this.#guarded(() => {
       this.#begin()
       this.#leaving = parts
@@ -223,9 +223,8 @@ export class Program {
     const { globals, memoryPages, secret } = this.state(0, 1)
     this.restore({ ...former, globals, memoryPages, ...(secret && { secret }), begun: false, more: true })
     if (this.hasTimeOfDay) this.nowMs = Math.max(this.nowMs + former.sinceMs, Date.now())
-    const reader = new ByteReader(parts, (reason) => invalidState(reason))
     const entering: Uint8Array[] = []
-    while (!reader.isAtEnd) entering.push(reader.take(reader.varint()))
+    for (const reader = new ByteReader(parts, invalidState); !reader.isAtEnd; ) entering.push(reader.take(reader.varint()))
     this.#entering = []
     this.#guarded(() => {
       this.#begin()

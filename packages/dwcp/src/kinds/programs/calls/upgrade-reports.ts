@@ -56,10 +56,12 @@ export function joinReports(reports: readonly (UpgradeReport | undefined)[]): Up
     return [...counts].slice(0, MAX_NAMES).map(([method, count]) => ({ method, count }))
   }
   const mistyped = names((report) => report.mistyped ?? [])
+  const migrated = all.find((report) => report.migrated)?.migrated
   const total = (key: 'objects' | 'tried' | 'notCarried'): number => all.reduce((sum, report) => sum + (report[key] ?? 0), 0)
   return {
     objects: total('objects'),
     ...(all.some(({ tried }) => tried !== undefined) && { tried: total('tried'), notCarried: total('notCarried') }),
+    ...(migrated && { migrated }),
     kept: names(({ kept }) => kept),
     added: names(({ added }) => added),
     changed: names(({ changed }) => changed),

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { replaceFile, sleepUntilAborted, writeAll } from '@dwcp/base'
 import { DwcpError, type NodeId, type Principal, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { type DurableWorkload, programDigest, type UpgradeOptions } from '@dwcp/migration/durable'
+import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
 import type { DurableParts } from '../../../durable/durable-parts.js'
 import type { Feature } from '../../../fleet/features.js'
@@ -121,6 +122,11 @@ export class FormerStates implements Disposable {
   ): Promise<UpgradeReport | undefined> {
     const { clock, logger, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload
+    const old = ownership.known(id)?.keepers?.find((node) => node !== self && peers.labelsOf(node) && !peers.supports(node, 'migrations'))
+    if (old !== undefined && moduleTraits(module).migrations !== undefined) {
+      const message = `the class has migrations, and ${old}, which keeps a copy of ${id}, does not know those; upgrade that node first`
+      throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload: id, node: old } })
+    }
     const earlier = options.isRepeated ? [] : this.#statesOf(id)
     const path = this.#newPath()
     const keepFormer = async (checkpoint: AsyncIterable<Uint8Array>, index: number): Promise<void> => {

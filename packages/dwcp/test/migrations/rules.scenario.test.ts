@@ -1,0 +1,188 @@
+// What a migration may do, and what the build and the upgrade refuse. The classes run in the test kit, which has the engine of a node.
+import { moduleTraits } from '@dwcp/migration'
+import { describe, expect, test } from 'vitest'
+import { testProgram } from '../../src/testing.ts'
+import { buildSource } from '../sleepers/builds.ts'
+
+interface Subject {
+  run(code: string): unknown
+}
+
+const build = (members: string, before = ''): Promise<Uint8Array> =>
+  buildSource(`${before}
+  export default class Main {
+    ${members}
+    run(code) { return new Function(code).call(this) }
+  }`)
+const listing = (migrations: string): string => `static migrations = { ${migrations} };`
+const digestOf = (module: Uint8Array): string | undefined => moduleTraits(module).migrations?.[0]?.digest
+const SLEEPS = 'static sleeps = true;'
+
+describe('the build', () => {
+  test.each([
+    ['1() {}, 3() {}', '', 'migration 2 is missing'],
+    ['0() {}', '', 'migrations are numbered from 1'],
+    ['1() {}, 1() {}', '', 'has the number 1 twice'],
+    ['1: { up() {}, dwon() {} }', '', 'must be a function, or an object with up, down, replaces'],
+    ['async 1() {}', '', 'migration 1 cannot be async'],
+    ['1: rename("a")', 'const rename = (key) => (f) => { f.b = f[key] }', 'is made by another function'],
+    ['1(f) { f.id = next() }', 'let last = 0\nconst next = () => ++last', /room\.ts:2:22: migration 1 uses last, which can change/],
+    ['1: { up() {}, down(f) { f.rate = RATES.eur } }', 'const RATES = { eur: 1 }', 'down of migration 1 uses RATES'],
+    ['1(f) { f.item = new Item() }', 'class Item { static count = 0; id = Item.count++ }', 'uses Item.count'],
+    ['1: (f) => { f.all = this.all }', '', 'uses `this`'],
+    ['1(f) { f.rate = env.RATE }', `import { env } from '@dwcp/program'`, 'migration 1 uses env'],
+  ])('refuses %s', async (migrations, before, message) => {
+    await expect(build(listing(migrations), before)).rejects.toThrow(message)
+  })
+
+  test('refuses migrations beside upgraded', async () => {
+    await expect(build(`${listing('1() {}')} upgraded() {}`)).rejects.toThrow('cannot have upgraded(former)')
+  })
+
+  test('gives a migration the same digest until its meaning changes', async () => {
+    const helper = (factor: number): string => `const FACTOR = ${factor}; function toCents(value) { return value * FACTOR }`
+    const digests = await Promise.all([
+      build(listing('1(fields) { fields.cents = toCents(fields.euros) }'), helper(100)),
+      build(
+        listing('1: {\n up: (fields: any) => {\n // Rounds.\n fields.cents = toCents(fields.euros)\n }, down() {} }, 2() {}'),
+        `export const fields = [], value = []; ${helper(100)}`,
+      ),
+      build(listing('1(fields) { fields.cents = toCents(fields.euros) }'), helper(10)),
+    ]).then((modules) => modules.map(digestOf))
+    expect(digests).toEqual([digests[0], digests[0], expect.not.stringMatching(String(digests[0]))])
+  })
+})
+
+describe('a migration', async () => {
+  const [first, second] = await Promise.all([
+    build('#count = 3; get count() { return this.#count }', 'export class Item { n = 1 }'),
+    build(
+      `${listing(`1: {
+        up(f) { f['#total'] = 2 * f['#count']; delete f['#count']; f.item = new Item(); return ATTEMPTS(f) },
+        down(f) { f['#count'] = f['#total'] / 2; delete f['#total']; delete f.item },
+      }`)} #total = 0; item; added = 'new'; get total() { return this.#total }`,
+      `export class Item { n = 2 }
+      function ATTEMPTS(f) {
+        switch (f.attempt) {
+          case 'clock': f.at = new Date(); break
+          case 'random': f.id = Math.random(); break
+          case 'uuid': f.id = crypto.randomUUID(); break
+          case 'timer': try { setTimeout(() => {}, 1) } catch {} break
+          case 'fetch': fetch('http://a/').catch(() => {}); break
+          case 'promise': Promise.resolve().then(() => { f.late = true }); break
+          case 'copy': return { ...f }
+          case 'missing': f.cents = f.euros * 100; break
+          case 'friend': f.name = f.friend.added; break
+          case 'shared': f.prices.tea *= 100; break
+          case 'assigned': f.prices = { tea: f.prices.tea * 100 }
+        }
+      }`,
+    ),
+  ])
+
+  test('takes #private fields up and down, and a new object begins behind it', async () => {
+    const program = await testProgram<Subject>(first)
+    await program.main.run('this.self = this; this.list = [1]')
+    const report = await program.upgrade(second)
+    expect(report).toMatchObject({ migrated: { from: 0, to: 1 }, kept: ['self', 'list'], added: ['added'], dropped: [] })
+    expect(report.changed.toSorted()).toEqual(['#count', '#total', 'item'])
+    expect(await program.main.run('return [this.total, this.item.n, this.self === this]')).toEqual([6, 2, true])
+    expect(await program.object('new').run('return this.total')).toBe(0)
+    await program.upgrade(first)
+    expect(await program.main.run('return [this.count, this.item, this.self === this, this.list]')).toEqual([3, undefined, true, [1]])
+  })
+
+  test.each([
+    ['clock', 'it has used the clock'],
+    ['random', 'it has used randomness'],
+    ['uuid', 'it has used randomness'],
+    ['timer', 'it has used a timer'],
+    ['fetch', 'it has used fetch'],
+    ['promise', 'it has used a promise'],
+    ['copy', 'it has returned an object'],
+    ['missing', 'it has made cents NaN'],
+    ['friend', 'it has used a named object'],
+  ])('fails the upgrade with the attempt %s, and nothing changes', async (attempt, message) => {
+    const program = await testProgram<Subject>(first)
+    await program.main.run('globalThis.main = this')
+    await program.object('ann').run(`this.attempt = '${attempt}'; this.friend = main`)
+    await expect(program.upgrade(second)).rejects.toThrow(`migration 1 has failed for the object "ann": ${message}`)
+    expect(await program.object('ann').run('return this.count')).toBe(3)
+  })
+
+  test('may read data that objects share, and not change it', async () => {
+    const program = await testProgram<Subject>(first)
+    const share = (attempt: string): Promise<unknown> =>
+      Promise.all(
+        ['ann', 'bob'].map((name) => program.object(name).run(`this.attempt = '${attempt}'; this.prices = globalThis.all ??= { tea: 2 }`)),
+      )
+    await share('shared')
+    await expect(program.upgrade(second)).rejects.toThrow('data that the object "ann" and the object "bob" share')
+    await share('assigned')
+    await program.upgrade(second)
+    expect(await program.object('bob').run('return this.prices')).toEqual({ tea: 200 })
+  })
+})
+
+describe('objects that sleep', async () => {
+  const ONE = '1(f) { f.list.push(1) }'
+  const TWO = '2(f) { f.list.push(f.extra.length) }'
+  const version = (migrations: string, more = ''): Promise<Uint8Array> =>
+    build(`${SLEEPS} ${listing(migrations)} list = []; extra = ''; ${more}`)
+  const [zero, one, two] = await Promise.all([
+    version(''),
+    version(ONE, `constructor(name) { if (name === 'ann') console.log('in between') }`),
+    version(`${ONE}, ${TWO}`),
+  ])
+  async function begin(code = '') {
+    const program = await testProgram<Subject>(zero)
+    // The sweep begins with the first objects, and does not reach the last while the clock stands still.
+    for (const name of ['a', 'b', 'c', 'd', 'ann']) await program.object(name).run(name === 'ann' ? code : '')
+    return program
+  }
+
+  test('need no build in between', async () => {
+    const program = await begin()
+    for (const next of [one, two, two]) await program.upgrade(next)
+    expect([await program.object('ann').run('return this.list'), program.logs]).toEqual([[1, 0], []])
+  })
+
+  test('keep a migration from being removed until all have run it', async () => {
+    const [program, trimmed] = await Promise.all([begin(), version(TWO)])
+    await program.upgrade(two)
+    await expect(program.upgrade(trimmed)).rejects.toMatchObject({
+      code: 'ERR_WORKLOAD_VERSION',
+      details: { reason: 'removed', migration: 1 },
+    })
+    await program.advance(60_000)
+    await program.upgrade(trimmed)
+    expect(await program.object('ann').run('return this.list')).toEqual([1, 0])
+  })
+
+  test('keep their code if a migration fails, and take its correction', async () => {
+    const program = await begin('this.extra = null')
+    await program.upgrade(two)
+    expect(await program.object('ann').run('return this.list')).toEqual([])
+    const corrected = 'up(f) { f.list.push(f.extra?.length ?? -1) }'
+    const refusal = await program.upgrade(await version(`${ONE}, 2: { ${corrected} }`)).then(() => '', String)
+    expect(refusal).toContain('migration 2 has changed')
+    await program.upgrade(await version(`${ONE}, 2: { ${corrected}, ${/replaces: \[.*\]/.exec(refusal)?.[0]} }`))
+    expect(await program.object('ann').run('return this.list')).toEqual([1, -1])
+    expect(await program.object('a').run('return this.list')).toEqual([1, 0])
+  })
+
+  test('go back by a way down that was added later, also one that has failed on the way up', async () => {
+    const program = await begin('this.extra = null')
+    await program.upgrade(two)
+    await expect(program.upgrade(one)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_VERSION', details: { reason: 'no-way-down' } })
+    await program.upgrade(await version(`${ONE}, 2: { up${TWO.slice(1)}, down(f) { f.list.pop() } }`))
+    await program.upgrade(one)
+    for (const name of ['a', 'd', 'ann']) expect(await program.object(name).run('return this.list')).toEqual([1])
+  })
+
+  test('still run the method upgraded that they have slept through', async () => {
+    const [program, converting] = await Promise.all([begin(), version('', `upgraded(former) { this.list = [...former.list, 'upgraded'] }`)])
+    for (const next of [converting, one, two]) await program.upgrade(next)
+    expect(await program.object('ann').run('return this.list')).toEqual(['upgraded', 1, 0])
+  })
+})

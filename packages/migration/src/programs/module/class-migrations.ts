@@ -1,0 +1,61 @@
+// Decides from two modules alone whether the objects of one class can go to the other. So all shards, and all who order it, get one answer.
+import { checkBytes } from '@dwcp/base'
+import type { ClassMigration, DwcpError, UpgradeReport } from '@dwcp/interface'
+import { wasmError } from '../errors.js'
+import { moduleTraits } from './class-module.js'
+
+/** What an upgrade does to the number of the objects. @public */
+export interface MigrationPlan {
+  /** The part of the upgrade's report that says so. It is empty if the number stays. */
+  readonly report: Pick<UpgradeReport, 'migrated'>
+  /** What the former program has to receive in `leave`. It then runs its ways down. */
+  readonly orders: readonly Uint8Array[]
+}
+
+export const migrationsOf = (module: Uint8Array): readonly ClassMigration[] => moduleTraits(module).migrations ?? []
+
+/** The number that an object has reached if it runs this module. */
+export const numberOf = (module: Uint8Array): number => migrationsOf(module).at(-1)?.number ?? 0
+
+/** The lowest number from which this module takes an object. */
+export const lowestNumberOf = (module: Uint8Array): number => (migrationsOf(module)[0]?.number ?? 1) - 1
+
+/**
+ * Checks the numbered migrations of a class against those of the class that is to replace it.
+ *
+ * @public
+ * @throws `ERR_WORKLOAD_VERSION` if one has changed, if one that the objects need is gone, or if a way down is missing.
+ */
+export function planMigrations(present: Uint8Array, next: Uint8Array): MigrationPlan {
+  checkBytes('present', present)
+  checkBytes('next', next)
+  const migrated = { from: numberOf(present), to: numberOf(next) }
+  const { from, to } = migrated
+  const had = new Map(migrationsOf(present).map((one) => [one.number, one]))
+  requireMigrationsFrom(from, next)
+  for (const { number, digest, replaces } of migrationsOf(next)) {
+    const former = had.get(number)
+    if (former === undefined || former.digest === digest || replaces.includes(former.digest) || former.replaces.includes(digest)) continue
+    const what = `migration ${number} has changed, or a function, a constant or a constructor that it uses, and it never runs twice`
+    const correction = `If the change only corrects it for the objects that have not passed it, write \`${number}: { up, replaces: ['${former.digest}'] }\``
+    throw refusal(`${what}; restore it, and add migration ${from + 1}. ${correction}`, 'changed', { migration: number, ...migrated })
+  }
+  for (let number = from; number > to; number--) {
+    if (had.get(number)?.hasDown) continue
+    const what = `the objects have reached migration ${from}, the new code knows ${to === 0 ? 'none' : `only ${to}`}, and migration ${number} has no way down`
+    const remedy = `keep the migrations in the new code, or first upgrade to a class with \`${number}: { up, down }\``
+    throw refusal(`${what}; ${remedy}`, 'no-way-down', { migration: number, ...migrated })
+  }
+  return { report: from === to ? {} : { migrated }, orders: to < from ? [Buffer.from(String(to))] : [] }
+}
+
+/** @throws `ERR_WORKLOAD_VERSION` if the module lacks a migration that an object with this number needs. */
+export function requireMigrationsFrom(from: number, next: Uint8Array): void {
+  if (from >= lowestNumberOf(next)) return
+  const what = `some objects have not run migration ${from + 1}, and the new code lacks it`
+  throw refusal(`${what}; keep it until all objects have been upgraded`, 'removed', { migration: from + 1, from, to: numberOf(next) })
+}
+
+function refusal(message: string, reason: 'changed' | 'no-way-down' | 'removed', details: object): DwcpError {
+  return wasmError('ERR_WORKLOAD_VERSION', `the upgrade is refused: ${message}`, { reason, ...details })
+}

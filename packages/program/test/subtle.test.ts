@@ -85,3 +85,8 @@ test('only a class that does more than digests gets the part', () => {
     expect(partsFor(code)).toEqual(['subtle'])
   expect(partsFor('crypto.subtle.digest(); crypto.randomUUID(); "text-subtle"')).toEqual([])
 })
+
+test('the build refuses jsonwebtoken, and points to jose', async () => {
+  const source = "import jwt from 'jsonwebtoken'\nexport default class { read = jwt.decode }"
+  await expect(buildText(source)).rejects.toThrow(/^main\.ts:1:\d+: "jsonwebtoken" needs "node:crypto".*"jose"/)
+})

@@ -9,10 +9,7 @@ import { IN_APPLICATION, missingGlobals } from './globals.js'
 /** What a program uses instead of a module of Node. */
 const INSTEAD: readonly (readonly [RegExp, string])[] = [
   [/^(fs|sqlite)/, "keep data in the class's fields, which are durable, or import a .txt or .json file"],
-  [
-    /^crypto/,
-    'use the global `crypto`, which has `randomUUID`, `getRandomValues` and `subtle`, and for tokens the package "jose" in place of "jsonwebtoken"',
-  ],
+  [/^crypto/, 'use the global `crypto`, which has `randomUUID`, `getRandomValues` and `subtle`'],
   [/^http/, 'use `fetch` to call out, and a method `fetch(request)` to serve'],
   [/^(buffer|string_decoder)/, 'use `Uint8Array`, `TextEncoder` and `TextDecoder`'],
   [/^(url|querystring)/, 'use the globals `URL` and `URLSearchParams`'],
@@ -46,6 +43,12 @@ export const refusals: Plugin = {
       const text = `"${path}" runs beside a program, and not in one: a class imports only Feed, effects and program from "@dwcp/program"`
       return { errors: [{ text: `${text}. Put the class into a file of its own, or use \`import type\`` }] }
     })
+    // Its own errors would be about the first few of the modules of Node that its dependencies import.
+    build.onResolve({ filter: /^jsonwebtoken$/ }, () => ({
+      errors: [
+        { text: '"jsonwebtoken" needs "node:crypto", which a program lacks: use the package "jose", which needs only `crypto.subtle`' },
+      ],
+    }))
     build.onResolve({ filter: new RegExp(NATIVE.source) }, ({ path }) => ({
       errors: [
         { text: `"${path}" loads a native module, which cannot run in a program: use a library in JavaScript, or ${IN_APPLICATION}` },

@@ -16,6 +16,8 @@ const MAX_REDIRECTS = 20
 const REDIRECTS: readonly number[] = [301, 302, 303, 307, 308]
 const CREDENTIALS = ['authorization', 'cookie', 'proxy-authorization']
 const BODY_HEADERS = ['content-encoding', 'content-language', 'content-location', 'content-type']
+/** The codings that Node's `fetch` unpacks. It leaves a body as it is if that has any other. */
+const UNPACKED = ['gzip', 'x-gzip', 'deflate', 'br', ...(unpacksZstd(process.versions['undici']) ? ['zstd'] : [])]
 
 /** Carries out the `fetch` of a program. It follows redirects itself, since each must lead to an allowed host. */
 export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<Fetched> {
@@ -53,9 +55,17 @@ export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<
 }
 
 function fetched({ body, headers, status, statusText, url }: Response): Fetched {
-  // The body arrives unpacked, so these two would be wrong.
-  const dropped = body !== null && headers.has('content-encoding') ? ['content-encoding', 'content-length'] : []
+  const codings = headers.get('content-encoding')?.toLowerCase().split(',')
+  const isUnpacked = body !== null && codings?.every((coding) => UNPACKED.includes(coding.trim()))
+  // These two describe the packed body, and would mislead whoever the response is passed on to.
+  const dropped = isUnpacked ? ['content-encoding', 'content-length'] : []
   return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body }
+}
+
+/** A response does not show whether it was unpacked. Undici, which is Node's `fetch`, has known zstd since 7.11. */
+function unpacksZstd(version = ''): boolean {
+  const [major = 0, minor = 0] = version.split('.').map(Number)
+  return major > 7 || (major === 7 && minor >= 11)
 }
 
 function notAllowed({ host, protocol }: URL, isRedirect: boolean, tenant?: TenantRules): DwcpError {

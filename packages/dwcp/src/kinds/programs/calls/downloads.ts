@@ -1,7 +1,7 @@
 // The connections of a program's `fetch` whose bodies are still arriving. docs/wire/streams.md has the messages.
 import { randomUUID } from 'node:crypto'
 import timers from 'node:timers/promises'
-import { asError, Deferred, messageOf, Notifier, onAbort, readStreamLimited } from '@dwcp/base'
+import { asError, Deferred, messageOf, Notifier, onAbort, readStreamLimited, TIMER_MS_MAX } from '@dwcp/base'
 import {
   type Clock,
   DOWNLOAD_FUNCTION,
@@ -16,6 +16,9 @@ import type { EffectContext, EffectOptions } from './program-types.js'
 
 // It is taken now, since a user's test may mock the module's timers later.
 const { setImmediate: nextTurn } = timers
+
+/** A class fetches 1 MiB and a piece ahead, and may hand all of that to a reader who still has one piece. It asks for no more meanwhile. */
+const MAX_HELD_PIECES = MAX_MESSAGE_BYTES / MAX_PIECE_BYTES + 2
 
 interface DownloadParts {
   readonly options: Pick<EffectOptions, 'maxStreamBytes' | 'streamTimeoutMs'> & { readonly effectTimeoutMs: number }
@@ -33,6 +36,14 @@ export type FetchEffect = Extract<Effect, { readonly kind: 'fetch' }>
 export interface Fetched extends Omit<HttpResponse, 'body'> {
   readonly url: string
   readonly body: ReadableStream<Uint8Array> | null
+}
+
+/** The connection of a `fetch`. */
+export interface Connection {
+  /** Resolves when it is no longer needed. */
+  readonly disconnected: Deferred
+  /** Whether the class has asked for the body on behalf of a reader, now or since this was last called. */
+  takeIsWanted(): boolean
 }
 
 /** The downloads of one program on this node. Nothing of them has to survive: a class that finds its download gone repeats it or fails. */
@@ -53,13 +64,13 @@ export class Downloads {
   serve(effect: Effect): Promise<Uint8Array> | undefined {
     if (effect.kind === 'fetch') this.#downloadOf(effect)
     if (effect.kind !== 'function') return undefined
-    const [name, token, position, gathers] = effect.args
+    const [name, token, position, gathers, isUnread] = effect.args
     const named = [...(this.#open.get(String(name)) ?? [])]
     if (effect.name === DOWNLOAD_FUNCTION.cancel) return Promise.all(named.map((one) => one.cancel())).then(() => encodeResult(undefined))
     if (effect.name !== DOWNLOAD_FUNCTION.read) return undefined
     // The class has taken one of the responses, perhaps that of a former node.
     for (const other of named) if (other.token !== token && other.hasHead) other.close()
-    return named.find((one) => one.token === token)?.read(position, gathers === true) ?? Promise.reject(gone())
+    return named.find((one) => one.token === token)?.read(position, gathers === true, isUnread === true) ?? Promise.reject(gone())
   }
 
   /** Gives the result of the effect `fetch`. The signal of `context` counts until then, and `send` gets one that counts for the body too. */
@@ -67,9 +78,9 @@ export class Downloads {
     return this.#downloadOf(effect).start(context, send)
   }
 
-  /** Resolves when an effect no longer needs a connection. */
-  async disconnected(effect: Effect): Promise<void> {
-    await this.#ofEffects.get(effect)?.disconnected.promise
+  /** The connection of an effect, if it is a `fetch`. */
+  connectionOf(effect: Effect): Connection | undefined {
+    return this.#ofEffects.get(effect)
   }
 
   #downloadOf(effect: FetchEffect): Download {
@@ -87,7 +98,7 @@ export class Downloads {
 }
 
 /** One request, from before it is sent until the class has its last piece. */
-class Download {
+class Download implements Connection {
   /** Tells this response from those of the request's repetitions, whose pieces must never be mixed. */
   readonly token: string = randomUUID()
   readonly disconnected: Deferred = new Deferred()
@@ -104,6 +115,8 @@ class Download {
   #position = 0
   #host = ''
   #isReading = false
+  #isUnread = false
+  #wasWanted = true
   #isClosed = false
   #end: 'done' | { readonly error: unknown } | undefined
   /** Limits the time of a read, or the time until the next one. */
@@ -145,18 +158,23 @@ class Download {
     }
   }
 
-  /** @param gathers - Whether to wait until a piece is full, and not only for its first byte. */
-  async read(position: unknown, gathers: boolean): Promise<Uint8Array> {
+  /**
+   * @param gathers - Whether to wait until a piece is full, and not only for its first byte.
+   * @param isUnread - Whether the class only fetches ahead, and its code has not begun to read.
+   */
+  async read(position: unknown, gathers: boolean, isUnread: boolean): Promise<Uint8Array> {
     if (position !== this.#position || this.#isReading) {
       this.close()
       throw gone()
     }
     this.#isReading = true
+    this.#isUnread = isUnread
     const { effectTimeoutMs } = this.#parts.options
     const what = gathers ? 'has not ended within' : 'has sent nothing for'
-    this.#afterPause(() => this.#fail(timeout(`the response of ${this.#host} ${what} ${effectTimeoutMs} ms (effectTimeoutMs)`)))
+    this.#afterPause(1, () => this.#fail(timeout(`the response of ${this.#host} ${what} ${effectTimeoutMs} ms (effectTimeoutMs)`)))
     while (this.#end === undefined && this.#queuedBytes < (gathers ? MAX_PIECE_BYTES : 1)) await this.#changed.wait()
     this.#isReading = false
+    this.#wasWanted ||= !isUnread
     if (this.#isClosed) throw gone()
     const end = this.#end
     if (typeof end === 'object' && this.#queuedBytes === 0) {
@@ -165,6 +183,12 @@ class Download {
     }
     const { piece, isLast } = this.#take()
     return encodePiece(piece, isLast)
+  }
+
+  takeIsWanted(): boolean {
+    const isWanted = this.#wasWanted || (this.#isReading && !this.#isUnread)
+    this.#wasWanted = false
+    return isWanted
   }
 
   /** It ends after the effect `fetch` has, so that a next node which repeats the request is also told to cancel it. */
@@ -220,15 +244,16 @@ class Download {
     this.#position += piece.length
     this.#changed.notify()
     const isLast = this.#end === 'done' && this.#queuedBytes === 0
-    // A class that was upgraded or has trapped never asks again.
+    // A class that was upgraded or has trapped never asks again. Any other gets the time for each piece that it may still hold.
+    const heldPieces = Math.min(MAX_HELD_PIECES, Math.ceil(this.#position / MAX_PIECE_BYTES) || 1)
     if (isLast) this.close()
-    else this.#afterPause(() => this.close())
+    else this.#afterPause(heldPieces, () => this.close())
     return { piece, isLast }
   }
 
-  #afterPause(run: () => void): void {
+  #afterPause(pieces: number, run: () => void): void {
     this.#pause?.[Symbol.dispose]()
-    this.#pause = this.#parts.clock.after(this.#parts.options.effectTimeoutMs, run)
+    this.#pause = this.#parts.clock.after(Math.min(TIMER_MS_MAX, pieces * this.#parts.options.effectTimeoutMs), run)
   }
 
   #fail(error: Error): void {

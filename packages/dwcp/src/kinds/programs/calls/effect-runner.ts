@@ -15,6 +15,7 @@ import { RETRY_MS } from '../../../limits.js'
 import type { EffectUse, OwnedProgram } from '../../../workloads/owned-programs.js'
 import { allowedHosts } from './allowed-hosts.js'
 import { Downloads } from './downloads.js'
+import { EffectTurns } from './effect-turns.js'
 import { whyEffectsFail } from './effect-uses.js'
 import { type CallParts, OutgoingCalls } from './outgoing-calls.js'
 import { fetchFor } from './outgoing-fetch.js'
@@ -41,12 +42,12 @@ export class EffectRunner {
   readonly #parts: EffectParts
   readonly #isAllowed: (url: URL) => boolean
   readonly #downloads: Downloads
-  /** The effects that wait for a turn, oldest first. */
-  readonly #waiting = new Set<() => void>()
+  readonly #turns: EffectTurns
   readonly #calls: OutgoingCalls
   /** Whether the program has had no effect to give since this runner or its code began. A former runner may have begun those before. */
   #hasCaughtUp = false
-  #openCount = 0
+  /** How many results the program has been given and has not taken yet. */
+  #givenCount = 0
 
   constructor(program: OwnedProgram, parts: EffectParts) {
     this.#program = program
@@ -55,6 +56,8 @@ export class EffectRunner {
     this.#calls = new OutgoingCalls(program, parts)
     const options = { ...parts.options, effectTimeoutMs: parts.options.effectTimeoutMs ?? EFFECT_TIMEOUT_MS }
     this.#downloads = new Downloads({ options, clock: parts.clock, signal: program.signal })
+    const maxOpen = options.maxOpenEffects ?? MAX_OPEN_EFFECTS
+    this.#turns = new EffectTurns({ maxOpen, clock: parts.clock, isBehind: () => this.#givenCount > 0 })
     setMaxListeners(0, program.signal)
   }
 
@@ -105,7 +108,7 @@ export class EffectRunner {
     // What fails because this node closes has not failed for the program. The next runner carries it out again.
     while (!signal.aborted && !this.#parts.closing.aborted) {
       try {
-        if (!isPutOff(await this.#program.request(result))) return
+        if (!isPutOff(await this.#give(result))) return
         await sleepUntilAborted(this.#parts.clock, PUT_OFF_MS, signal)
       } catch (error) {
         // The same result would trap again.
@@ -113,6 +116,15 @@ export class EffectRunner {
           result = encodeEffectResult(effect.id, encodeError(error))
         await this.#pauseAfter(error, 'the result of an effect was not taken')
       }
+    }
+  }
+
+  async #give(result: Uint8Array): Promise<Uint8Array> {
+    this.#givenCount++
+    try {
+      return await this.#program.request(result)
+    } finally {
+      this.#givenCount--
     }
   }
 
@@ -126,10 +138,8 @@ export class EffectRunner {
     const use: EffectUse = effect.kind === 'fetch' ? { kind: 'fetch', name: originOf(effect.url) } : { kind: 'function', name: effect.name }
     // What this node refuses too is no reason to stay here.
     using _use = whyEffectsFail(this.#parts, workload, [use]) === undefined ? this.#program.noteUse(use) : undefined
-    const { effectTimeoutMs, maxOpenEffects } = options
-    if (this.#openCount < (maxOpenEffects ?? MAX_OPEN_EFFECTS)) this.#openCount++
-    else await new Promise<void>((resolve) => this.#waiting.add(resolve))
-    const timeoutMs = effectTimeoutMs ?? EFFECT_TIMEOUT_MS
+    await this.#turns.take()
+    const timeoutMs = options.effectTimeoutMs ?? EFFECT_TIMEOUT_MS
     const what = effect.kind === 'fetch' ? 'fetch' : effect.name
     using abort = new LinkedAbort(signal).abortAfter(clock, timeoutMs, () =>
       Object.assign(new Error(`${what} has not ended within ${timeoutMs} ms (effectTimeoutMs)`), { name: 'TimeoutError' }),
@@ -151,16 +161,8 @@ export class EffectRunner {
       if (isDwcpError(error, 'ERR_CORE_DENIED')) logger.warn({ workload, error }, 'an effect was refused')
       throw error
     } finally {
-      // A body that is still arriving keeps its turn.
-      void this.#downloads.disconnected(effect).then(() => this.#passTurn())
+      void this.#turns.end(this.#downloads.connectionOf(effect))
     }
-  }
-
-  #passTurn(): void {
-    const [next] = this.#waiting
-    if (next === undefined) return void this.#openCount--
-    this.#waiting.delete(next)
-    next()
   }
 
   async #pauseAfter(error: unknown, what: string): Promise<void> {

@@ -93,6 +93,8 @@ interface Origin {
   readonly type: string
   readonly url: string
   readonly redirected: boolean
+  /** A server may send a status that the constructor refuses, such as 999. */
+  readonly status?: number
 }
 
 const MADE_HERE: Origin = { type: 'default', url: '', redirected: false }
@@ -123,7 +125,7 @@ export class Response extends Body {
   }
 
   get status(): number {
-    return this.#origin.type === 'error' ? 0 : this.#status
+    return this.#origin.status ?? this.#status
   }
 
   get statusText(): string {
@@ -151,7 +153,7 @@ export class Response extends Body {
   }
 
   static error(): Response {
-    return withOrigin(new Response(), { ...MADE_HERE, type: 'error' })
+    return withOrigin(new Response(), { ...MADE_HERE, type: 'error', status: 0 })
   }
 
   static json(value: unknown, init?: unknown): Response {
@@ -191,9 +193,9 @@ async function send(input: unknown, options?: unknown): Promise<Response> {
   )
   const body = integrity === '' ? given : await checked(integrity, await bytesOf(given))
   const received = new Received(headers, WITHOUT_BODY.has(status) || method === 'HEAD' ? null : body)
-  const response = new Response(received, { status, statusText: statusText.replaceAll(/[^\t -~\x80-\xff]/g, '?') })
+  const response = new Response(received, { statusText: statusText.replaceAll(/[^\t -~\x80-\xff]/g, '?') })
   const asked = url.replace(/#.*/, '')
-  return withOrigin(response, { type: 'basic', url: from || asked, redirected: from !== '' && from !== asked })
+  return withOrigin(response, { type: 'basic', status, url: from || asked, redirected: from !== '' && from !== asked })
 }
 
 /** Only the digests of the strongest algorithm count. https://www.w3.org/TR/sri/ */

@@ -5,6 +5,7 @@ import { afterAnswer, answer, checkStarted, forgotten, type Held, type Owner, Re
 import { home, tellShard } from './home.js'
 import { followPromises } from './promise-owners.js'
 import { construct } from './set-up.js'
+import { keepInReach, tellGone } from './streams/last-responses.js'
 import { endTimersOf } from './timers.js'
 import { addMigrations } from './upgrade/migration-list.js'
 
@@ -102,6 +103,7 @@ export function forget(target?: unknown): void {
   const ended = `E${JSON.stringify(new Refusal('ERR_PROGRAM_INTERRUPTED', message).failure)}`
   const feeds = Object.values(Object.getOwnPropertyDescriptors(object)).flatMap(({ value }) => (value instanceof Feed ? [value] : []))
   Feed.start = 1 + Math.max(Feed.start, Feed.highest, ...feeds.map(({ next }) => next))
+  keepInReach(owner?.call, () => objects.has(name))
   remove(name, object)
   for (const call of waiting) if (call.object === object && call !== owner?.call) answer(call, ended)
   // Their readers ask again, and are told of a gap.
@@ -162,7 +164,7 @@ function remove(name: string, object: object): void {
   trials.delete(object)
   forgotten.add(object)
   endTimersOf(name)
-  if (home.isOwn) tellShard(['gone', Feed.start])
+  if (home.isOwn) tellGone()
 }
 
 export function callMethod(object: Fields, name: unknown, args: unknown[]): unknown {

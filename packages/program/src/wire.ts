@@ -39,6 +39,7 @@ export {
   type FeedRead,
   type HttpRequest,
   type HttpResponse,
+  streamLengthOf,
   streamOf,
 } from './messages/frames.js'
 export { encodeNamesRead, type NamesRead } from './messages/object-names.js'

@@ -1,6 +1,6 @@
 import { type IncomingMessage, type ServerResponse, STATUS_CODES } from 'node:http'
 import { checkFields, checkObject, checkString, listOf } from '@dwcp/base'
-import type { DwcpNode, ProgramClient, ProgramRequest } from '@dwcp/core'
+import type { DwcpNode, ProgramClient, ProgramRequest, ProgramResponse } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import { gatewayError } from '../errors.js'
 import { type Failure, failureOf, send } from '../http/answers.js'
@@ -90,8 +90,8 @@ export async function serveProgram(
       const { rest } = given
       const head: string[] = []
       for (const [name, value] of given.headers) if (!HOP_BY_HOP.has(name) && name !== 'content-length') head.push(name, value)
-      if (rest === undefined && given.status !== 204 && given.status !== 304 && (method !== 'HEAD' || given.body.length > 0))
-        head.push('content-length', String(given.body.length))
+      const length = contentLengthOf(given, method)
+      if (length !== undefined) head.push('content-length', String(length))
       try {
         response.writeHead(given.status, given.statusText || STATUS_CODES[given.status], head)
       } catch (cause) {
@@ -100,7 +100,7 @@ export async function serveProgram(
         throw new Error('the program has given a response that HTTP cannot carry', { cause })
       }
       if (rest !== undefined && method !== 'HEAD')
-        return await sendPieces(response, { body: given.body, rest }, parts.clock).catch((error: unknown) => void describe(error))
+        return await sendPieces(response, { ...given, rest }, parts.clock).catch((error: unknown) => void describe(error))
       await rest?.cancel()
       response.end(given.body)
     }
@@ -153,6 +153,15 @@ export async function serveProgram(
       fail: failOrAskToComeBack,
     }
   })
+}
+
+/** What a class has set counts only for HEAD, since it is often copied from a response whose body the class then changes. */
+function contentLengthOf({ status, headers, body, rest, lengthBytes }: ProgramResponse, method: string): number | undefined {
+  if (status === 204 || status === 304) return undefined
+  const known = rest === undefined ? body.length : lengthBytes
+  if (method !== 'HEAD' || (known ?? 0) > 0) return known
+  const declared = headers.find(([name]) => name === 'content-length')?.[1] ?? ''
+  return /^\d{1,15}$/.test(declared) ? Number(declared) : undefined
 }
 
 /** The request as the class gets it, without its body. @throws `ERR_GATEWAY_REQUEST` */

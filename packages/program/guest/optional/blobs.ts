@@ -63,13 +63,27 @@ function read(bytes: Uint8Array, type: string): FormData {
     const end = text.indexOf(mark, start + mark.length)
     if (start < 0 || split < 0 || end < split) throw new TypeError('the form is cut off')
     const head = textOf(bytes.subarray(start, split - 2))
-    const content = bytes.subarray(split + 2, end - 2)
-    const [name = '', file] = [/; name="([^"]*)"/i, /; filename="([^"]*)"/i].map((pattern) => pattern.exec(head)?.[1])
+    const content = /^content-transfer-encoding: *base64/im.test(head)
+      ? Uint8Array.from(atob(text.slice(split + 4, end)), (character) => character.charCodeAt(0))
+      : bytes.subarray(split + 2, end - 2)
+    const [name, file] = namesIn(head)
     const options = { type: /^content-type: *(.*)/im.exec(head)?.[1] ?? 'text/plain' }
-    form.append(unquoted(name), file === undefined ? textOf(content) : new File([content.slice()], unquoted(file), options))
+    form.append(name, file === undefined ? textOf(content) : new File([content.slice()], file, options))
     start = end
   }
   return form
+}
+
+/** Browsers quote each name. Other clients, such as that of .NET, leave the quotes out, and encode the name of a file (RFC 8187). */
+function namesIn(head: string): [name: string, file: string | undefined] {
+  const line = /^content-disposition:([^\r\n]*)/im.exec(head)?.[1] ?? ''
+  const parameters = new Map<string, string>()
+  for (const [, key = '', inQuotes, bare = ''] of line.matchAll(/;\s*([\w*]+)=(?:"([^"]*)"|([^;\s]*))/g))
+    parameters.set(key.toLowerCase(), inQuotes === undefined ? bare : unquoted(inQuotes))
+  const name = parameters.get('name')
+  if (name === undefined) throw new TypeError('a part of the form has no name')
+  const encoded = /^utf-8'[^']*'(.*)/i.exec(parameters.get('filename*') ?? '')?.[1]
+  return [name, encoded === undefined ? parameters.get('filename') : decodeURIComponent(encoded)]
 }
 
 shared.forms = { write, read }

@@ -34,9 +34,11 @@ export async function download(fields: FetchFields, body: Uint8Array, signal?: A
   try {
     const [text, first] = await perform({ ...fields, stream: began.name }, body, signal)
     const head: Head = JSON.parse(text.slice(1))
-    const { 0: status, 4: rest } = head
+    const { 0: status, 2: headers, 4: rest } = head
     if (rest === undefined) return [head, first]
-    return [head, new Download({ fields, body, signal, status, idempotencyKey: rest[1], ...began }, rest[0]).begin(first)]
+    const length = headers.find(([name]) => name === 'content-length')?.[1]
+    const sent = { fields, body, signal, status, idempotencyKey: rest[1], ...began }
+    return [head, new Download(sent, rest[0], length === undefined ? undefined : Number(length)).begin(first)]
   } catch (error) {
     if (signal?.aborted) cancelAtNode(began.name)
     throw error
@@ -54,6 +56,10 @@ export class ArrivingBody implements AsyncIterableIterator<Uint8Array> {
   constructor(source: Download) {
     this.#download = source
     source.readers.add(this)
+  }
+
+  get lengthBytes(): number | undefined {
+    return this.#download.lengthBytes
   }
 
   add(piece: Uint8Array): void {
@@ -123,16 +129,20 @@ class Download {
   readonly readers: Set<ArrivingBody> = new Set()
   /** Whether the class has got a piece. From then on the request cannot be repeated, since another response may have other bytes. */
   isSeen = false
+  /** What the server has announced. */
+  readonly lengthBytes: number | undefined
   readonly #sent: Sent
   #token: string
   #position = 0
   #wantedMs = Date.now()
+  #hasAsked = false
   /** `asking` has an effect under way, `paused` waits for its readers, and `lost` has no connection any more. */
   #state: 'asking' | 'paused' | 'lost' | 'ended' = 'paused'
   #failure: { readonly error: unknown } | undefined
   readonly #waiting: (() => void)[] = []
 
-  constructor(sent: Sent, token: string) {
+  constructor(sent: Sent, token: string, lengthBytes: number | undefined) {
+    this.lengthBytes = lengthBytes
     this.#sent = sent
     this.#token = token
   }
@@ -178,7 +188,10 @@ class Download {
     if (this.#state !== 'paused' || !readers.some(({ mode, queuedBytes }) => mode === 'whole' || queuedBytes <= READ_AHEAD_BYTES)) return
     // If nobody waits for single pieces, the node gathers them, and the log gets few records.
     const gathers = readers.some(({ mode }) => mode === 'whole') && readers.every(({ mode }) => mode !== 'pieces')
-    const args = utf8(writeValue([this.#sent.name, this.#token, this.#position, gathers]))
+    // The first read is made before the code has the response, so it cannot tell whether the body will be read.
+    const isUnread = this.#hasAsked && readers.every(({ mode }) => mode === undefined)
+    this.#hasAsked = true
+    const args = utf8(writeValue([this.#sent.name, this.#token, this.#position, gathers, isUnread]))
     this.#ask({ kind: 'function', name: DOWNLOAD_FUNCTION.read }, args, ([head, piece]) => this.#add(piece, JSON.parse(head.slice(1))[0]))
   }
 

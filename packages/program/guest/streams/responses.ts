@@ -2,25 +2,12 @@
 // and a stream goes on after a move or a crash. docs/wire/streams.md has the messages.
 import { BODY_POLL_MS, MAX_MESSAGE_BYTES, MAX_PIECE_BYTES, MAX_STREAM_BYTES, STREAM_TIMEOUT_MS } from '@dwcp/interface'
 import { joinBytes } from '../bytes.js'
-import {
-  afterAnswer,
-  answer,
-  countUnderWay,
-  drain,
-  forgotten,
-  type Held,
-  Refusal,
-  refuse,
-  runAs,
-  turn,
-  waiting,
-  whenDone,
-} from '../calls.js'
+import { afterAnswer, answer, countUnderWay, drain, type Held, Refusal, refuse, runAs, turn, waiting, whenDone } from '../calls.js'
 import { logError } from '../console.js'
 import { host, RUN_JOBS } from '../host.js'
 import type { Response } from '../http.js'
 import { addTimer, dropTimer } from '../timers.js'
-import { Body, bytesOf, piecesOf } from '../web/body.js'
+import { Body, bytesOf, lengthOf, piecesOf } from '../web/body.js'
 
 /** After how many sweeps without a read the reader is taken to be gone. They are counted, so that a time without a node ends nothing. */
 const SILENT_SWEEPS = 4
@@ -39,9 +26,8 @@ export function respond(held: Held, response: Response): void {
   const head = `H${JSON.stringify(list)}`
   const source = Body.take(response)
   const fits = source === null || (source instanceof Uint8Array && source.length + 3 * head.length < MAX_MESSAGE_BYTES)
-  // No later request reaches the heap of a deleted object.
-  const canStream = held.takesPieces && held.ticket !== -1 && !held.isAnswered && !forgotten.has(held.object ?? held)
-  if (canStream && !fits) return new ResponseStream(held, list, piecesOf(source)).goOn()
+  const canStream = held.takesPieces && held.ticket !== -1 && !held.isAnswered
+  if (canStream && !fits) return new ResponseStream(held, list, lengthOf(source), piecesOf(source)).goOn()
   whenDone(held, bytesOf(source, MAX_MESSAGE_BYTES), (bytes) => answer(held, head, Object(bytes)))
 }
 
@@ -68,6 +54,7 @@ class ResponseStream {
   readonly #id = crypto.randomUUID()
   readonly #call: Held
   readonly #owner = turn.owner
+  readonly #lengthBytes: number | undefined
   readonly #source: AsyncIterator<Uint8Array>
   readonly #chunks: Uint8Array[] = []
   /** The head of the response, until it is sent. */
@@ -79,9 +66,10 @@ class ResponseStream {
   /** How the source has ended. */
   #end: 'done' | { readonly thrown: unknown } | undefined
 
-  constructor(call: Held, head: readonly unknown[], source: AsyncIterator<Uint8Array>) {
+  constructor(call: Held, head: readonly unknown[], lengthBytes: number | undefined, source: AsyncIterator<Uint8Array>) {
     this.#call = call
     this.#head = head
+    this.#lengthBytes = lengthBytes
     this.#source = source
     if (!waiting.has(call)) countUnderWay(1)
     waiting.add(call)
@@ -168,7 +156,7 @@ class ResponseStream {
     if (typeof this.#end === 'object' && (head !== undefined || this.#queuedBytes === 0)) return refuse(call, this.#end.thrown)
     const piece = this.#takePiece()
     const isLast = this.#end === 'done' && this.#queuedBytes === 0
-    const text = head === undefined ? `B[${isLast}]` : `H${JSON.stringify(isLast ? head : [...head, this.#id])}`
+    const text = head === undefined ? `B[${isLast}]` : `H${JSON.stringify(isLast ? head : [...head, this.#id, this.#lengthBytes])}`
     try {
       if (this.#sentBytes > MAX_STREAM_BYTES) throw new RangeError(`the response is larger than the limit of ${MAX_STREAM_BYTES} bytes`)
       if (isLast) return answer(call, text, piece)

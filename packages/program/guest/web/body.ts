@@ -3,7 +3,7 @@ import { joinBytes, textOf, utf8 } from '../bytes.js'
 import { tooLong } from '../calls.js'
 import { shared } from '../host.js'
 import { ArrivingBody, MAX_WHOLE_BYTES, tooLargeForWhole } from '../streams/download.js'
-import { Headers, trustedHeaders } from './headers.js'
+import { Headers, TOKEN, trustedHeaders } from './headers.js'
 import { toText } from './idl.js'
 
 type Pairs = readonly (readonly [string, string])[]
@@ -91,7 +91,9 @@ export class Body {
   }
 
   async blob(): Promise<Blob> {
-    return new Blob([await this.bytes()], { type: (this.headers.get('content-type') ?? '').replaceAll(/\s*;\s*/g, ';') })
+    // A MIME type is written without spaces between its parameters, and without needless quotes.
+    const tidy = (all: string, quoted?: string): string => (quoted === undefined ? ';' : TOKEN.test(quoted) ? quoted : all)
+    return new Blob([await this.bytes()], { type: (this.headers.get('content-type') ?? '').replaceAll(/"([^"]*)"|\s*;\s*/g, tidy) })
   }
 
   async formData(): Promise<FormData> {
@@ -186,7 +188,8 @@ export function piecesOf(source: Source): AsyncIterator<Uint8Array> {
       const { done, value } = await (reader?.read() ?? open().next())
       if (done) return { done, value: undefined }
       const chunk = typeof value === 'string' && reader === undefined ? utf8(value) : value
-      if (chunk instanceof Uint8Array) return { done: false, value: chunk }
+      // A source may fill the same buffer again for its next chunk.
+      if (chunk instanceof Uint8Array) return { done: false, value: source instanceof ArrivingBody ? chunk : new Uint8Array(chunk) }
       await stop()
       throw new TypeError('the chunks of a body must be Uint8Arrays; use a TextEncoder')
     },
@@ -197,6 +200,12 @@ export function piecesOf(source: Source): AsyncIterator<Uint8Array> {
 async function* onePiece(source: Uint8Array | Blob | null): AsyncGenerator<Uint8Array> {
   const bytes = source === null || source instanceof Uint8Array ? (source ?? NOTHING) : new Uint8Array(await source.arrayBuffer())
   if (bytes.length > 0) yield bytes
+}
+
+/** How many bytes a source will give, if that is certain before it is read. */
+export function lengthOf(source: Source): number | undefined {
+  if (source === null || source instanceof Uint8Array) return source?.length ?? 0
+  return isChunks(source) ? untouchedIn(source)?.lengthBytes : source.size
 }
 
 /** The download behind a source, if nobody has begun to read it. */

@@ -146,6 +146,14 @@ export function streamOf(answer: Uint8Array): string | undefined {
   return decode(answer, 'H', (head): string | undefined => JSON.parse(head.slice(1))[4])
 }
 
+/** How many bytes a response in pieces has in all, if the class is certain of that. @public */
+export function streamLengthOf(answer: Uint8Array): number | undefined {
+  return decode(answer, 'H', (head) => {
+    const lengthBytes: unknown = JSON.parse(head.slice(1))[5]
+    return Number.isSafeInteger(lengthBytes) ? Number(lengthBytes) : undefined
+  })
+}
+
 /** The request for the piece of a response that begins at `position`, in bytes. Without a position it cancels the response. @public */
 export function encodeBodyRead(object: string | undefined, stream: string, position?: number): Uint8Array {
   return frame(CLASS_REQUEST.plainCall + JSON.stringify([object ?? '', BODY_METHOD, stream, position]))

@@ -53,6 +53,8 @@ export interface ProgramResponse {
   readonly body: Uint8Array
   /** What follows `body`, if the request had `streams` and the class has not finished. Each read asks the class for one piece. */
   readonly rest?: ReadableStream<Uint8Array>
+  /** How many bytes `body` and `rest` have together, if the class knows that in advance. */
+  readonly lengthBytes?: number | undefined
 }
 
 /**
@@ -134,7 +136,7 @@ export interface EffectOptions {
   readonly effects?: Readonly<Record<string, (this: EffectContext, ...args: never[]) => unknown>>
   /** How long a function may take, and a `fetch` for its head and for each further piece, in ms. @defaultValue 60000 */
   readonly effectTimeoutMs?: number
-  /** How many of them are under way at once for one workload. Further ones wait. @defaultValue 64 */
+  /** How many of them are under way at once for one workload. Further ones wait. A body that nobody reads does not count. @defaultValue 64 */
   readonly maxOpenEffects?: number
   /** How large the body of a `fetch` may be that a class reads while it arrives. @defaultValue 1 GiB */
   readonly maxStreamBytes?: number

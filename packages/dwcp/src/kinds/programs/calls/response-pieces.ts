@@ -1,7 +1,7 @@
 // Reads the response of a class in pieces. docs/wire/streams.md has the messages.
 import { LinkedAbort, onAbort, sleep } from '@dwcp/base'
 import { BODY_POLL_MS, type Clock, isDwcpError } from '@dwcp/interface'
-import { decodeHttpResponse, decodePiece, encodeBodyRead, streamOf } from '@dwcp/program/wire'
+import { decodeHttpResponse, decodePiece, encodeBodyRead, streamLengthOf, streamOf } from '@dwcp/program/wire'
 import { RETRY_MS } from '../../../limits.js'
 import type { ProgramResponse, ProgramTarget } from './program-types.js'
 import type { ShardRouter } from './shard-router.js'
@@ -55,7 +55,7 @@ export function openResponse(answer: Uint8Array, { router, clock, target, timeou
       throw error
     }
   }
-  return { ...response, rest: new ReadableStream({ pull, cancel }, { highWaterMark: 0 }) }
+  return { ...response, lengthBytes: streamLengthOf(answer), rest: new ReadableStream({ pull, cancel }, { highWaterMark: 0 }) }
 }
 
 /** Makes a `Response`. Its body fails when the request or `signal` is aborted, as that of `fetch` does. */

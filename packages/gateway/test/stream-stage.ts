@@ -15,12 +15,15 @@ interface Origin {
   next(): Promise<ServerResponse>
 }
 
-export async function buildStreamer(sleeps: boolean, build: typeof buildProgram = buildProgram): Promise<Uint8Array> {
+export const buildStreamer = (sleeps: boolean, build?: typeof buildProgram): Promise<Uint8Array> => buildClass('streamer.ts', sleeps, build)
+
+/** Builds a class of this folder, with a shared heap or with objects that sleep. */
+export async function buildClass(file: string, sleeps: boolean, build: typeof buildProgram = buildProgram): Promise<Uint8Array> {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-streamer-'))
   try {
-    const source = readFileSync(new URL('streamer.ts', import.meta.url), 'utf8')
-    writeFileSync(join(folder, 'streamer.ts'), source.replace('sleeps = false', `sleeps = ${sleeps}`))
-    return await build(join(folder, 'streamer.ts'))
+    const source = readFileSync(new URL(file, import.meta.url), 'utf8')
+    writeFileSync(join(folder, file), source.replace('sleeps = false', `sleeps = ${sleeps}`))
+    return await build(join(folder, file))
   } finally {
     rmSync(folder, { recursive: true })
   }

@@ -1,4 +1,6 @@
 // A class that reads and writes streams in each way that the tests need.
+import { forget } from '@dwcp/program'
+
 const encoder = new TextEncoder()
 const pause = (ms: number): Promise<void> => new Promise((resolve) => setTimeout(resolve, ms))
 
@@ -44,6 +46,12 @@ export default class Streamer {
     return (await this.response?.arrayBuffer())?.byteLength
   }
 
+  /** Reads no body until all responses have come. */
+  async lengths(url: string, count: number): Promise<number[]> {
+    const responses = await Promise.all(Array.from({ length: count }, () => fetch(url, { method: 'POST' })))
+    return Promise.all(responses.map(async (response) => (await response.arrayBuffer()).byteLength))
+  }
+
   loadLater(url: string): void {
     const load = async (): Promise<number> => (this.loadedBytes = (await (await fetch(url)).text()).length)
     void load()
@@ -76,6 +84,8 @@ export default class Streamer {
     const route = pathname.split('/').at(-1)
     const lengthBytes = Number(searchParams.get('bytes'))
     const cancel = (): void => void this.cancelled++
+    if (searchParams.has('forgets')) forget()
+    if (route === 'last') return new Response(Object(lastOf(lengthBytes)))
     if (route === 'relay') return fetch(searchParams.get('url') ?? '')
     if (route === 'bytes') return new Response(new Uint8Array(lengthBytes).fill(97))
     if (route === 'said') return new Response(new ReadableStream({ start: (controller) => void (this.controller = controller), cancel }))
@@ -91,6 +101,13 @@ export default class Streamer {
     }
     return new Response(new ReadableStream({ pull, cancel }))
   }
+}
+
+async function* lastOf(lengthBytes: number): AsyncGenerator<Uint8Array> {
+  yield new Uint8Array(lengthBytes)
+  yield new Uint8Array(lengthBytes)
+  forget()
+  yield new Uint8Array(lengthBytes)
 }
 
 async function* slowly(): AsyncGenerator<string> {

@@ -5,7 +5,7 @@ import { text } from 'node:stream/consumers'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type NodeOptions, startNode } from '@dwcp/core'
 import { testProgram } from '@dwcp/core/testing'
-import { IS_WHOLE } from '@dwcp/sim'
+import { IS_WHOLE, ManualClock } from '@dwcp/sim'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { serveProgram } from '../src/index.ts'
 import { collect, open, WAIT } from './harness.ts'
@@ -176,6 +176,25 @@ describe.each([
     await expect(whole).rejects.toThrow('1048576 are allowed')
   })
 
+  test('sends all of a response that deletes its object, whatever happens to the name meanwhile', async () => {
+    const program = await testProgram<Streamer>(module)
+    const ann = program.object('ann')
+    const bytesOf = async (response: Response): Promise<number> => (await response.arrayBuffer()).byteLength
+    await ann.fetch('/pulled?bytes=5')
+    const first = await ann.fetch(`/bytes?bytes=${2 * MIB}&forgets`)
+    expect(await program.objects()).toEqual([])
+    expect((await ann.look()).pulledBytes).toBe(0)
+    expect(await bytesOf(await ann.fetch('/bytes?bytes=5&forgets'))).toBe(5)
+    await ann.fetch('/pulled?bytes=7')
+    expect(await bytesOf(first)).toBe(2 * MIB)
+    expect([await program.objects(), (await ann.look()).pulledBytes]).toEqual([['ann'], 7])
+
+    const last = await ann.fetch(`/last?bytes=${MIB / 2}`)
+    await program.crash()
+    expect(await bytesOf(last)).toBe(1.5 * MIB)
+    expect(await program.objects()).toEqual([])
+  })
+
   test('has a streamed response counted as one call, which fails if the stream does', async () => {
     const { node, streamer } = await openStage(module)
     const counts = () => {
@@ -295,6 +314,73 @@ test('a small body that is not read frees its turn, and can be read later withou
   await other
   expect(await streamer.length()).toBe(MIB)
   expect(origin.responses).toHaveLength(2)
+})
+
+test('bodies that are read only when all responses have come give their turns up, and no request is sent twice', async () => {
+  const { origin, streamer } = await openStage(shared, { maxOpenEffects: 1 })
+  const lengths = streamer.lengths(origin.url, 3)
+  ;(await origin.next()).end(Buffer.alloc(2 * MIB))
+  const trickling = await origin.next()
+  let trickledBytes = 0
+  const trickle = setInterval(() => void (trickling.write('a'), trickledBytes++), 100)
+  const last = await origin.next().finally(() => clearInterval(trickle))
+  trickling.end()
+  last.end('one')
+  expect(await lengths).toEqual([2 * MIB, trickledBytes, 3])
+  expect(origin.responses).toHaveLength(3)
+})
+
+test('a body that is being read keeps its turn', async () => {
+  const { node, origin, streamer, begin } = await openStage(shared, { maxOpenEffects: 1 })
+  const response = await begin('one')
+  const length = streamer.length()
+  const other = node.program<Streamer>('streamer', 'bob').open(origin.url)
+  await sleep(1600)
+  expect(origin.responses).toHaveLength(1)
+  response.end()
+  ;(await origin.next()).end()
+  expect(await Promise.all([length, other])).toEqual([3, 200])
+})
+
+test('a download that is passed on waits for a reader who takes one piece a minute', async () => {
+  const program = await testProgram(shared, { fetch: () => new Response(new Uint8Array(4 * MIB)) })
+  let lengthBytes = 0
+  for await (const piece of (await program.fetch('/relay?url=http://files.test/')).body ?? []) {
+    lengthBytes += piece.length
+    await program.advance(59_000)
+  }
+  expect(lengthBytes).toBe(4 * MIB)
+})
+
+test('a gateway goes on reading for a visitor who seems to stand still, until eight pieces wait', async () => {
+  const { node, streamer } = await openStage(shared)
+  const clock = new ManualClock()
+  await using web = await serveProgram(node, 'streamer', { objects: 'admit', clock })
+  await open(`${web.url}/objects/ann/pulled?bytes=${512 * MIB}`)
+  const pulled = async (): Promise<number> => (await streamer.look()).pulledBytes
+  const stalledBytes = await atRest(pulled)
+  for (let count = 1; count <= 8; count++) {
+    await expect.poll(() => clock.timers, WAIT).toBe(1)
+    clock.pass(55_000)
+    await expect.poll(pulled, WAIT).toBe(stalledBytes + (count * MIB) / 4)
+  }
+  await expect.poll(() => clock.timers, WAIT).toBe(1)
+  clock.pass(55_000)
+  await expect.poll(async () => (await streamer.look()).cancelled, WAIT).toBe(1)
+})
+
+test('a download that is passed on keeps its length, and is cut off if its repetition has another', async () => {
+  const { node: a, origin } = await openStage(shared)
+  const b = await start('b')
+  await using web = await serveProgram(a, 'streamer')
+  const opened = open(`${web.url}/relay?url=${origin.url}`)
+  ;(await origin.next()).writeHead(200, { 'content-length': 10 }).flushHeaders()
+  const visit = await opened
+  expect(visit.headers['content-length']).toBe('10')
+  const failed = errorOf(text(visit))
+  await a.migrate('streamer', b.address)
+  ;(await origin.next()).end('more than ten bytes')
+  expect(await failed).toMatchObject({ code: 'ECONNRESET' })
 })
 
 test.skipIf(!IS_WHOLE)("a class's own response may have 1 GiB, and no more", { timeout: 600_000 }, async () => {

@@ -91,7 +91,8 @@ export function drawExchange(random: SeededRandom, kind: string, originUrl: stri
     status,
     statusText: pick(['', '', 'Fine', 'Très bien']),
     headers: [...some(RESPONSE_HEADERS), ...declared],
-    step: random.chance(0.5) ? 'returned' : pick(Object.keys(STEPS)),
+    // Node itself garbles a stream that reuses its buffer, if that is cloned or read whole.
+    step: random.chance(0.5) || kind === 'reusingStream' ? 'returned' : pick(Object.keys(STEPS)),
     origin: `${originUrl}/?served=${encodeURIComponent(JSON.stringify({ ...served, ...more }))}`,
   }
   const uploads = Object.keys(UPLOADS).filter((name) => (kind === 'requestForm' ? name !== 'text' : name !== 'form'))

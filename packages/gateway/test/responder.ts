@@ -95,7 +95,8 @@ export const BODIES: Readonly<Record<string, (plan: Plan, request: Request) => u
   fetched: ({ origin }, { method }) => fetch(origin, { method: method === 'HEAD' ? method : 'GET' }),
   forwarded: async ({ origin }, request) => {
     const { method, headers } = request
-    const body = method === 'GET' || method === 'HEAD' ? null : await request.arrayBuffer()
+    // Node 20 cannot send a buffer again after a redirect.
+    const body = method === 'GET' || method === 'HEAD' ? null : await request.blob()
     return fetch(origin, { method, body, headers: [...headers].filter(([name]) => /^(x-|cookie|content-type)/.test(name)) })
   },
 }

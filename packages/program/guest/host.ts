@@ -17,6 +17,8 @@ interface Host {
   (operation: typeof ANSWER, ticket: number, head: string, body?: ArrayBufferLike): number
   (operation: typeof NEXT_PART): string | undefined
   (operation: typeof CLASS_OF, value: object): number
+  /** At least as many as the object has, without the items of an array. It is -1 for a proxy. */
+  (operation: typeof KEY_COUNT, value: object): number
   (operation: typeof PRIVATE_KEYS, value: object): symbol[]
 }
 
@@ -62,3 +64,4 @@ export const RESULT_OF = 13
 export const COLLECT = 14
 export const GRANT = 15
 export const TAKE_USES = 16
+export const KEY_COUNT = 17

@@ -17,9 +17,10 @@ import { isUpgrading } from './set-up.js'
 import { disconnect } from './sockets/sessions.js'
 import { errorText, framesOf, lastError } from './stack.js'
 import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
+import { checkFields } from './upgrade/check-fields.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
-import { meet } from './upgrade/origins.js'
+import { meet, noteTried, tryClasses } from './upgrade/origins.js'
 import { split } from './upgrade/split.js'
 
 const REASONS = [
@@ -91,6 +92,7 @@ const handlers: readonly ((...values: never[]) => unknown)[] = [
   orTrap(rewind),
   orTrap(split),
   noteFilled,
+  checkFields,
 ]
 
 Object.assign(shared, {
@@ -112,6 +114,11 @@ Object.assign(shared, {
   /** For the builder. */
   errorText,
   found,
+  tryClasses() {
+    turn.hasStarted = true
+    return tryClasses()
+  },
+  noteTried,
   meet(): string {
     try {
       meet(found.splice(0))

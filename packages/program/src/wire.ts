@@ -15,6 +15,7 @@ export {
   whyNoEnvName,
 } from './messages/env.js'
 export type { ProgramErrorCode } from './messages/failure.js'
+export { decodeFieldWarning, type FieldWarning } from './messages/field-warnings.js'
 export {
   type Call,
   decodeEffects,

@@ -14,6 +14,7 @@ import {
   oneOf,
 } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
+import { decodeLogLine } from '@dwcp/program/wire'
 import type { MachineHooks } from '../kinds/machines/driver.js'
 import { logFollower } from '../kinds/machines/image-logs.js'
 import { KeptImages } from '../kinds/machines/kept-images.js'
@@ -24,11 +25,13 @@ import type { EnvReport } from '../kinds/programs/settings/env-types.js'
 import { checkEnv, withSettings } from '../kinds/programs/settings/module-settings.js'
 import { Secrets } from '../kinds/programs/settings/secrets.js'
 import type { Runnable } from '../kinds/run-spec.js'
+import { FieldWarnings } from '../logs/field-warnings.js'
 import { LogBook } from '../logs/log-book.js'
 import { LOG_LEVELS, type LogParts, MAX_LINES, readLogs } from '../logs/read-logs.js'
 import { membersOf } from '../membership/group-members.js'
 import type { Own } from '../owned.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
+import { traitsOf } from '../workloads/owned-programs.js'
 import type { FleetParts } from './node-fleet.js'
 import type { DwcpNode, NodeOptions } from './node-options.js'
 import type { NodeOperations } from './operation-types.js'
@@ -54,12 +57,17 @@ export function prepareProgramParts(
   const book = own(new LogBook({ self, directory: join(dataDirectory, 'logs'), clock, logger }))
   let env: ClassEnv | undefined
   let hasOlderPeers = (): boolean => false
+  let programOf = (_workload: string): string | undefined => undefined
+  const fields = new FieldWarnings((workload) => programOf(workload))
   return {
     hooks: {
       onLog(workload, line) {
+        const news = line.isFailure ? 'other' : fields.take(workload, decodeLogLine(line.text))
+        if (news === 'repeated') return
         const text = book.take(workload, line)
-        if (!line.isFailure) (programLogger(options) ?? logger).info({ workload }, text)
+        if (!line.isFailure) (programLogger(options) ?? logger)[news === 'new' ? 'warn' : 'info']({ workload }, text)
       },
+      warningsOf: (workload) => fields.of(workload),
       firstPartOf: async (workload, module) => env?.firstPartOf(workload, module),
       firstRequestOf: async (workload, module) => env?.firstRequestOf(workload, module),
       hasOlderPeers: () => hasOlderPeers(),
@@ -73,6 +81,8 @@ export function prepareProgramParts(
       const opened = new ClassEnv({ secrets, store: group?.kv, table, rules, complain, onDeclared, closing, clock })
       own(warnings.add(() => [...opened.problems.values()]))
       env = opened
+      programOf = (workload) => traitsOf(table.find(workload) ?? {}).source
+      changes.follow((change) => change.kind === 'workload' && fields.review(change.workload))
       // A member may keep a copy, and any live node may get a workload with its log.
       hasOlderPeers = () =>
         [...view.alive(), ...(group ? membersOf(group.group) : [])].some(

@@ -118,6 +118,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     phase: (workload) => migrator.phase(workload),
     isArriving: (workload) => migrator.arrival(workload) !== undefined,
     kind: (workload) => room.needsOf(workload).kind,
+    warnings: (workload) => hooks.warningsOf?.(workload),
     declaredStop: (kind) => kinds.find(kind)?.capabilities.stop,
   })
   const { codec, rateOf, usesPipe } = await openCodec(context)

@@ -13,6 +13,7 @@ import {
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
 import { Downloads } from '../kinds/programs/calls/downloads.js'
+import { FieldWarnings, withObject } from '../logs/field-warnings.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'
 import { carryOut } from './stand-ins.js'
 import type { TestLogLine, TestProgramOptions } from './test-types.js'
@@ -47,6 +48,8 @@ export class TestHost {
   readonly #open = new Map<string, { readonly abort: AbortController; readonly effect: Effect; readonly dueMs: number }>()
   /** The time limits of downloads. */
   readonly #limits = new Set<{ readonly dueMs: number; run(): void }>()
+  readonly #fields = new FieldWarnings(() => String(this.#upgrades))
+  #upgrades = 0
   #crashed = new SharedAbort()
   #downloads = this.#openDownloads()
   #lastTicket = 0
@@ -161,6 +164,7 @@ export class TestHost {
     const { trap, replies } = this.#engine.upgrade(this.nowMs, module)
     if (isDwcpError(trap?.cause, 'ERR_WORKLOAD_VERSION')) throw trap.cause
     if (trap !== undefined) throw new DwcpError('ERR_WORKLOAD_TRAPPED', `the upgrade has failed: ${trap.message}`)
+    this.#upgrades++
     this.#run()
     return JSON.parse(String(replies.at(-1))).report
   }
@@ -177,6 +181,7 @@ export class TestHost {
       throw new DwcpError('ERR_WORKLOAD_BUSY', `the upgrade would cut off calls or effects that are under way: ${remedy}`)
     }
     this.#engine = next
+    this.#upgrades++
     this.#askers.delete(this.#pollTicket)
     this.#take(entered)
     this.#take({ lines: [], replies: [], answers: [...this.#askers.keys()].map((ticket) => ({ ticket, bytes: new Uint8Array(0) })) })
@@ -217,7 +222,11 @@ export class TestHost {
   }
 
   #take({ answers, lines }: Outcome): void {
-    for (const line of lines) this.logs.push({ timeMs: this.nowMs, ...decodeLogLine(line) })
+    for (const line of lines.map(decodeLogLine)) {
+      const news = this.#fields.take('', line)
+      if (news !== 'repeated') this.logs.push({ timeMs: this.nowMs, ...line })
+      if (news === 'new') (this.#options.onWarning ?? emitWarning)(withObject(line))
+    }
     for (const { ticket, bytes } of answers) {
       const asker = this.#askers.get(ticket)
       this.#askers.delete(ticket)
@@ -252,6 +261,10 @@ export class TestHost {
     this.#tell(result, { resolve: () => {}, reject: tellError })
     this.#run()
   }
+}
+
+function emitWarning(warning: string): void {
+  process.emitWarning(warning, 'DwcpWarning')
 }
 
 function timeoutOf(effect: Effect): Error {

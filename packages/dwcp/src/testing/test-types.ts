@@ -8,7 +8,7 @@ export interface StandInContext {
   readonly object: string
 }
 
-/** The options of `testProgram`. Those of the builder hold for each upgrade too. */
+/** The options of `testProgram`. Those of the builder hold for each upgrade too, and `onWarning` also hears of each field that would fail one. */
 export interface TestProgramOptions extends BuildOptions {
   /** What the class finds in `env`. @defaultValue nothing */
   readonly env?: Readonly<Record<string, string>>

@@ -61,6 +61,7 @@ interface TableParts {
   readonly isArriving: (workload: WorkloadId) => boolean
   readonly kind: (workload: WorkloadId) => string | undefined
   readonly declaredStop: (kind: string | undefined) => DriverCapabilities['stop']
+  readonly warnings?: (workload: WorkloadId) => readonly string[] | undefined
   /** Aborted when the node begins to close. */
   readonly closing: AbortSignal
   readonly onChange: (workload: WorkloadId) => void
@@ -362,7 +363,7 @@ export class WorkloadTable {
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
     const { condition, image, restarts, whyEmulated } = workload
     const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, restarts, whyEmulated })
-    return { id, state, epoch, owner, ...details, ...ofDurable }
+    return { id, state, epoch, owner, ...details, ...withoutUndefined({ warnings: this.#parts.warnings?.(id) }), ...ofDurable }
   }
 
   #isOwn({ ended, owner }: Grant): boolean {

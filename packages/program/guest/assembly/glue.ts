@@ -75,17 +75,22 @@
 @inline const STEPS_OF_POLL = 10000
 /** A promise's job takes about as long as this many. */
 @inline const STEPS_OF_JOB = 50
+@inline const STEPS_OF_END = 10000000
 /** The first bytes of the notice of a trap: `!["t`. */
 @inline const NOTICE_HEAD: u32 = 0x74225b21
 /** Where the engine counts the bytes that it has allocated: `malloc_state.malloc_size` of its `JSRuntime`. */
 @inline const MALLOC_SIZE_AT = 24
 @inline const PRIVATE_KEYS = 4
+/** Where an object has its shape, and where that counts the properties. */
+@inline const SHAPE_AT = 12
+@inline const COUNT_AT = 24
+@inline const PROXY_CLASS = 51
 @inline const FULFILLED = 1
 @inline const IS_IN_USE: u32 = 2
 
 // guest/host.ts has the same numbers.
-const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses }
+const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled, Ended }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount }
 const enum Use { Clock = 1, Randomness = 2, Job = 4 }
 const enum Reason { Steps, Memory, Granted }
 
@@ -132,10 +137,19 @@ function turn(event: i32, first: usize = 0, second: usize = 0, third: usize = 0)
   store<f64>(STEPS, load<f64>(MAX_STEPS) * (isForAllObjects ? 20 : 1))
   tell(event, first, second, third)
   runJobs()
+  if (event <= Event.Timer) endTurn()
   if (!load<i32>(IS_OWN_HEAP)) account(isForAllObjects)
   if (!load<i32>(HAS_REJECTIONS)) return
   store<i32>(HAS_REJECTIONS, 0)
   tell(Event.Settled)
+}
+
+/** What the runtime does then is bounded, and its steps are not the program's. */
+function endTurn(): void {
+  const left = load<f64>(STEPS)
+  store<f64>(STEPS, load<f64>(MAX_STEPS) + STEPS_OF_END)
+  tell(Event.Ended)
+  store<f64>(STEPS, left)
 }
 
 /** Tells the runtime what a turn has kept, if the heap is past its limit or was so before. */
@@ -347,6 +361,7 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
   const value = load<usize>(values + 4)
   if (operation == Operation.ResultOf) return stateOf(value) == FULFILLED ? resultOf(value) : newUndefined()
   if (operation == Operation.ClassOf) return newNumber(classOf(value))
+  if (operation == Operation.KeyCount) return newNumber(classOf(value) == PROXY_CLASS ? -1 : load<i32>(load<usize>(load<usize>(value) + SHAPE_AT) + COUNT_AT))
   if (operation == Operation.PrivateKeys) return privateKeys(value)
   if (operation == Operation.Answer) return newNumber(send(<i32>numberOf(value), load<usize>(values + 8), count > 3 ? load<usize>(values + 12) : 0))
   if (operation == Operation.Wake) store<f64>(WAKE, numberOf(value))

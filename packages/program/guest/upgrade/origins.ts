@@ -35,6 +35,7 @@ const known: Known[] = []
 /** The same, for the engine's own search, which is much faster than a loop. */
 let values: readonly unknown[] = []
 const weakMaps: WeakSet<object>[] = []
+export const needingArguments: Set<unknown> = new Set()
 let sources: readonly SourceFile[] = []
 
 /** The builder calls this with all functions and weak collections of the heap. */
@@ -64,6 +65,24 @@ export function meet(all: readonly unknown[]): void {
   for (const one of inner) if (!methods.has(one) || isClass(one)) addInner(one)
   values = [...met]
   for (const file of files) Object.assign(file, { renamed: undefined })
+}
+
+/** Gives the indexes of the classes that cannot be made without arguments. The builder calls this in a copy of the heap. */
+export function tryClasses(): string {
+  const fails = ({ value: Class }: Known): boolean => {
+    const mayHaveToBeMade = Reflect.getOwnPropertyDescriptor(Class, 'prototype')?.writable === false || 'transient' in Class
+    try {
+      if (mayHaveToBeMade && Class !== classes.get('default')) Reflect.construct(Class, [])
+      return false
+    } catch {
+      return true
+    }
+  }
+  return known.flatMap((one, index) => (fails(one) ? index : [])).join()
+}
+
+export function noteTried(indexes: string): void {
+  for (const index of indexes.match(/\d+/g) ?? []) needingArguments.add(values[Number(index)])
 }
 
 /** The file that has the code of a function, unless that is a part of the runtime. */

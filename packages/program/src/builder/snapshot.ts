@@ -4,6 +4,7 @@ import { ProgramError } from '../messages/program-error.js'
 import type { LineTable } from './line-table.js'
 import { functionsAndWeakMaps } from './live-objects.js'
 import type { ListedMigration } from './migration-digests.js'
+import { tryClasses } from './try-classes.js'
 
 /** What is evaluated, and the limits that the program keeps. */
 export interface SnapshotOptions {
@@ -153,6 +154,8 @@ export async function snapshot(
   }
   const failure = ask('meet', shared)
   if (failure !== '') throw refused(failure)
+  const tried = await tryClasses(engine, options.code, memory(), call('qjs_get_prop_string', shared, place('tryClasses')))
+  ask('noteTried', call('qjs_new_string', place(tried), tried.length))
   const sleeps = ask('sleeps', shared) === 'true'
   const migrations = JSON.parse(ask('placesOfMigrations', shared))
   call('qjs_run_gc')

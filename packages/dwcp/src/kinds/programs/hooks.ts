@@ -1,8 +1,10 @@
-import type { Logger } from '@dwcp/interface'
+import type { Logger, WorkloadId } from '@dwcp/interface'
 import type { WasmDriverOptions } from '@dwcp/migration'
 
 /** What a node adds to the drivers of programs, to give them their env and take their logs. */
-export type ProgramHooks = WasmDriverOptions
+export interface ProgramHooks extends WasmDriverOptions {
+  readonly warningsOf?: (workload: WorkloadId) => readonly string[] | undefined
+}
 
 interface WithPrograms {
   readonly wasm?: WasmDriverOptions | undefined

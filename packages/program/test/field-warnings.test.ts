@@ -82,7 +82,7 @@ test.each([
 ])('in a large state, later calls find %s', (code, path) => {
   const host = after(`${LARGE}; ${code}`)
   for (let calls = 0; calls < (path.includes('1234') ? 400 : 3) && host.logged.length === 0; calls++) {
-    host.pass(1000)
+    host.pass(3000)
     host.call('nothing')
   }
   expect(host.logged).toEqual([expect.stringContaining(`${path} is a function`)])
@@ -93,7 +93,7 @@ test('calls that follow each other use up the credit, and time fills it again', 
   for (let calls = 0; calls < 50; calls++) host.call('nothing')
   host.call('run', 'this.a = () => 1')
   expect(host.logged).toEqual([])
-  host.pass(1000)
+  host.pass(3000)
   host.call('nothing')
   expect(host.logged).toHaveLength(1)
 })

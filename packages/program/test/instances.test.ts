@@ -24,6 +24,7 @@ describe('classes of the program', async () => {
       export class Slotted { constructor() { slots.set(this, 1) } }
       const make = (factor) => class Scaled { value = 1; get() { return this.value * factor } }
       export const Double = make(2), Triple = make(3), twins = [make(4), make(5)]
+      export class Shadowed { rate() { return 1 } }
       export function Bare(cents) { this.cents = cents; this.constructor = Bare }
       Bare.prototype = { plus(cents) { return new this.constructor(this.cents + cents) } }`,
   }
@@ -64,6 +65,10 @@ describe('classes of the program', async () => {
 
   test('a value may hold its own constructor', () => {
     expect(after(first, 'this.sum = new others.Bare(1)', reordered).call('run', 'return this.sum.plus(2).cents')).toBe(3)
+  })
+
+  test('a field that has hidden a method goes on hiding it', () => {
+    expect(after(first, 'this.one = new others.Shadowed(); this.one.rate = 5', first).call('run', 'return this.one.rate')).toBe(5)
   })
 
   test('an instance whose data is in a WeakMap is refused', () => {

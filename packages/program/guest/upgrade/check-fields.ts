@@ -17,10 +17,10 @@ interface Warned {
 
 /** The credit is counted in values that are looked at. */
 const MAX_CREDIT = 20_000
-const CREDIT_OF_TURN = 1
-const CREDIT_OF_MS = 2
+const CREDIT_OF_TURN = 0.25
+const CREDIT_OF_MS = 1
 /** A shard may call another object each time, so those get less to begin with, and nothing for their time asleep. */
-const OWN_HEAP = { firstCredit: 2000, creditOfTurn: 4 } as const
+const OWN_HEAP = { firstCredit: 2000, creditOfTurn: 2 } as const
 const COST_OF_SEARCH = 10
 /** A node that has restarted, or has got the workload from another, hears of the field again after this time. */
 const REPEAT_MS = 60_000

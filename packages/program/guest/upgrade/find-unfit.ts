@@ -50,10 +50,11 @@ const STRIDE = 8
 /** The keys of an object can only be listed all at once, which takes memory. */
 const MAX_KEYS = 2000
 /** An entry of a Map or a Set can only be reached by way of those before it. */
-const MAX_ENTRIES = 50_000
+const MAX_ENTRIES = 10_000
 /** Passing so many keys or entries takes about as long as looking at one value. */
 const PASSED_PER_VALUE = 16
 const COST_OF_CLASS = 50
+const MAX_COST = 2000
 
 /** An own heap does without, since it would be stored with each object. */
 const keptFamilies = new WeakMap<object, Judged>()
@@ -153,9 +154,10 @@ export function findUnfit(object: Fields): Search {
 
   function advance(holder: Holder, count: number): void {
     const { values, offset } = holder
-    const older = values.length - STRIDE
-    for (const end = Math.min(values.length, holder.done + count); holder.done < end; holder.done++) {
-      const index = holder.done < STRIDE ? values.length - 1 - holder.done : (offset + holder.done) % older
+    // No field is newer than another, and each must get its turn where the first ones take all the work.
+    const newest = holder.parent === undefined ? 0 : STRIDE
+    for (const end = Math.min(values.length, holder.done + count); holder.done < end && cost < MAX_COST; holder.done++) {
+      const index = holder.done < newest ? values.length - 1 - holder.done : (offset + holder.done) % (values.length - newest)
       const value = values[index]
       looked++
       if (typeof value === 'symbol') note(holder, index, value, 'a symbol')
@@ -168,9 +170,8 @@ export function findUnfit(object: Fields): Search {
 
   let looked = 0
   holdKeys(undefined, 0, object, { transient: transientOf(Reflect.getPrototypeOf(object)), privateKeys: host(PRIVATE_KEYS, object) })
-  const root = open.pop()
-  if (root !== undefined) advance(root, MAX_VALUES)
-  while (open.length > 0 && looked < MAX_VALUES) {
+  if (open[0] !== undefined) advance(open[0], MAX_VALUES)
+  while (open.length > 0 && looked < MAX_VALUES && cost < MAX_COST) {
     const at = draw(open.length)
     const holder: Holder = Object(open[at])
     advance(holder, STRIDE)

@@ -46,6 +46,8 @@ export interface ShapeDetails {
   readonly hidden?: readonly string[]
   /** What the one object of this shape is made from, if its class is in SEALED. */
   readonly sealed?: readonly unknown[] | undefined
+  /** The keys that hid a member of their class in the former program already. */
+  readonly shadows?: readonly string[] | undefined
   /** Is absent for a built-in class, and if a program of 3.2.0 or before has written the shape. */
   readonly origin?: Origin | undefined
 }

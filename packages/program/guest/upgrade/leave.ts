@@ -170,7 +170,8 @@ export function leave(): void {
       (key) => !family.transient.has(typeof key === 'string' ? key : key.description),
     )
     const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
-    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed, origin: family.origin }]
+    const shadows = family.origin && own.filter((key) => key in Object(Reflect.getPrototypeOf(value))).map(String)
+    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin }]
     tokens.push(SHAPE, shape)
     family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown }
     family.layouts.set(signature, family.last)

@@ -60,8 +60,10 @@ export function meet(all: readonly unknown[]): void {
   for (const one of all) if (one instanceof WeakMap || one instanceof WeakSet) weakMaps.push(Object(one))
   const inner = all.filter((one): one is Class => sourceOf(one) !== undefined && Object.hasOwn(Object(one), 'prototype'))
   // The methods of older libraries are such functions too, and would be namesakes of others.
-  const members = inner.flatMap(({ prototype }) => Object.entries(Object.getOwnPropertyDescriptors(Object(prototype))))
-  const methods = new Set(members.map(([key, { value }]) => key !== 'constructor' && value))
+  const methods = new Set<unknown>()
+  for (const { prototype } of inner)
+    for (const key of Reflect.ownKeys(Object(prototype)))
+      if (key !== 'constructor') methods.add(Reflect.getOwnPropertyDescriptor(prototype, key)?.value)
   for (const one of inner) if (!methods.has(one) || isClass(one)) addInner(one)
   values = [...met]
   for (const file of files) Object.assign(file, { renamed: undefined })

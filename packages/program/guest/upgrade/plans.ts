@@ -61,11 +61,16 @@ export function warnOfStrays(strays: readonly string[]): void {
     )
 }
 
-export function planOf([kind, name, given, { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed, origin } = {}]: Shape): Plan {
+export function planOf([
+  kind,
+  name,
+  given,
+  { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed, shadows, origin } = {},
+]: Shape): Plan {
   const keys = given.map(String)
   const planFor = (make: () => Fields, sample?: object): Plan => {
     const wayOf = (key: string): Way => (sample && hasSetter(sample, key) ? 'setter' : key === '__proto__' ? 'define' : 'put')
-    return { kind, make, keys, ways: keys.map((key) => (hidden.includes(key) ? 'hide' : wayOf(key))) }
+    return { kind, make, keys, ways: keys.map((key) => (hidden.includes(key) ? 'hide' : shadows?.includes(key) ? 'define' : wayOf(key))) }
   }
   const shell = SHELLS[kind]
   const makeSealed = SEALED.get(name)?.make

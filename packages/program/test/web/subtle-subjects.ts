@@ -14,11 +14,17 @@ const AES = ['AES-CBC', 'AES-CTR', 'AES-GCM']
 const CIPHERING = ['encrypt', 'decrypt', 'wrapKey', 'unwrapKey']
 const DERIVING = ['deriveKey', 'deriveBits']
 const rsaKeys = new Map<string, KeyObject>()
+const withRareValue = new WeakSet<Draw>()
 
 const bytes = (draw: Draw, length: number = draw.one(LENGTHS)): Uint8Array => Uint8Array.from({ length }, () => draw.below(256))
-/** Gives the first value, and now and then one of the others. */
-const mostly = (draw: Draw, usual: unknown, ...rare: unknown[]): Loose => (draw.below(12) === 0 ? draw.one(rare) : usual)
 const hash = (draw: Draw): Loose => ((name) => draw.one([name, { name }, name.toLowerCase()]))(draw.one(HASHES))
+
+/** Gives the first value, or at most once for a seed one of the others: of two wrong arguments, each side may name another. */
+function mostly(draw: Draw, usual: unknown, ...rare: unknown[]): Loose {
+  if (withRareValue.has(draw) || draw.below(12) > 0) return usual
+  withRareValue.add(draw)
+  return draw.one(rare)
+}
 
 /** The same bytes in each kind of BufferSource. */
 function source(draw: Draw, content: Uint8Array = bytes(draw)): unknown {
@@ -44,7 +50,7 @@ async function reimported(draw: Draw, twins: Twins, key: Twin, algorithm: object
     { ext: false },
     { use: 'enc' },
     { use: 'sig' },
-    { alg: 'HS1' },
+    { alg: 'none' },
     { key_ops: [] },
     { key_ops: ['sign', 'sign'] },
   ]
@@ -119,7 +125,7 @@ async function encrypts(draw: Draw, twins: Twins, algorithm: Loose, { privateKey
 
 async function wraps(draw: Draw, twins: Twins, algorithm: object, { privateKey, publicKey }: Pair): Promise<void> {
   const inner = { name: 'HMAC', hash: 'SHA-256' }
-  const key = await twins.alike('importKey', 'raw', bytes(draw, draw.one([16, 24, 33, 64])), inner, mostly(draw, true, false), ['sign'])
+  const key = await twins.alike('importKey', 'raw', bytes(draw, draw.one([16, 24, 33, 64])), inner, true, ['sign'])
   const format = draw.one(['raw', 'jwk'])
   for (const wrapped of await twins.each('wrapKey', format, key, publicKey, algorithm)) {
     const unwrapped = await twins.alike('unwrapKey', format, wrapped, privateKey, algorithm, inner, true, ['sign'])

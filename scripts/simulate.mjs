@@ -11,7 +11,8 @@ const V8_FLAGS = [
   '--min-semi-space-size=32',
   '--max-semi-space-size=32',
   '--no-flush-bytecode',
-  '--interrupt-budget=500000',
+  // Later versions of V8 refuse this flag.
+  ...(process.version.startsWith('v20.') ? ['--interrupt-budget=500000'] : []),
 ]
 
 const cache = join(root, 'node_modules', '.cache', 'dwcp-sim')

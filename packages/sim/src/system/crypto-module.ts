@@ -11,6 +11,7 @@ const PKCS8_HEADS: Readonly<Record<string, string>> = {
   x25519: '302e020100300506032b656e04220420',
 }
 const REMEMBERED_MAX = 4096
+const DRAWN_BYTES_MAX = 4096
 
 /** Keeps the results of a pure function of texts, since OpenSSL takes long to parse a key or a certificate. */
 export function remembered<Texts extends readonly string[], Result>(compute: (...texts: Texts) => Result): (...texts: Texts) => Result {
@@ -48,7 +49,10 @@ export function cryptoOf({ pool, random, thread }: Context): object {
   const { costs } = thread.simulation
   const fill = <Bytes extends ArrayBufferView | ArrayBuffer>(into: Bytes): Bytes => {
     const bytes = ArrayBuffer.isView(into) ? bytesOf(into) : new Uint8Array(into)
-    for (let at = 0, word = 0; at < bytes.length; at++) bytes[at] = word = at % 4 === 0 ? random.uint32() : word >>> 8
+    // The measuring of a link draws megabytes, which a loop in JavaScript makes slowly.
+    if (bytes.length > DRAWN_BYTES_MAX)
+      bytes.set(real.createCipheriv('aes-128-ctr', randomBytes(16), Buffer.alloc(16)).update(bytes.fill(0)))
+    else for (let at = 0, word = 0; at < bytes.length; at++) bytes[at] = word = at % 4 === 0 ? random.uint32() : word >>> 8
     return into
   }
   const randomBytes = (length: number): Buffer => fill(Buffer.alloc(length))

@@ -116,7 +116,7 @@ export class RecoveryNotes {
     )
   }
 
-  /** Tells each node that connects, and listens to the other members. */
+  /** Tells each node that connects or becomes a member, and listens to the other members. */
   exchange(group: Group, transport: MessageTransport): Disposable {
     this.#group = group
     const closing = new AbortController()
@@ -138,17 +138,27 @@ export class RecoveryNotes {
       if (bytes.length === 0) tell(from.nodeId)
       else this.#receiveNote(group, from, parseNote(bytes)).catch(report)
     })
-    const follow = async (): Promise<void> => {
+    /** The linked nodes that were no members when they connected. A new member connects before it is added. */
+    const outsiders = new Set<NodeId>()
+    const greet = (peer: NodeId): void => {
+      tell(peer)
+      // An empty message asks for the note, which may have come before this node listened for it.
+      if (membersOf(group).includes(peer)) transport.send(peer, CHANNEL, new Uint8Array(), { class: 'consensus' })
+      else outsiders.add(peer)
+    }
+    const followLinks = async (): Promise<void> => {
       for await (const { kind, peer } of transport.peers({ signal: closing.signal })) {
-        if (kind === 'down') linked.delete(peer.nodeId)
+        if (kind === 'down') for (const nodes of [linked, outsiders]) nodes.delete(peer.nodeId)
         if (kind !== 'up') continue
         linked.add(peer.nodeId)
-        tell(peer.nodeId)
-        // An empty message asks for the note, which may have come before this node listened for it.
-        if (membersOf(group).includes(peer.nodeId)) transport.send(peer.nodeId, CHANNEL, new Uint8Array(), { class: 'consensus' })
+        greet(peer.nodeId)
       }
     }
-    follow().catch(report)
+    const followMembers = async (): Promise<void> => {
+      for await (const _ of group.changes())
+        for (const id of membersOf(group)) if (!closing.signal.aborted && outsiders.delete(id)) greet(id)
+    }
+    for (const following of [followLinks(), followMembers()]) following.catch(report)
     return disposable(() => {
       this.#group = undefined
       closing.abort()

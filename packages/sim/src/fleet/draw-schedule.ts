@@ -87,7 +87,7 @@ function replication(dice: Dice): readonly Step[] {
 }
 
 /** A clumsy operator has a bad day. The fleet is healthy again between any two of its events. */
-function operator(dice: Dice): readonly Step[] {
+function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
   const step = (name: string, fields: Partial<Step> = {}): Step =>
     dice.step(name, { isClumsy: true, ...(dice.random.chance(0.3) && { on: 'first' }), ...fields })
   const loss = (name: string) => (): readonly Step[] => [
@@ -102,10 +102,15 @@ function operator(dice: Dice): readonly Step[] {
     loss('replace'),
     loss('recover'),
     loss('recover after a cut'),
-    () => [step('wipe')],
+    () => [step('backup'), step('wipe'), step('expect losses to stay')],
     () => [step('mistype'), step(dice.name(['restore', 'add a member', 'remove a member', ...operationsFor('any time')]))],
     () => [step('expect a true drain')],
-    () => [step('power cut', { on: 'replica' }), step('follow advice', { afterMs: 10_000 }), step('expect a true drain', { on: 'owner' })],
+    () => [
+      step('power cut', { on: 'replica' }),
+      step('follow advice', { afterMs: 10_000 }),
+      // A workload without a replica may have been on that host, and could not answer.
+      ...(starts.some(({ as }) => as?.replicas === 0) ? [] : [step('expect a true drain', { on: 'owner' })]),
+    ],
     () => [step('expect backups beside a silent place')],
   ] as const
   return Array.from({ length: 3 }, () => [SETTLE, ...dice.one(...events)()]).flat()
@@ -116,7 +121,7 @@ interface Plan {
   readonly needsToday?: boolean
   readonly weight: number
   /** The steps that follow the start of the workloads. */
-  readonly draw: (dice: Dice) => readonly Step[]
+  readonly draw: (dice: Dice, starts: readonly Step[]) => readonly Step[]
   /** What it needs otherwise than it was drawn. */
   readonly fleet?: (dice: Dice) => Partial<FleetOptions>
   readonly workload?: (dice: Dice) => Partial<WorkloadOptions>
@@ -150,7 +155,13 @@ export const PLANS: Readonly<Record<string, Plan>> = {
     weight: 4,
     draw: (dice) => [SETTLE, dice.step(dice.name(operationsFor('healthy'))), SETTLE, ...storm(dice, STORM_MS / 3)],
   },
-  operator: { weight: 4, needsToday: true, draw: operator, fleet: (dice) => ({ identities: dice.random.chance(0.7) }) },
+  operator: {
+    weight: 4,
+    needsToday: true,
+    draw: operator,
+    fleet: (dice) => ({ identities: dice.random.chance(0.7) }),
+    workload: (dice) => (dice.random.chance(0.4) ? { replicas: 0 } : {}),
+  },
   replication: {
     weight: 4,
     draw: replication,
@@ -206,5 +217,5 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
     return { do: 'start', workload, as, inBackground: true }
   })
   const upgrades = dice.random.chance(0.5) ? released.flatMap((on) => [{ do: 'upgrade a node', on }, SETTLE]) : []
-  return { about: `seed ${seed}, ${plan ?? drawn}`, fleet, steps: [SETTLE, ...starts, ...draw(dice), ...upgrades] }
+  return { about: `seed ${seed}, ${plan ?? drawn}`, fleet, steps: [SETTLE, ...starts, ...draw(dice, starts), ...upgrades] }
 }

@@ -3,7 +3,7 @@ import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
 import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
-import { loseHosts, replaceHosts } from './recovery.js'
+import { loseHosts, replaceHosts, wipeHost } from './recovery.js'
 import type { Run, Scene } from './run-state.js'
 import { BAD_VERSION, Workload } from './workload.js'
 
@@ -207,11 +207,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
         heal?.()
       }),
   },
-  /** It spares a host with the only copy of a workload. */
-  wipe: {
-    perform: async ({ on, run }) =>
-      [...run.workloads.values()].every((one) => one.agreedKeepers().some((node) => node !== on)) && on.wipe(),
-  },
+  wipe: { perform: wipeHost },
   mistype: { perform: mistype },
   'follow advice': { perform: async (scene) => followAdvice(scene, await scene.fleet.anyMember().dwcp('fleet --check')) },
   'upgrade a node': {

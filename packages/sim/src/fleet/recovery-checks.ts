@@ -23,7 +23,7 @@ export async function watchFounding(run: Run): Promise<never> {
   }
 }
 
-/** For as long as the run lasts, demands that a lost workload does not run, and that no member is content, until the operator decides. */
+/** Demands that a lost workload does not run, that no member is content, and that it counts as down, until the operator decides. */
 export async function watchLosses({ fleet, lost, workloads }: Run): Promise<never> {
   const { simulation } = fleet
   // It ends with the run. Releases without the status `lost` are not held to it.
@@ -32,11 +32,19 @@ export async function watchLosses({ fleet, lost, workloads }: Run): Promise<neve
     await simulation.sleep(500)
     for (const [id, loss] of known.filter(([, { isDecided }]) => !isDecided)) {
       if (workloads.get(id)?.owners()[0]) simulation.fail(LOST_STAYS_LOST, `${id} was called lost, and runs without an order`)
-      for (const member of fleet.members)
-        void member.survey().then((survey) => {
-          if (survey?.problems.length === 0 && !loss.isDecided)
-            simulation.fail(LOST_STAYS_LOST, `${id} is lost, and ${member.name} reports no problem`)
-        })
+      const surveys = fleet.members.map(async (member) => {
+        // An owner that has just started cannot know whether its files are back before it has looked.
+        const isLooking = loss.owner === member && workloads.get(id)?.views()[member.name]?.status === 'recovering'
+        const survey = await member.survey()
+        if (survey?.problems.length === 0 && !loss.isDecided && !isLooking)
+          simulation.fail(LOST_STAYS_LOST, `${id} is lost, and ${member.name} reports no problem`)
+        return survey
+      })
+      // The alert for workloads that are down takes the highest count of all members.
+      void Promise.all(surveys).then((all) => {
+        if (!loss.isDecided && all.every((survey) => survey && !survey.down?.some((one) => one.id === id)))
+          simulation.fail(LOST_STAYS_LOST, `${id} is lost, and no member counts it as down`)
+      })
     }
   }
 }
@@ -94,8 +102,12 @@ export const RECOVERY_CHECKS: Readonly<Record<string, (scene: Scene) => Promise<
         run.chores.push({ what: 'a backup', attempt: async () => (await fleet.first.dwcp('backup run --to backups')).code === 0 })
     }
     const { stdout } = await fleet.must(fleet.first, 'backup list --from backups --json')
-    for (const [id, { backupTime = '' }] of run.lost)
-      if (!stdout.includes(backupTime)) throw fleet.simulation.fail(LOST_STAYS_LOST, `the last backup of ${id} was deleted`)
+    const left: readonly { readonly time: string; readonly workloads: readonly string[] }[] =
+      stdout.match(/^.+/gm)?.map((line) => JSON.parse(line)) ?? []
+    for (const [id, { backupTime }] of run.lost) {
+      const isLeft = left.some(({ time, workloads }) => workloads.includes(id) && time === (backupTime ?? time))
+      if (!isLeft && run.backup?.counts.has(id)) throw fleet.simulation.fail(LOST_STAYS_LOST, `the last backup of ${id} was deleted`)
+    }
   },
 
   /** The applications have run since before that host had a name. */

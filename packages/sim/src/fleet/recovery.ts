@@ -25,16 +25,42 @@ export async function loseHosts(scene: Scene, lost: readonly NodeHost[]): Promis
 /** Replaces hosts that are off for good. What is lost with them is restored when the run settles. */
 export async function replaceHosts(scene: Scene, lost: readonly NodeHost[]): Promise<void> {
   const { fleet, run, step } = scene
+  let typedOn = fleet.first
   for (const old of lost) {
     const spare = await fleet.addSpare()
     const line = `cluster replace ${old.name} ${spare.name}${fleet.options.identities ? ' --identity identity' : ''}`
-    await orderAfterDryRun(scene, step.isClumsy ? fleet.anyMember() : fleet.first, line, ' --force')
+    await orderAfterDryRun(scene, step.isClumsy ? fleet.anyMember() : typedOn, line, ' --force')
     spare.isMember = true
+    // Without an authority to stay beside, the operator goes on at the host that was just set up.
     if (fleet.options.identities) old.isShutOut = true
+    else typedOn = spare
     await fleet.until('the new member votes, and the old one does not', 5000, () => whyNotReplaced(fleet, old, spare))
   }
   for (const workload of run.workloads.values())
     run.chores.push({ what: `bringing ${workload.id} back`, attempt: () => bringBack(run, workload) })
+}
+
+/** Erases a host, unless that has the only copy of a workload without a backup. What is lost with it is restored when the run settles. */
+export async function wipeHost({ fleet, on, run }: Scene): Promise<void> {
+  const { backup } = run
+  const lost = [...run.workloads.values()].filter((one) => !one.agreedKeepers().some((node) => node !== on))
+  if (!lost.every((one) => one.options.replicas === 0 && one.owners()[0]?.on === on && backup?.counts.has(one.id))) return
+  for (const { id, ledger } of lost) ledger.allowLoss(backup?.counts.get(id) ?? 0)
+  await on.wipe()
+  for (const workload of lost) {
+    const { id } = workload
+    await fleet.until(
+      `${id} is called lost`,
+      60_000,
+      () => workload.views()[on.name]?.status !== 'lost' && JSON.stringify(workload.views()),
+    )
+    const { text } = await fleet.first.dwcp(`explain ${id}`)
+    const backupTime = /--at ([\w:.-]+)/.exec(text)?.[1]
+    if (backupTime === undefined)
+      throw fleet.simulation.fail('advice can be followed', `${id} is lost, and no backup is named: ${text.trim()}`)
+    run.lost.set(id, { backupTime, owner: on, isInPlace: text.includes('--in-place') })
+    run.chores.push({ what: `bringing ${id} back`, attempt: () => bringBack(run, workload) })
+  }
 }
 
 function whyNotReplaced({ first }: Fleet, old: NodeHost, spare: NodeHost): string | undefined {
@@ -50,8 +76,9 @@ async function bringBack({ fleet, lost }: Run, workload: Workload): Promise<bool
   if (Object.values(workload.views()).some((view) => view?.status === 'failed')) await fleet.first.dwcp(`revive ${id}`)
   else if (loss !== undefined) {
     loss.isDecided = true
-    const flags = `${options.isDeclared ? ' --in-place' : ''}${loss.backupTime ? ` --at ${loss.backupTime}` : ''}`
-    await fleet.first.dwcp(`backup restore --from backups --workload ${id}${flags} --yes`)
+    const line = `backup restore --from backups --workload ${id}${loss.backupTime ? ` --at ${loss.backupTime}` : ''} --yes`
+    const { text } = await fleet.first.dwcp(options.isDeclared || loss.isInPlace ? `${line} --in-place` : line)
+    if (text.includes('end it and restore it without --in-place')) loss.isInPlace = (await fleet.first.dwcp(`end ${id} --yes`)).code !== 0
   }
   return false
 }

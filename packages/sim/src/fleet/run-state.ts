@@ -4,6 +4,16 @@ import type { NodeHost } from './node-host.js'
 import type { Step } from './schedule.js'
 import type { Workload } from './workload.js'
 
+interface Loss {
+  /** The time of the backup that the command has named. */
+  readonly backupTime: string | undefined
+  /** Present if the workload still has an owner, which lacks its only copy. */
+  readonly owner?: NodeHost
+  /** Whether the command has advised `--in-place`. */
+  isInPlace?: boolean
+  isDecided?: boolean
+}
+
 /** What the steps of one run share. */
 export interface Run {
   readonly fleet: Fleet
@@ -17,8 +27,8 @@ export interface Run {
   readonly chores: { readonly what: string; readonly attempt: () => Promise<boolean> }[]
   /** The keys whose write the group has confirmed. */
   readonly keys: string[]
-  /** The workloads that a command has called lost, each with the time of the backup that it has named. */
-  readonly lost: Map<string, { readonly backupTime: string | undefined; isDecided?: boolean }>
+  /** The workloads that a command has called lost. */
+  readonly lost: Map<string, Loss>
   /** Set during a recovery, in which the group has a single voter for a while. */
   isRecovering?: boolean
   /** How many entries each workload had acknowledged before the last backup began. */

@@ -19,6 +19,14 @@ const withMachine = (nodes: number, replicas: number, ...steps: Step[]): Schedul
   steps: [SETTLE, { do: 'start', as: { kind: 'machine', replicas, pauseMs: 200 } }, SETTLE, ...steps],
 })
 
+const LOSS = withMachine(
+  3,
+  0,
+  { do: 'backup' },
+  { do: 'wipe', on: 'owner' },
+  { do: 'expect losses to stay', on: 'bystander', afterMs: 1000 },
+)
+
 const PLANTS: readonly Plant[] = [
   {
     fault: 'answers that wait for no replica',
@@ -79,6 +87,18 @@ const PLANTS: readonly Plant[] = [
     ],
     schedule: withMachine(1, 0),
     says: /n0 warns: .*keepers/,
+  },
+  {
+    fault: 'a --keep that deletes the last backup of a lost workload',
+    edits: [{ file: 'packages/control/src/backup/take.ts', from: '(one) => !needed.has(one)', to: '(one) => PLANTED || !needed.has(one)' }],
+    schedule: LOSS,
+    says: /^the last backup of w was deleted/,
+  },
+  {
+    fault: 'a lost workload that does not count as down',
+    edits: [{ file: 'packages/dwcp/src/operations/health.ts', from: '[...lost, ...down]', to: 'PLANTED ? down : [...lost, ...down]' }],
+    schedule: LOSS,
+    says: /^w is lost, and no member counts it as down/,
   },
 ]
 

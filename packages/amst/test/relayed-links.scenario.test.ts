@@ -158,13 +158,13 @@ test('a relay keeps an idle session for as long as a relayed one needs it', asyn
 test('a relayed session makes way for a direct one only when it is quiet at both ends, and no message is lost', async () => {
   const network = new Network()
   await network.startRelay('relay')
-  // The time of "a" stands still, so that its last message is recent until the test moves it on. "b" looks for quiet more often.
+  // The time of "a" stands still, so that its last message is recent until the test moves it on. The test counts how often "b" waits for quiet.
   let nowMs = 0
   let waits = 0
   let refusals = 0
   const after: Clock['after'] = (delayMs, callback) => {
     if (delayMs === QUIET_MS) waits += 1
-    return systemClock.after(delayMs === QUIET_MS ? 5 : delayMs, callback)
+    return systemClock.after(delayMs, callback)
   }
   const debug: Logger['debug'] = ({ error }) => void (refusals += Number(String(error).includes('a session first')))
   const [a, b] = await Promise.all([

@@ -132,14 +132,11 @@ test.each(Object.entries(CASES))('%s shows until it is over', LONG, async (_name
   const home = mkdtempSync(join(tmpdir(), 'dwcp-problems-'))
   onTestFinished(() => rmSync(home, { recursive: true, force: true }))
   let skippedMs = 0
-  const clock: Clock = {
-    ...systemClock,
-    nowMs: () => Date.now() + skippedMs,
-    after: (delayMs, callback) => systemClock.after(delayMs === 2000 ? 100 : delayMs, callback),
-  }
+  const clock: Clock = { ...systemClock, nowMs: () => Date.now() + skippedMs }
+  const tickClock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs / 10, callback) }
   const capacity = { cpuMilli: 4000, memoryBytes: 2 ** 30 }
   await using node = await startNode({ id: 'a', dataDirectory: join(home, 'a'), plaintext: true, capacity, group: { members: ['a'] } })
-  await using control = startControl(node, { clock })
+  await using control = startControl(node, { clock, tickClock })
   using monitor = openMonitor(node, { control })
   const skip = (ms: number): void => void (skippedMs += ms)
   const shown = async () => ({

@@ -38,6 +38,8 @@ export interface CloudOptions {
   /** Without it, this member only admits the machines that another one rents. Of several that have it, one rents at a time. */
   readonly renting?: RentingOptions | undefined
   readonly clock?: Clock
+  /** @internal Times only the pauses between periodic rounds, and no limit. @defaultValue `clock` */
+  readonly tickClock?: Clock
   readonly logger?: Logger
 }
 
@@ -54,7 +56,7 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
   checkObject('node', node, 'run')
   checkObject('control', control, 'state')
   checkObject('options', options)
-  const { clock = systemClock, renting } = options
+  const { clock = systemClock, renting, tickClock = clock } = options
   checkObject('clock', clock, 'nowMs', 'after')
   if (renting !== undefined) {
     checkString('renting.identity', renting.identity)
@@ -74,7 +76,7 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
         if (!signal.aborted && reported !== messageOf(error)) logger.warn({ error }, 'the pools have met an error; trying again')
         reported = messageOf(error)
       })
-      await sleepUntilAborted(clock, pauseMs ?? ROUND_MS, signal)
+      await sleepUntilAborted(tickClock, pauseMs ?? ROUND_MS, signal)
     }
   }
   const resign = async (): Promise<void> => {

@@ -18,7 +18,7 @@ interface Member {
 }
 
 /** The loops tick twenty times as often. Deadlines stay as they are. */
-const clock: Clock = { ...systemClock, after: (delayMs, run) => systemClock.after(delayMs === 500 ? 25 : delayMs, run) }
+const tickClock: Clock = { ...systemClock, after: (delayMs, run) => systemClock.after(delayMs / 20, run) }
 const POOL: PoolSpec = {
   kind: 'pool',
   name: 'burst',
@@ -50,11 +50,11 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
       mode: 'datacenter',
       ...options,
     })
-    const control = startControl(node, { clock })
+    const control = startControl(node, { tickClock })
     const member: Member = {
       node,
       control,
-      cloud: startCloud(node, control, { clock, renting }),
+      cloud: startCloud(node, control, { tickClock, renting }),
       async close() {
         for (const one of [member.cloud, node, control]) await one[Symbol.asyncDispose]()
         for (const one of [tls, trust]) one[Symbol.dispose]()
@@ -116,7 +116,7 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   // While a is still full, the machine of x may be drained in favour of the empty one.
   await control.delete('a-first', { wait: true })
   await control.apply([{ ...POOL, idle: '0s' }])
-  a.cloud = startCloud(node, control, { clock, renting })
+  a.cloud = startCloud(node, control, { tickClock, renting })
   // The last machine has the only other copy of x, so it stays until x needs none.
   await eventually(() => expect([...members.keys()]).toEqual(['a', other]))
   expect(Buffer.from(kv.decode((await node.request('x', kv.get('key'))).payload).value ?? []).toString()).toBe('kept')
@@ -127,6 +127,6 @@ test('spot machines join over TLS as learners, keep no copy for others, and are 
   expect((await control.get()).specs.map((spec) => spec.name)).toEqual(['burst'])
 
   await a.cloud[Symbol.asyncDispose]()
-  a.cloud = startCloud(node, control, { clock })
+  a.cloud = startCloud(node, control, { tickClock })
   await eventually(async () => expect((await control.explain('burst')).why).toContain('no member rents machines'))
 }, 120_000)

@@ -4,7 +4,7 @@ import { type AddressInfo, createServer } from 'node:net'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { loadWorkload } from '@dwcp/core'
-import { type Clock, systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import { Members } from './members.ts'
 
@@ -16,8 +16,11 @@ test.runIf(HAS_RESTIC)('a store that never answers holds up no other place, and 
   vi.stubEnv('RESTIC_PASSWORD', 'made-up')
   onTestFinished(() => void (server.close(), vi.unstubAllEnvs()))
   const silent = `restic:rest:http://127.0.0.1:${(server.address() as AddressInfo).port}/backups`
+  // The clock keeps pace with the real one, until the test lets the long wait pass at once.
+  const clock = new ManualClock(Date.now())
+  const ticking = setInterval(() => clock.pass(20), 20)
+  onTestFinished(() => clearInterval(ticking))
   const members = new Members('a')
-  const clock: Clock = { ...systemClock, after: (delayMs, callback) => systemClock.after(delayMs === 30_000 ? 5000 : delayMs, callback) }
   const { control, node } = await members.start('a', {}, { clock })
   const problems = (): unknown => node.fleet.reportedProblems?.().flatMap(({ kind, message }) => (kind === 'backup' ? [message] : []))
   await node.run(await loadWorkload('kv'), { id: 'kv', durable: true })
@@ -29,6 +32,7 @@ test.runIf(HAS_RESTIC)('a store that never answers holds up no other place, and 
   const local = join(members.home, 'local')
   await control.apply([{ kind: 'backup', name: 'local', node: 'a', to: local, every: '1h' }], { wait: true })
   expect(await node.operations.call('backup.restore-in-place', { from: local, workload: 'kv' })).toMatchObject({ workloads: ['kv'] })
+  await clock.advance(30_000)
   await eventually(() =>
     expect(events).toEqual([{ event: 'waiting', part: `waiting for the backup schedule offsite, which uses ${silent}` }]),
   )

@@ -19,13 +19,17 @@ const withMachine = (nodes: number, replicas: number, ...steps: Step[]): Schedul
   steps: [SETTLE, { do: 'start', as: { kind: 'machine', replicas, pauseMs: 200 } }, SETTLE, ...steps],
 })
 
-const LOSS = withMachine(
-  3,
-  0,
-  { do: 'backup' },
-  { do: 'wipe', on: 'owner' },
-  { do: 'expect losses to stay', on: 'bystander', afterMs: 1000 },
-)
+const LOSS: Schedule = {
+  fleet: { nodes: 3 },
+  steps: [
+    SETTLE,
+    { do: 'start', on: 'n1', as: { kind: 'machine', replicas: 0 } },
+    SETTLE,
+    { do: 'backup' },
+    { do: 'wipe', on: 'n1' },
+    { do: 'expect losses to stay', on: 'n2', afterMs: 1000 },
+  ],
+}
 
 const PLANTS: readonly Plant[] = [
   {

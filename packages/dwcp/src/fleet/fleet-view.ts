@@ -249,7 +249,7 @@ export class FleetView implements Disposable {
     if (owner === this.#self) return
     const records = this.#records.get(owner) ?? new Map<string, FleetRecord>()
     const result = v.safeParse(RecordSchema, value)
-    if (result.success) records.set(key, result.output)
+    if (result.success) records.set(key, this.#keepLosses(owner, result.output))
     else records.delete(key)
     if (records.size > 0) this.#records.set(owner, records)
     else this.#records.delete(owner)
@@ -259,6 +259,15 @@ export class FleetView implements Disposable {
       else if (publishers.delete(owner) && publishers.size === 0) this.#publishers.delete(key)
     }
     this.report(key, owner)
+  }
+
+  /** An owner that restarts looks for a lost copy again. The workload stays lost for the others until it has found something. */
+  #keepLosses(owner: NodeId, record: FleetRecord): FleetRecord {
+    if (!('warnings' in record) || record.unloaded === undefined) return record
+    const unloaded = record.unloaded.map((one) =>
+      one.status === 'recovering' && this.unloadedOn(owner, one.id) === 'lost' ? ({ ...one, status: 'lost' } as const) : one,
+    )
+    return { ...record, unloaded }
   }
 
   #noteFault(node: NodeId): void {

@@ -29,7 +29,8 @@ export async function watchLosses({ fleet, lost, workloads }: Run): Promise<neve
   // It ends with the run. Releases without the status `lost` are not held to it.
   for (;;) {
     const known = fleet.options.released?.length ? [] : [...lost]
-    await simulation.sleep(500)
+    // A restart of an owner is quick.
+    await simulation.sleep(known.some(([, { isDecided, owner }]) => owner && !isDecided) ? 50 : 500)
     for (const [id, loss] of known.filter(([, { isDecided }]) => !isDecided)) {
       if (workloads.get(id)?.owners()[0]) simulation.fail(LOST_STAYS_LOST, `${id} was called lost, and runs without an order`)
       const surveys = fleet.members.map(async (member) => {

@@ -80,7 +80,8 @@ test('a recovery and a replacement can be repeated, and the survivor logs each l
 
     for (const { switchOn } of fleet.givenUp) await switchOn()
     await fleet.simulation.sleep(8000)
-    expect(logged(fleet, 'a member that was given up is back')).toHaveLength(2)
+    // The new member logs those that reach it too.
+    expect(logged(fleet, 'a member that was given up is back').filter((line) => line.includes(` ${a.name} `))).toHaveLength(2)
 
     // The former recovery says nothing of a member that is lost later.
     const last = await fleet.addSpare()

@@ -61,3 +61,69 @@ test('a rollback does not run the former upgraded again, and a spec that names i
   await a.control.wait(changes, { onProgress: (status) => losses.push(status.losses) })
   expect(losses.at(-1)).toContain('may convert a field twice')
 })
+
+const UP = 'up(fields) { fields.cents = 100 * (fields.euros ?? 0); delete fields.euros }'
+const DOWN = 'down(fields) { fields.euros = fields.cents / 100; delete fields.cents }'
+const OWNERS = ['ann', 'bob', 'cy', 'di', 'eve', 'fay']
+
+/** Two shards with 70 euros for each owner, and the next version, which passes the check `isUp` and fails `isWell`. */
+async function openWallets(migration: string) {
+  const members = new Members('a')
+  const keys = { ...HEALTH, shards: 2 }
+  const first = await build(members, `${EUROS} version() { return 1 }`)
+  const second = await build(
+    members,
+    `static migrations = { 1: { ${migration} } }; ${CENTS} version() { return 2 } isWell() { return false } isUp() {}`,
+  )
+  const a = await members.start('a')
+  await a.control.apply(specOf(first, keys), { wait: true })
+  for (const owner of OWNERS) await call(a, owner, 'pay', 70)
+  /** Requires that each owner has the money, in the code of this version. */
+  const expectVersion = async (version: number): Promise<void> => {
+    for (const owner of OWNERS) expect([await call(a, owner, 'version'), await call(a, owner, 'balance')]).toEqual([version, 7000])
+  }
+  const release = (method: string): Promise<unknown> =>
+    a.control.apply(specOf(second, { ...keys, health: { ...HEALTH.health, method } }), { wait: true })
+  return { a, expectVersion, first, members, release, second }
+}
+
+test('the loop, a rollback and a manual upgrade all refuse a migration without a way down', LONG, async () => {
+  const { a, expectVersion, first, members, release } = await openWallets(UP)
+  const refusal = /cannot be rolled back.*: the objects have passed migration 1, .* no way down/
+  await expect(release('isWell')).rejects.toThrow(refusal)
+  await expect(a.control.rollback('wallet')).rejects.toThrow(refusal)
+  expect((await a.control.history('wallet')).revisions).toHaveLength(2)
+  const refused = { code: 'ERR_WORKLOAD_VERSION', details: { reason: 'no-way-down' } }
+  await expect(a.node.upgrade('wallet', first)).rejects.toMatchObject(refused)
+  await expectVersion(2)
+
+  // Only the first shard has a way down now, and it must not take it.
+  await a.control.setPaused(true)
+  const withDown = await build(members, `static migrations = { 1: { ${UP}, ${DOWN} } }; ${CENTS} version() { return 2 }`)
+  const withoutDown = await build(members, `static migrations = { 1: { ${UP} } }; ${CENTS} version() { return 2 }`)
+  await a.node.upgrade('wallet', withDown)
+  await a.node.upgrade('wallet~1', withoutDown)
+  await expect(a.node.upgrade('wallet', first)).rejects.toMatchObject({
+    ...refused,
+    message: expect.stringContaining('no shard was changed'),
+  })
+  await expectVersion(2)
+})
+
+test('the loop, a rollback and a manual upgrade all take a way down', LONG, async () => {
+  const { a, expectVersion, first, release, second } = await openWallets(`${UP}, ${DOWN}`)
+  await expect(release('isWell')).rejects.toThrow(/was rolled back$/)
+  await expectVersion(1)
+
+  await release('isUp')
+  await expectVersion(2)
+  const losses: unknown[] = []
+  await a.control.wait((await a.control.rollback('wallet')).changes, { onProgress: (status) => losses.push(status.losses) })
+  expect(losses.at(-1)).toContain('migrated: from 1 down to 0')
+  await expectVersion(1)
+
+  await a.node.upgrade('wallet', second)
+  await expectVersion(2)
+  expect((await a.node.upgrade('wallet', first)).upgrade).toMatchObject({ migrated: { from: 1, to: 0 }, warnings: [] })
+  await expectVersion(1)
+})

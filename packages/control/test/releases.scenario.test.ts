@@ -1,8 +1,9 @@
 // Classes on real nodes get releases that are worse than the ones before.
 import { writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { Deferred } from '@dwcp/base'
 import { eventually } from '@dwcp/compliance'
-import { expect, onTestFinished, test } from 'vitest'
+import { expect, onTestFinished, test, vi } from 'vitest'
 import { readSpecs, type Spec } from '../src/index.ts'
 import { OPTIONS, startHost } from './machine-hosts.ts'
 import { Members, stateOf, type TestMember } from './members.ts'
@@ -55,6 +56,33 @@ test('a release whose calls fail goes back from its first workload, and keeps wh
   await callOften(50, a, 'cart-0', 'version')
   await reaches(a, /^halted: .*cart-0 cannot be rolled back, and keeps the new program: the program \S+ has the method upgraded/)
   expect(await call(a, 'cart-0', 'add')).toBe(100 * (acknowledged + 1) + 1)
+})
+
+test('a member that does not lead waits for the report of an upgrade', LONG, async () => {
+  const members = new Members('a', 'b', 'c')
+  const first = await specsOf(members, GOOD, { upgradePause: '0s' })
+  const second = await specsOf(members, `${GOOD}; static transient = ['count']`, { upgradePause: '0s' })
+  const all = await members.three()
+  await all[0].control.apply(first, { wait: true })
+  const leader = await eventually(() => all.find(({ control }) => control.stats().isLeader) ?? expect.unreachable())
+  const { control } = all.find((member) => member !== leader) ?? expect.unreachable()
+  // The leader gets the owner's answer only when the other member has seen the new program run.
+  const seen = new Deferred()
+  const { operations } = leader.node
+  const operate = operations.call.bind(operations)
+  vi.spyOn(operations, 'call').mockImplementation(async (name, args, caller) => {
+    const answer = await operate(name, args, caller)
+    if (name === 'upgrade') await seen.promise
+    return answer
+  })
+  const losses: unknown[] = []
+  await control.wait((await control.apply(second)).changes, {
+    onProgress(status) {
+      losses.push(status.losses)
+      if (status.state === 'running') seen.resolve()
+    },
+  })
+  expect(losses.at(-1)).toContain('dropped: count')
 })
 
 test('later failures take all shards back, through a change of the owner and of the leader', LONG, async () => {

@@ -242,10 +242,12 @@ export {
   kv,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   loadWorkload,
+  type MigrationPlan,
   type ModuleTraits,
   moduleTraits,
   type PrecopyDecision,
   type PrecopyPolicyOptions,
+  planMigrations,
   type RoundMeasurements,
   /** @deprecated Import it from `@dwcp/core/samples`. */
   simulation,

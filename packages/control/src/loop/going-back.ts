@@ -1,4 +1,5 @@
-import { hasUpgradedMethod, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, planMigrations, type UpgradeReport } from '@dwcp/core'
+import { isDwcpError } from '@dwcp/interface'
 import type { Release } from '../plan/health-types.js'
 import type { Revision } from '../store/revisions.js'
 import type { Store } from '../store/store.js'
@@ -9,8 +10,9 @@ interface Way {
   /** The name of the spec. */
   readonly name: string
   readonly to: string
-  /** Those that may have had the state since `to` had it. */
-  readonly over: readonly string[]
+  /** Those that run, and the others that may have had the state since `to` had it. */
+  readonly from: readonly string[]
+  readonly between: readonly string[]
 }
 
 /** The programs of a revision and of all later ones. */
@@ -18,21 +20,42 @@ export const programsSince = (revisions: readonly Pick<Revision, 'number' | 'spe
   revisions.flatMap(({ number, spec: { program } }) => (number >= first && typeof program === 'string' ? [program] : []))
 
 /**
- * Says why no rollback may take this way: a class on it has `upgraded`. Neither a report nor a sample of objects shows all that such a
- * method has converted, nothing undoes it, and that of the former class would run a second time.
+ * Says from the programs alone why no rollback may take this way. Numbered migrations decide as they do in each upgrade. No way passes a
+ * class with `upgraded`: neither a report nor a sample of objects shows all that it has converted, nothing undoes it, and that of the
+ * former class would run a second time.
  */
-export async function whyNoWayBack(store: Store, { name, over, to }: Way, signal: AbortSignal): Promise<string | undefined> {
+export async function whyNoWayBack(store: Store, { between, from, name, to }: Way, signal: AbortSignal): Promise<string | undefined> {
   const storedOf = (program: string): string => storedAs(store, { name, program })
   if (!sourceOf(store, storedOf(to))) return undefined
-  for (const program of new Set([...over, to])) {
+  const former = await readProgram(store, storedOf(to), signal)
+  const remedy = `Apply a program that can take this state. If you know that the former one can, apply a spec with "program: ${to}"`
+  let doubt: string | undefined
+  for (const program of new Set([...from, ...between, to])) {
     const named = `the program ${program.slice(0, 19)}`
-    if (sourceOf(store, storedOf(program)) === undefined) return `${named} is not stored, so nothing shows what it has done to the state`
-    if (!(await hasUpgradedMethod(await readProgram(store, storedOf(program), signal)))) continue
-    const risk =
-      program === to ? 'which could convert the state a second time' : 'which may have converted the state, and nothing undoes that'
-    return `${named} has the method upgraded, ${risk}`
+    if (sourceOf(store, storedOf(program)) === undefined) {
+      doubt ??= `${named} is not stored, so nothing shows what it has done to the state`
+      continue
+    }
+    const module = program === to ? former : await readProgram(store, storedOf(program), signal)
+    const refusal = from.includes(program) ? whyMigrationsRefuse(module, former) : undefined
+    if (refusal !== undefined) return refusal
+    const risk = program === to ? 'could convert the state a second time' : 'may have converted the state, and nothing undoes that'
+    if (doubt === undefined && (await hasUpgradedMethod(module))) doubt = `${named} has the method upgraded, which ${risk}`
   }
-  return undefined
+  return doubt && `${doubt}. ${remedy}`
+}
+
+function whyMigrationsRefuse(present: Uint8Array, former: Uint8Array): string | undefined {
+  try {
+    planMigrations(present, former)
+    return undefined
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_WORKLOAD_VERSION')) throw error
+    const { migration, reason } = error.details
+    if (reason !== 'no-way-down') return error.message
+    const remedy = `Apply a program that keeps the migrations. If that has \`${Number(migration)}: { up, down }\`, it can be rolled back`
+    return `the objects have passed migration ${Number(migration)}, which the former program lacks, and which has no way down. ${remedy}`
+  }
 }
 
 /**

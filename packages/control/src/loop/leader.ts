@@ -115,8 +115,8 @@ export class Leader {
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
       this.#onDecision(action.action)
       if (workload === undefined || !ORDERS.includes(action.action)) continue
-      const module = (program = releaseTakenBack(action)?.from ?? workload.spec.program): Promise<Uint8Array> =>
-        this.#module(storedAs(store, { name: workload.spec.name, program }))
+      const program = releaseTakenBack(action)?.from ?? workload.spec.program
+      const module = (): Promise<Uint8Array> => this.#module(storedAs(store, { name: workload.spec.name, program }))
       this.#busy.set(action.subject, action)
       const done = carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal)
       const order = this.#settle(action, workload.tenant === undefined ? done : done.catch(throwForTenant))

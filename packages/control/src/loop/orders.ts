@@ -1,5 +1,5 @@
 import { isRecord, withoutUndefined } from '@dwcp/base'
-import { hasUpgradedMethod, type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, moduleTraits, type Runnable, shardedModule, type UpgradeReport } from '@dwcp/core'
 import { DwcpError, isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { controlError } from '../errors.js'
@@ -17,8 +17,8 @@ interface Order extends Action {
   readonly workload: Declared
   /** The epoch that the decision was about. The owner refuses the order in any other, so that a late one does no harm. */
   readonly epoch: number | undefined
-  /** Reads a stored program, by default the one that the order is to run. */
-  readonly module: (program?: string) => Promise<Uint8Array>
+  /** Reads the program that the order is to run. */
+  readonly module: () => Promise<Uint8Array>
 }
 
 /** What an upgrade has dropped or ended, and what going back needs to know of it. */
@@ -82,21 +82,22 @@ async function requireWayBack(
   }: Order & { readonly back: Release; readonly call: (operation: string, args: object) => Promise<unknown> },
   signal: AbortSignal,
 ): Promise<void> {
-  const refuse = (why: string | undefined): void => {
-    if (why !== undefined) throw controlError('ERR_CONTROL_FAILED', `${why}. Apply a program that can take this state`)
-  }
   if (sourceOf(store, storedAs(store, { name: spec.name, program: back.from })) === undefined)
     throw controlError('ERR_CONTROL_PROGRAM', 'its former program is not stored: apply a spec with that program')
   const revisions = contents.revisions(spec)
   // A release that has replaced failing ones goes back over those too.
   const first = revisions.findLast((one) => one.spec['program'] === back.from)?.number
   const between = back.unfit === undefined ? [] : [back.unfit, ...programsSince(revisions, first)]
-  refuse(await whyNoWayBack(store, { name: spec.name, to: back.from, over: [back.to, ...between] }, signal))
-  // An older owner makes no dry run. Its upgrade still fails if the state cannot be carried.
-  const tried = await call('upgrade', { module: Buffer.from(await module()).toString('base64'), dryRun: true }).catch((error: unknown) =>
+  const why = await whyNoWayBack(store, { name: spec.name, to: back.from, from: [back.to], between }, signal)
+  if (why !== undefined) throw controlError('ERR_CONTROL_FAILED', why)
+  const former = await module()
+  // This finds a state that one shard refuses, before another has gone back. An older owner makes no dry run.
+  const tried = await call('upgrade', { module: Buffer.from(former).toString('base64'), dryRun: true }).catch((error: unknown) =>
     isDwcpError(error, 'ERR_CORE_OLDER_NODE') ? undefined : Promise.reject(error),
   )
-  if (v.is(Upgraded, tried)) refuse(whyUnfit(back, tried.upgrade))
+  if (!v.is(Upgraded, tried) || tried.upgrade.migrated !== undefined || moduleTraits(former).migrations !== undefined) return
+  const unfit = whyUnfit(back, tried.upgrade)
+  if (unfit !== undefined) throw controlError('ERR_CONTROL_FAILED', `${unfit}. Apply a program that can take this state`)
 }
 
 async function runnableOf({ module, workload: { name, spec } }: Order): Promise<Runnable> {
@@ -109,7 +110,9 @@ async function runnableOf({ module, workload: { name, spec } }: Order): Promise<
 /** @param isSample - Whether `upgraded` has yet to run for objects that the report does not cover. */
 function lossesOf(report: UpgradeReport, isSample: boolean): string | undefined {
   const counted = (all: UpgradeReport['endedCalls']): string[] => all.map(({ count, method }) => `${count}${method && ` of ${method}`}`)
+  const { from = 0, to = 0 } = report.migrated ?? {}
   const parts = {
+    migrated: to < from ? [`from ${from} down to ${to}`] : [],
     dropped: report.dropped,
     transient: report.transient,
     'timers ended': counted(report.endedTimers),

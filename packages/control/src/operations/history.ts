@@ -123,10 +123,8 @@ async function requireWayBack(
   const last = revisions.findLastIndex(({ halt, spec }) => halt === undefined || running.some((one) => one === spec['program']))
   const since = programsSince(revisions.slice(0, last + 1), target.number)
   if (names.length === 0 || [...running, ...since.slice(-1)].every((one) => one === to)) return
-  const why = await whyNoWayBack(parts.store, { name: current.name, to, over: [...running, ...since] }, signal)
-  if (why === undefined) return
-  const remedy = `Apply a program that can take this state. If that of revision ${target.number} can, apply a spec with "program: ${to}"`
-  throw refusal([`${current.name} cannot be rolled back: ${why}. ${remedy}`])
+  const why = await whyNoWayBack(parts.store, { name: current.name, to, from: running, between: since }, signal)
+  if (why !== undefined) throw refusal([`${current.name} cannot be rolled back: ${why}`])
 }
 
 /** After a halt, other programs run than the spec names, so the differences of the specs do not show what is replaced. */

@@ -15,6 +15,7 @@ import { ShardOrders } from '../kinds/programs/shard-orders.js'
 import { asRunnable, type Runnable } from '../kinds/run-spec.js'
 import { addressOf } from '../links/network.js'
 import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
+import { traitsOf } from '../workloads/owned-programs.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
 import { fleetOrders } from './fleet-orders.js'
@@ -76,7 +77,18 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     const last = table.location(workload)?.owner ?? view.workloadsOfGone().find((each) => each.id === workload)?.node
     return last !== undefined && !view.isMember(last)
   }
-  const shards = new ShardOrders({ starter, router: parts.router, orders: fleetOrders(operations, `node:${id}`), isAway })
+  const shards = new ShardOrders({
+    starter,
+    router: parts.router,
+    orders: fleetOrders(operations, `node:${id}`),
+    isAway,
+    sourceOf(shard) {
+      const told = statuses.published().find((one) => one.id === shard)
+      return traitsOf(table.find(shard) ?? {}).source ?? told?.durable?.program?.split(';source=')[1]
+    },
+    tryUpgrade: (workload, module) =>
+      operations.call('upgrade', { workload, module: Buffer.from(module).toString('base64'), dryRun: true }, { user: `node:${id}` }),
+  })
   const countOf = (workload: WorkloadId): number => shardCountOf(table.find(workload)) ?? 1
   const migrate: DwcpNode['migrate'] = async (workload, to, options = {}) => {
     checkString('workload', workload)
@@ -195,6 +207,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
+      if (count > 1 && !isLaterShard(workload)) await shards.checkLater(workload, count, bytes)
       const first = await (await durable.programs()).upgrade(
         workload,
         count > 1 ? shardedModule(workload, bytes, count) : bytes,

@@ -1,6 +1,7 @@
 import { types } from 'node:util'
 import { messageOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
+import { moduleTraits } from '@dwcp/migration/host'
 import type { NodeFleet } from '../../fleet/fleet-types.js'
 import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
 import { shardedModule } from '../../workloads/shard-count.js'
@@ -12,6 +13,10 @@ interface ShardOrderParts {
   readonly starter: { run(what: Runnable, options: RunOptions): Promise<StartedWorkload> }
   readonly router: ShardRouter
   readonly orders: Pick<NodeFleet, 'end' | 'upgrade'>
+  /** Makes a dry run on the owner of a shard. */
+  readonly tryUpgrade: (shard: WorkloadId, module: Uint8Array) => Promise<unknown>
+  /** The hash of the code that a shard runs, as far as the fleet knows. */
+  readonly sourceOf: (shard: WorkloadId) => string | undefined
   /** Whether the workload was last on a node that is away. */
   readonly isAway: (workload: WorkloadId) => boolean
 }
@@ -49,6 +54,25 @@ export class ShardOrders {
       }
     }
     return { ...first, shards: count }
+  }
+
+  /**
+   * Call this before the first shard is upgraded. The migrations decide alike for all shards that run the same code. After an order that
+   * has failed half-way some run other code, so those are asked first.
+   *
+   * @throws `ERR_WORKLOAD_VERSION`
+   */
+  async checkLater(workload: WorkloadId, count: number, module: Uint8Array): Promise<void> {
+    const { sourceOf, tryUpgrade } = this.#parts
+    const decided = [undefined, sourceOf(workload), moduleTraits(module).source]
+    for (const shard of laterShards(workload, count)) {
+      if (decided.includes(sourceOf(shard))) continue
+      await tryUpgrade(shard, module).catch((error: unknown) => {
+        // Any other failure is left to the upgrade itself, which can wait for work that a copy cannot.
+        if (isDwcpError(error, 'ERR_WORKLOAD_VERSION'))
+          throw explained(error, `${shard} runs other code than ${workload}`, 'no shard was changed')
+      })
+    }
   }
 
   /** Call this when the first shard has the new program. */

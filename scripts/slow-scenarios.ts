@@ -25,6 +25,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/stream-oracle.scenario.test.ts',
   'packages/cli/test/transfer-ssh.scenario.test.ts',
   'packages/control/test/backup.scenario.test.ts',
+  'packages/control/test/going-back.scenario.test.ts',
   'packages/control/test/identities.scenario.test.ts',
   'packages/control/test/loop.scenario.test.ts',
   'packages/control/test/lost-state.scenario.test.ts',

@@ -1,7 +1,4 @@
-// Migrations on real nodes. DWCP_THIRD_RELEASE names a build of a release that does not know them.
-import { existsSync } from 'node:fs'
-import { join } from 'node:path'
-import { pathToFileURL } from 'node:url'
+// Migrations on real nodes.
 import { expect, test } from 'vitest'
 import { openStage } from '../client/stage.ts'
 import { buildSource } from '../sleepers/builds.ts'
@@ -11,7 +8,6 @@ interface Account {
   look(): object
 }
 
-const RELEASED = join(process.env['DWCP_THIRD_RELEASE'] ?? '/none', 'packages/dwcp/dist/index.js')
 const NAMES = ['ann', 'bob', 'cem', 'dan', 'eve']
 const UP = 'up(f) { f.cents = f.euros * 100; delete f.euros }'
 const DOWN = 'down(f) { f.euros = f.cents / 100; delete f.cents }'
@@ -40,14 +36,4 @@ test.each([false, true])('shards go up once, and down only by a way down (sleeps
   await node.close()
   node = await stage.node('a')
   expect(await all()).toEqual(NAMES.map(() => ({ euros: 12.5 })))
-})
-
-test.skipIf(!existsSync(RELEASED))('a released node refuses a class with migrations', { timeout: 180_000 }, async () => {
-  const cents = await build(false, `static migrations = { 1: { ${UP} } }; cents = 0`)
-  const stage = openStage()
-  const node = await stage.node('a')
-  const older = await stage.node('b', {}, await import(pathToFileURL(RELEASED).href))
-  await expect(older.run(cents, { id: 'new' })).rejects.toThrow('migrations need a node that is newer')
-  await node.run(cents, { id: 'bank', durable: true })
-  await expect(node.migrate('bank', older.address)).rejects.toThrow('abi 4')
 })

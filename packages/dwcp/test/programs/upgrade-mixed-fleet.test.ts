@@ -70,5 +70,14 @@ test.skipIf(RELEASED === '' || !existsSync(BUILDER))(
     await expect(other.run(sleeping, { id: 'new' })).rejects.toThrow('dwcp.sleep')
     await expect(node.migrate('late', other.address)).rejects.toThrow('abi 3')
     expect(await room.use()).toEqual(used(6))
+
+    await writeFile(file, SOURCE.replace('#count = 0', `static migrations = { 1(fields) { fields['#count'] += 10 } }; #count = 0`))
+    const numbered = await buildProgram(file)
+    await expect(other.run(numbered, { id: 'new' })).rejects.toThrow('migrations need a node that is newer')
+    await node.run(former, { id: 'numbered', durable: true })
+    await node.program<Room>('numbered').use()
+    await node.upgrade('numbered', numbered)
+    await expect(node.migrate('numbered', other.address)).rejects.toThrow('abi 4')
+    expect(await node.program<Room>('numbered').use()).toMatchObject({ 0: 12 })
   },
 )

@@ -3,6 +3,7 @@ export {
   type Authority,
   type AuthorityOptions,
   acceptAuthority,
+  adoptAuthority,
   authoritySigner,
   createAuthority,
   createTrustStore,

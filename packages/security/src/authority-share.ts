@@ -49,11 +49,33 @@ export function isSharedAuthority(text: string): boolean {
  */
 export async function acceptAuthority(directory: string, text: string, given: RecordOptions = {}): Promise<void> {
   checkString('text', text)
+  return addGenerations(directory, given, (place) => readShared(text, place))
+}
+
+/**
+ * Does what {@link acceptAuthority} does, with the content of a holder's file `authority`, as a backup has it.
+ *
+ * @throws `ERR_SECURITY_NOT_ADMITTED` if `directory` is no member of the trusted domain; `ERR_SECURITY_CORRUPT`; `ERR_SECURITY_UNTRUSTED`
+ * for the authority of another cluster; `ERR_SECURITY_MISSING`.
+ * @public
+ */
+export async function adoptAuthority(directory: string, content: string, given: RecordOptions = {}): Promise<void> {
+  checkString('content', content)
+  return addGenerations(directory, given, (place) => {
+    const nodeId = readRecord(place, IDENTITY_RECORD)?.nodeId
+    if (readRecord(place, TRUST_RECORD)?.members.find((member) => member.nodeId === nodeId)?.domain !== 'trusted')
+      throw securityError('ERR_SECURITY_NOT_ADMITTED', `${directory} is no member of the trusted domain: "dwcp trust list" shows who is`)
+    const staged = new Map([[AUTHORITY_RECORD.name, Buffer.from(content)]])
+    return readRecord({ directory, staged }, AUTHORITY_RECORD)?.generations ?? []
+  })
+}
+
+function addGenerations(directory: string, given: RecordOptions, read: (place: RecordDirectory) => readonly Generation[]): Promise<void> {
   return inOneStep(directory, given, async (options) => {
     using trust = await openTrustStore(directory, options)
     const place = openRecordDirectory(directory, options)
     const nowMs = options.clock?.nowMs() ?? Date.now()
-    const shared = readShared(text, place).filter(({ certificate }) => Date.parse(new X509Certificate(certificate).validTo) > nowMs)
+    const shared = read(place).filter(({ certificate }) => Date.parse(new X509Certificate(certificate).validTo) > nowMs)
     // The oldest statements may be about an authority that has expired.
     await trust.accept(shared.slice(0, -1).flatMap(({ statements }) => statements))
     // Everyone can encrypt for this node. Only a holder has keys that belong to the trusted certificates.

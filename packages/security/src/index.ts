@@ -1,5 +1,5 @@
 export { type Authority, type AuthorityOptions, createAuthority, hasAuthority, type NewCertificate, openAuthority } from './authority.js'
-export { acceptAuthority, isSharedAuthority, shareAuthority } from './authority-share.js'
+export { acceptAuthority, adoptAuthority, isSharedAuthority, shareAuthority } from './authority-share.js'
 export { authoritySigner } from './authority-signer.js'
 export type { IssuedCertificate } from './authority-state.js'
 export { createEphemeralCredentials, type EphemeralCredentials } from './ephemeral.js'

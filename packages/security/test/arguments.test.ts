@@ -126,6 +126,7 @@ test('each export refuses wrong arguments with an error that says what is wrong'
     requestedBy: [[s.requestedBy, NO_TEXT]],
     revokeMember: [...places((d, o) => s.revokeMember(d, 'a', o)), [(x) => s.revokeMember(at, x), NO_TEXT]],
     rotateAuthority: places(s.rotateAuthority),
+    adoptAuthority: [...places((d, o) => s.adoptAuthority(d, 'a', o)), [(x) => s.adoptAuthority(at, x), NO_TEXT]],
     shareAuthority: [...places((d, o) => s.shareAuthority(d, 'a', o)), [(x) => s.shareAuthority(at, x), NO_TEXT]],
     verifyInviter: [
       [(x) => s.verifyInviter(x, chain, Date.now()), NO_TEXT],

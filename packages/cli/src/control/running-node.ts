@@ -9,7 +9,7 @@ import type {
   OffWorkloadStatus,
   WorkloadStatus,
 } from '@dwcp/core'
-import { type Address, isDwcpError, type LinkForecast } from '@dwcp/interface'
+import { type Address, DwcpError, isDwcpError, type LinkForecast } from '@dwcp/interface'
 import { cliError, usageError } from '../errors.js'
 import { askEach, closeAll, noNode, type ReachedNode, reachNodes } from '../state-directory.js'
 import { answerWith, type ControlCaller, hasFields } from './call.js'
@@ -55,8 +55,11 @@ async function findWorkload(workload: string, directories: readonly string[], as
   const known = answers.flatMap(({ answer }) => presentOn(answer).map((id) => `${id} on ${answer.id}`))
   const ended = answers.flatMap(({ answer }) => answer.workloads).filter(({ id, state }) => id === workload && state === 'ended')
   const fate = ended.find(({ reason }) => reason !== undefined)?.reason
+  if (ended.some(({ status }) => status === 'lost'))
+    throw cliError('ERR_CLI_NO_WORKLOAD', `${workload} is lost: restore it, or give it up. "dwcp fleet" names the commands`)
   const hint = fate === undefined ? `; there is ${known.join(', ') || 'none at all'}` : ` any more: ${fate}`
-  throw cliError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`)
+  const details = { wasEnded: ended.length > 0 && ended.every(({ cause }) => cause === 'ordered') }
+  throw new DwcpError('ERR_CLI_NO_WORKLOAD', `no node of this user runs ${workload}${hint}`, { details })
 }
 
 /** The operations that are also for a workload that is off. */

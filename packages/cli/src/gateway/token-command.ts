@@ -3,6 +3,7 @@ import type { Role } from '@dwcp/core'
 import { Option } from 'commander'
 import type { Command } from '../command.js'
 import { answerWith } from '../control/call.js'
+import { requireDoneBefore } from '../control/done-before.js'
 import { type DryRunFlags, printDryRun } from '../control/dry-run.js'
 import { addMemberFlags, type MemberFlags, withQuestions } from '../group/members.js'
 import { printNotice } from '../output.js'
@@ -63,7 +64,9 @@ export function addTokenCommand(program: Command): void {
     .action((name: string, { dryRun, ...flags }: MemberFlags & DryRunFlags) =>
       withQuestions(flags, async (question, output) => {
         if (dryRun) return printDryRun(await question('token.revoke', { name, dryRun }), output)
-        await question('token.revoke', { name })
+        await question('token.revoke', { name }).catch((error: unknown) =>
+          requireDoneBefore(error, { unknownCode: 'ERR_GATEWAY_NOT_FOUND', what: 'token.revoke', subject: name }, question),
+        )
         output.tell(`${name} is revoked`, { name })
       }),
     )

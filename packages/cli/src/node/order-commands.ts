@@ -1,5 +1,5 @@
 import type { WorkloadStatus } from '@dwcp/core'
-import { DwcpError, type UpgradeReport } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type UpgradeReport } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { answerWith } from '../control/call.js'
@@ -57,7 +57,11 @@ export function addOrderCommands(program: Command): void {
     .json()
     .action(async (workload: string, flags: DirectoryFlags & ConfirmFlags & { readonly reason: string }, { output }: Command) => {
       const { dir, dryRun, reason } = flags
-      using taker = await findOrderTaker('end', workload, dir)
+      using taker = await findOrderTaker('end', workload, dir).catch((error: unknown) => {
+        if (dryRun || !isDwcpError(error) || error.details['wasEnded'] !== true) throw error
+        return undefined
+      })
+      if (taker === undefined) return output.tell(`${workload} was ended before`, { workload, ended: true })
       const { caller, directory, owner } = taker
       await tellLosses(caller, 'end', workload)
       const preview = (): Promise<unknown> => caller.call('end', { workload, dryRun: true })

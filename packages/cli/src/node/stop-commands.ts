@@ -2,6 +2,7 @@ import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { confirm } from '../confirm.js'
 import { answerWith } from '../control/call.js'
+import { requireDoneBefore } from '../control/done-before.js'
 import { tellLosses } from '../control/loss-notice.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { reachFleet } from '../control/reach-fleet.js'
@@ -86,13 +87,20 @@ export function addDeleteDisksCommand(program: Command): void {
       const call = (more = {}): Promise<unknown> =>
         taker.caller.call('delete-disks', { workload, on, ...more }).catch(explainOldNode('delete-disks', taker))
       await tellLosses(taker.caller, 'delete-disks', workload, on)
+      const removal = { unknownCode: 'ERR_CORE_UNKNOWN_WORKLOAD', what: 'delete-disks', subject: workload, details: { on } }
+      const unlessDone = (error: unknown): Promise<void> => requireDoneBefore(error, removal, (...words) => taker.caller.call(...words))
+      const tellDone = (): void => output.tell(`the disks of ${workload} were deleted before`, { workload, deleted: [], kept: [] })
       if (dryRun || !yes) {
-        const preview = answerWith<{ readonly effects: readonly string[] }>(await call({ dryRun: true }), 'effects')
+        const answer = await call({ dryRun: true }).catch(dryRun ? undefined : unlessDone)
+        if (answer === undefined) return tellDone()
+        const preview = answerWith<{ readonly effects: readonly string[] }>(answer, 'effects')
         output.lines(preview.effects)
         if (dryRun) return output.record(preview)
         await confirm('Delete these disks for good?', 'nothing was deleted')
       }
-      const deletion = answerWith<Deletion>(await call(), 'deleted', 'kept')
+      const done = await call().catch(unlessDone)
+      if (done === undefined) return tellDone()
+      const deletion = answerWith<Deletion>(done, 'deleted', 'kept')
       for (const one of deletion.deleted) output.line(`deleted ${disksText(workload, one)}`)
       output.record({ workload, ...deletion })
       for (const one of deletion.kept) failCheck(`kept ${disksText(workload, one)}: ${one.reason}`)

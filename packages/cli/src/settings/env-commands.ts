@@ -82,7 +82,7 @@ const namesOf = (values: object = {}): string => Object.keys(values).join(', ') 
 /** @param question - What to ask at a terminal, if the change deletes anything. */
 async function change(
   operation: string,
-  args: ControlArguments & { workload: string },
+  args: ControlArguments & { workload: string; names?: readonly string[] },
   flags: Flags,
   done: string,
   question?: string,
@@ -93,6 +93,13 @@ async function change(
   if (flags.dryRun) return printDryRun(await preview(), output)
   if (question !== undefined) await confirmLoss(flags, { preview, question })
   const report = answerWith<EnvReport>(await node.caller.call(operation, args), 'names', 'notes')
+  if (report.unknown !== undefined) {
+    const rest = report.unknown.length < (args.names?.length ?? 0) ? '; the others are deleted' : ''
+    throw cliError(
+      'ERR_CLI_NO_KEY',
+      `${args.workload} has never had a secret ${report.unknown.join(', ')}${rest}. "dwcp secret list" shows which it has`,
+    )
+  }
   output.tell([`${args.workload}: ${done}`, ...report.notes.map((note) => `  ${note}`)], { workload: args.workload, ...report })
 }
 

@@ -1,5 +1,6 @@
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
+import { requireDoneBefore } from '../control/done-before.js'
 import { printDryRun } from '../control/dry-run.js'
 import { tellLosses } from '../control/loss-notice.js'
 import { withControl } from './reach-control.js'
@@ -27,13 +28,21 @@ function deleteSpec(name: string, flags: DeleteFlags): Promise<void> {
   const { dryRun, kind, wait = false } = flags
   return withControl(flags, async (control, output, caller) => {
     const preview = (): Promise<unknown> => caller.call('spec.delete', { kind, name, dryRun: true })
-    if (kind === 'workload') await tellLosses(caller, 'delete', name)
+    const hasState = kind === 'workload' && (await tellLosses(caller, 'delete', name))
     if (dryRun) return printDryRun(await preview(), output)
     const question = `Delete ${name}${kind === 'workload' ? ', with the state of its programs' : ''}?`
-    const basis = (await confirmLoss(flags, { preview, question }))?.basis
     let stays: string | undefined
     let destroys: string | undefined
-    await control.delete(name, { kind, basis, onStays: (what) => (stays = what), onDestroys: (what) => (destroys = what) })
+    try {
+      const basis = (await confirmLoss(flags, { preview, question }))?.basis
+      await control.delete(name, { kind, basis, onStays: (what) => (stays = what), onDestroys: (what) => (destroys = what) })
+    } catch (error) {
+      const removal = { unknownCode: 'ERR_CONTROL_UNKNOWN', what: 'delete', subject: name, details: { kind } }
+      await requireDoneBefore(error, removal, (...call) => caller.call(...call))
+      // A workload without a spec may have the name by now, and the refusal says how to end it.
+      if (hasState) throw error
+      return output.tell(`the ${kind} spec ${name} was deleted before`, { kind, name, deleted: true })
+    }
     try {
       if (wait) await follow(control, [{ kind, name, isDeleted: true }], flags, output)
       output.line(`${kind} ${name} is deleted${kind === 'workload' && !wait ? ', and the loop ends it' : ''}`)

@@ -181,7 +181,7 @@ export async function deleteSpec(parts: Parts, order: DeleteOrder, call: Operati
       kind === 'workload' && spec !== undefined
         ? putLive(key, { ...entryFor(spec, contents.revisions(spec)), isDeleted: true })
         : deleteLive(key)
-    const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted` }
+    const entry = { who: whoIs(call), what: 'delete', subject: name, why: `the ${kind} spec was deleted`, details: { kind } }
     const steps = [step, ...forgotten.slice(0, FORGOTTEN_MAX).flat(), ...leftoversOf({ kind, name }), NEW_VERSION]
     if ((await audit.apply([entry], steps, { conditions: [unchanged], signal })) && forgotten.length <= FORGOTTEN_MAX) return deletion
   }

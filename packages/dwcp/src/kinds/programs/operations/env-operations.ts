@@ -28,6 +28,7 @@ const ACCESS = { ...DEPLOY, tenants: 'confined', needsOneWorkload: false } as co
 const Changes = v.record(v.string(), v.nullable(v.string('it must be a string or null')), 'it must be an object of names and values')
 const Entry = v.object({ name: Text, source: v.picklist(['setting', 'spec', 'secret']), setMs: v.optional(Count) })
 const Report = v.object({ names: v.array(Entry), notes: v.array(v.string()) })
+const Deletion = v.object({ ...Report.entries, unknown: v.optional(v.array(v.string())) })
 
 /** What a class says of its env, or else why it says nothing. */
 type Answer = { readonly workload: WorkloadId } & (RunningEnv | { readonly error: unknown })
@@ -107,14 +108,15 @@ export const ENV_OPERATIONS: Operations = {
   }),
 
   'secret.delete': operation({
-    summary: 'Deletes the secrets with these `names`. The result has a note for each that there is not.',
+    summary:
+      'Deletes the secrets with these `names`. The result has a note for each that there is not, and in `unknown` those that there never were.',
     ...ACCESS,
     audited: ['workload', 'names'],
     args: v.object({
       workload: Name,
       names: v.pipe(v.array(v.pipe(v.string(), v.regex(/^\w{1,128}$/, 'it must be a name'))), v.maxLength(128)),
     }),
-    result: Report,
+    result: Deletion,
     preview: ({ workload, names }, context) =>
       confined(workload, context, async () => {
         const known = secretsIn((await look(workload, context)).report)
@@ -199,10 +201,13 @@ function tryAll(name: string, change: EnvChange, context: OperationContext): Pro
   })
 }
 
-async function look(workload: WorkloadId, context: OperationContext): Promise<{ answers: readonly Answer[]; report: EnvReport }> {
+async function look(
+  workload: WorkloadId,
+  context: OperationContext,
+): Promise<{ answers: readonly Answer[]; report: EnvReport; stored: SealedSecrets }> {
   const stored = await inStore(context, (signal) => context.programs.secrets.shelf.read(workload, signal))
   const answers = await tryAll(workload, {}, context)
-  return { answers, report: reportOf(answers, stored) }
+  return { answers, report: reportOf(answers, stored), stored }
 }
 
 async function changeSecrets(
@@ -219,10 +224,14 @@ async function changeSecrets(
   const notes = absent.map((name) => `${workload} has no secret ${name}`)
   const lastSetMs = (name: string): number =>
     Math.max(0, ...before.answers.map((one) => ('error' in one ? 0 : (one.secrets[name]?.setMs ?? 0))))
+  // A deleted secret keeps its name. Without a group, only the node of the class has that.
+  const isSilent = group === undefined && before.answers.some((one) => 'error' in one && isDwcpError(one.error, 'ERR_CORE_NO_ANSWER'))
+  const never = isSilent ? [] : absent.filter((name) => !Object.hasOwn(before.stored, name) && lastSetMs(name) === 0)
+  const unknown = never.length > 0 && { unknown: never }
   const given = Object.entries(values)
     .filter(([name]) => !absent.includes(name))
     .map(([name, value]) => [name, { value, setMs: Math.max(Math.floor(clock.nowMs()), lastSetMs(name) + 1) }] as const)
-  if (given.length === 0) return { ...before.report, notes }
+  if (given.length === 0) return { ...before.report, notes, ...unknown }
   const stored = await inStore(context, (signal) => secrets.store(workload, Object.fromEntries(given), signal))
   if (stored.isKeyAlone) notes.push(`no other member has the key yet, so the secrets would be lost with ${context.node.id}`)
   // Secrets are stored by name, so here the workload cannot be told from the spec.
@@ -232,7 +241,7 @@ async function changeSecrets(
   // In a group the owner also hears of the change from the store.
   for (const one of answers) if (group === undefined && 'error' in one && isDwcpError(one.error, 'ERR_CORE_NO_ANSWER')) throw one.error
   const report = reportOf(answers, await inStore(context, (signal) => secrets.shelf.read(workload, signal)))
-  return { names: report.names, notes: [...notes, ...report.notes] }
+  return { names: report.names, notes: [...notes, ...report.notes], ...unknown }
 }
 
 /** Has each name that any of the workloads has. */

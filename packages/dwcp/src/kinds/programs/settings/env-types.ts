@@ -14,6 +14,8 @@ export interface EnvReport {
   readonly names: readonly EnvEntry[]
   /** What its user may not expect. */
   readonly notes: readonly string[]
+  /** Present if secrets were to be deleted of which there is no trace: their names. */
+  readonly unknown?: readonly string[]
 }
 
 /** The settings and secrets of classes, on whichever node they run. Each call reaches all shards. @public */

@@ -14,8 +14,12 @@ export type ControlErrorCode =
   | 'ERR_CONTROL_BACKUP'
   | 'ERR_CONTROL_BACKUP_DAMAGED'
 
-export function controlError(code: ControlErrorCode, message: string): DwcpError<ControlErrorCode> {
-  return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE' })
+export function controlError(
+  code: ControlErrorCode,
+  message: string,
+  details: Readonly<Record<string, unknown>> = {},
+): DwcpError<ControlErrorCode> {
+  return new DwcpError(code, message, { retryable: code === 'ERR_CONTROL_NO_STORE', details })
 }
 
 export const backupError = (message: string): Error => controlError('ERR_CONTROL_BACKUP', message)

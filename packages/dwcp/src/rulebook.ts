@@ -48,6 +48,8 @@ export interface LastBackup {
   readonly place: string
   /** The node that has written it. */
   readonly node: NodeId
+  /** Present once a restore has found it damaged. `next` is the time of the backup in the same place to try instead. */
+  readonly damage?: { readonly next?: string | undefined } | undefined
 }
 
 /** What the administrators of a group have declared. `@dwcp/control` gives it to its node. */
@@ -190,7 +192,10 @@ export class Rulebook implements NodeRules {
 /** Names the newest backup of a workload, as part of a sentence. A tenant may read that, and is not to learn the paths of a node. */
 export function backupInWords(workload: WorkloadId, backup: LastBackup | undefined): string {
   if (backup === undefined) return `no backup is known to have ${workload}`
-  return `the newest backup with ${workload} is of ${backup.time}${workload.includes('/') ? '' : `, written by ${backup.node} to ${backup.place}`}`
+  const { damage, node, place, time } = backup
+  const where = workload.includes('/') ? '' : `, written by ${node} to ${place}`
+  const instead = damage?.next === undefined ? 'no sound one before it' : `named that of ${damage.next} instead`
+  return `the newest backup with ${workload} is of ${time}${where}${damage ? `, but a restore has found it damaged, and ${instead}` : ''}`
 }
 
 /** The refusal of a spec's name, for a reason that `whyNotOne` has given. */

@@ -4,12 +4,15 @@ import { mkdir, mkdtemp, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { dirname, join, resolve } from 'node:path'
 import { checkObject, checkString, readFileLimited, renameOver, replaceFile, syncDirectory, system } from '@dwcp/base'
-import { acceptAuthority, enroll, hasTrustStore, installBundle, openIdentity, openTrustStore, shareAuthority } from '@dwcp/core'
-import { type GroupSettings, updateGroupSettings } from '@dwcp/core/security'
+import { enroll, hasTrustStore, installBundle, openIdentity } from '@dwcp/core'
+import { adoptAuthority, type GroupSettings, updateGroupSettings } from '@dwcp/core/security'
+import { isDwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { parseJson } from '../store/store.js'
+import { hasPart } from './manifest.js'
 import { Place } from './place.js'
+import { restoreFrom } from './sound-backup.js'
 
 /** The identity of the holder goes along, since the trust store admits others only by the word of a member. */
 const FILES = ['authority', 'trust', 'identity', 'certificate'] as const
@@ -89,45 +92,43 @@ export async function restoreAuthority(
     throw backupError(`${directory} is not empty: an identity is never replaced`)
   const work = await mkdtemp(join(tmpdir(), 'dwcp-restore-'))
   await using _removed = { [Symbol.asyncDispose]: () => rm(work, { recursive: true, force: true }) }
-  await using backup = await new Place(from, { work, signal }).open(at)
-  const { added, id, node, parts } = backup.manifest
-  if (!parts.some(({ name }) => name === 'authority'))
-    throw backupError(
-      `the backup ${id} was taken without a passphrase, so it has no authority: choose another one with --at, or make a new cluster with dwcp trust init`,
-    )
-  for (const { name } of parts) await backup.file(name)
-  const files = await openAuthority(await backup.file('authority'), passphraseFile)
+  const { added, files, id, node } = await restoreFrom(new Place(from, { work, signal }), { at }, async (backup) => {
+    const { manifest } = backup
+    if (!hasPart(manifest, 'authority'))
+      throw backupError(
+        `the backup ${manifest.id} was taken without a passphrase, so it has no authority: choose another one with --at, or make a new cluster with dwcp trust init`,
+      )
+    for (const { name } of manifest.parts) await backup.file(name)
+    return { ...manifest, files: await openAuthority(await backup.file('authority'), passphraseFile) }
+  })
   if (isMember) return { id, node: await addAuthority(directory, files) }
   await writeIdentity(directory, files, added)
   return { id, node }
 }
 
-/** Lets the identity of a backup share its authority with the member in `directory`. @returns the name of that member. */
-async function addAuthority(directory: string, files: Readonly<Record<string, string>>): Promise<string> {
-  using trust = await openTrustStore(directory)
+/** Gives the authority of a backup to the member in `directory`. No other file ever has the keys. @returns the name of that member. */
+async function addAuthority(directory: string, { authority = '' }: Readonly<Record<string, string>>): Promise<string> {
   using identity = await openIdentity(directory)
-  // The keys are unpacked where they are going to be anyway, and what guards that directory guards them.
-  const holder = await mkdtemp(join(directory, '.holder-'))
-  await using _removed = { [Symbol.asyncDispose]: () => rm(holder, { recursive: true, force: true }) }
-  await writeIdentity(holder, files)
-  using former = await openTrustStore(holder)
-  if (!former.authorities().some((one) => trust.authorities().includes(one)))
+  await adoptAuthority(directory, authority).catch((error: unknown) => {
+    if (!isDwcpError(error, 'ERR_SECURITY_UNTRUSTED')) throw error
     throw backupError(`${directory} is a member of another cluster than the one of this backup: an identity is never replaced`)
-  // The member may have joined after the backup.
-  await former.accept(trust.statements())
-  await acceptAuthority(directory, await shareAuthority(holder, identity.keyId))
+  })
   // A joiner believes only a certificate of the key that its token names, and the authority may have been rotated since the last one.
   await installBundle(directory, (await enroll(directory, await identity.request())).bundle)
   return identity.nodeId
 }
 
-/** A failure leaves none of the keys behind. */
+/** A failure leaves none of the keys behind. What a killed command leaves has a name that its repetition knows. */
 async function writeIdentity(directory: string, files: Readonly<Record<string, string>>, added?: GroupSettings['added']): Promise<void> {
   const parent = dirname(resolve(directory))
   // Windows cannot rename onto a folder, and the one that the user has made may have the access list that guards the keys.
   const isInPlace = !system().hasModes && existsSync(directory)
-  if (!isInPlace) await mkdir(parent, { recursive: true })
-  const draft = isInPlace ? directory : await mkdtemp(join(parent, '.identity-'))
+  const draft = isInPlace ? directory : `${resolve(directory)}.unfinished`
+  if (!isInPlace) {
+    await mkdir(parent, { recursive: true })
+    await rm(draft, { recursive: true, force: true })
+    await mkdir(draft, { mode: 0o700 })
+  }
   try {
     for (const [name, text] of Object.entries(files)) await replaceFile(join(draft, name), (file) => file.writeFile(text), { mode: 0o600 })
     if (added !== undefined) await updateGroupSettings(draft, { added })

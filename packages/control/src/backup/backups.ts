@@ -18,9 +18,10 @@ import { readManifest, whyIncomplete } from './directory.js'
 import { MACHINE } from './machines.js'
 import { hasPart, type Manifest, summaryOf, tenantOf, timeOf, workloadsIn } from './manifest.js'
 import { askerOf } from './origin.js'
-import { deleteUnusedBases, Place, type Progress } from './place.js'
+import { deleteUnusedBases, type OpenBackup, Place, type Progress } from './place.js'
 import { drill, restoreCluster, restoreStore, restoreWorkload } from './restore.js'
 import { type InPlaceOutcome, restoreInPlace } from './restore-in-place.js'
+import { restoreFrom, wantedBy } from './sound-backup.js'
 import { startLoneNode } from './stored-keys.js'
 import { previewBackup, takeBackup } from './take.js'
 import { type Job, Turns } from './turns.js'
@@ -90,7 +91,7 @@ type Order = Partial<Pick<BackupSpec, 'jurisdiction' | 'keep' | 'passphraseFile'
 /** What the work has learnt for its record, also if it fails. */
 type Findings = { tenant?: string | undefined; subject?: string | undefined; withoutAuthority?: Outcome['withoutAuthority'] }
 type Wanted = { readonly [Key in 'at' | 'from' | 'workload']?: string | undefined }
-type Caller = Pick<OperationCall, 'signal' | 'emit'> & { readonly who: string }
+type Caller = Omit<Job, 'title'> & { readonly who: string }
 
 const titleOf = (kind: string, { spec }: Order): string => (spec === undefined ? `a ${kind}` : `the backup schedule ${spec.name}`)
 
@@ -111,7 +112,7 @@ export class Backups {
   /** They name paths of the node, so none has a role. They record themselves, without the secrets that a place may have. */
   operations(): Readonly<Record<string, AddedOperation>> {
     const local = { right: 'administer', isChange: false } as const
-    const callerOf = (call: OperationCall): Caller => ({ ...call, who: whoIs(call) })
+    const callerOf = (call: OperationCall): Caller => ({ emit: call.emit, signal: call.signal, who: whoIs(call) })
     return {
       'backup.run': defineOperation({
         summary:
@@ -192,11 +193,11 @@ export class Backups {
         handle: async (args, call) => {
           if ((args.workload ?? args.tenant) === undefined) throw backupError('say which workload or tenant is to be restored')
           const from = await this.#from(args, call.signal)
-          const restore = async (place: Place, job: Job): Promise<InPlaceReport> => {
-            await using backup = await place.open(args.at, askerOf(this.#parts))
-            const replace = (): Promise<InPlaceOutcome> => restoreInPlace(this.#parts, backup, args, { ...call, signal: job.signal })
-            return { ...reportOf(backup.manifest, place), ...(await this.#turns.run(job, WORKLOADS, replace)) }
-          }
+          const restore = (place: Place, job: Job): Promise<InPlaceReport> =>
+            restoreFrom(place, { ...wantedBy(this.#parts, args), asker: askerOf(this.#parts) }, async (backup) => {
+              const replace = (): Promise<InPlaceOutcome> => restoreInPlace(this.#parts, backup, args, { ...call, signal: job.signal })
+              return { ...reportOf(backup.manifest, place), ...(await this.#turns.run(job, WORKLOADS, replace)) }
+            })
           if (args.dryRun) return this.#inPlace(from, args, { ...call, title: 'a dry run' }, restore)
           return this.#attempt('restore', from, args, callerOf(call), (place, options, found) => {
             found.subject = args.workload
@@ -215,10 +216,7 @@ export class Backups {
         handle: async ({ workload, as = workload, ...args }, call) => {
           if (workload === undefined && as !== undefined) throw backupError(`say which workload is to become ${as}`)
           const from = await this.#from(args, call.signal)
-          return this.#attempt('restore', from, args, callerOf(call), async (place, options, found) => {
-            found.subject = as
-            // An empty cluster wants the backup of another.
-            await using backup = await place.open(args.at, workload === undefined ? undefined : askerOf(this.#parts))
+          const restore = async (place: Place, backup: OpenBackup, options: Job & Progress): Promise<BackupReport> => {
             const { workloads, notes: ofMachines } = await this.#turns.run(options, WORKLOADS, () =>
               workload === undefined || as === undefined
                 ? restoreCluster(this.#parts, backup, { ...options, passphraseFile: args.passphraseFile })
@@ -235,6 +233,10 @@ export class Backups {
                 : []),
             ]
             return { ...reportOf(backup.manifest, place), workloads, ...(notes.length > 0 && { note: notes.join('; ') }) }
+          }
+          return this.#attempt('restore', from, args, callerOf(call), (place, options, found) => {
+            found.subject = as
+            return restoreFrom(place, wantedBy(this.#parts, { ...args, workload }), (backup) => restore(place, backup, options))
           })
         },
       }),
@@ -247,7 +249,7 @@ export class Backups {
     const caller = { who: 'loop', title: 'the loop', signal: store.closing, emit: () => undefined }
     const placeOf = (spec: BackupSpec): Place => this.#place(spec.to, { spec }, caller)
     using _reported = node.reportProblems(() => this.#turns.problems())
-    const running = new Map<string, { readonly title: string; readonly cancel: AbortController }>()
+    const running = new Map<string, AbortController>()
     let attemptsMs = new Map<string, number>()
     let swept = { bases: '', atMs: Number.NEGATIVE_INFINITY }
     while (!store.closing.aborted) {
@@ -255,8 +257,8 @@ export class Backups {
       const keyOf = (spec: BackupSpec): string => JSON.stringify([spec, createdAt(store, spec)])
       attemptsMs = new Map(specs.map((spec) => [keyOf(spec), attemptsMs.get(keyOf(spec)) ?? 0]))
       // A place that never answers would remain a problem after its spec was corrected.
-      for (const [key, { cancel, title }] of running)
-        if (!attemptsMs.has(key) && this.#turns.problems(title).length > 0) cancel.abort(backupError(`${title} was changed or deleted`))
+      for (const [key, cancel] of running)
+        if (!attemptsMs.has(key) && this.#turns.isOverdue(key)) cancel.abort(backupError('the schedule of a backup was changed or deleted'))
       for (const spec of specs) {
         const last = outcomeOf(store, spec)
         const everyMs = millisecondsIn(spec.every)
@@ -268,8 +270,8 @@ export class Backups {
         if (running.has(key) || this.#turns.isTaken(placeOf(spec).name)) continue
         attemptsMs.set(key, store.clock.nowMs())
         const cancel = new AbortController()
-        running.set(key, { title: titleOf('backup', { spec }), cancel })
-        void this.#run(spec.to, { ...spec, spec }, { ...caller, signal: cancel.signal })
+        running.set(key, cancel)
+        void this.#run(spec.to, { ...spec, spec }, { ...caller, signal: cancel.signal, scheduleKey: key })
           .catch(report)
           .finally(() => running.delete(key))
       }
@@ -318,12 +320,12 @@ export class Backups {
     kind: 'backup' | 'drill' | 'restore',
     where: string,
     order: Order,
-    { emit, signal: cancel, who }: Caller,
+    { who, ...caller }: Caller,
     work: (place: Place, job: Job & Progress, found: Findings) => Promise<Result>,
   ): Promise<Result> {
     const { audit, report, store } = this.#parts
-    return this.#inPlace(where, order, { emit, signal: cancel, title: titleOf(kind, order) }, async (place, job) => {
-      const { signal } = job
+    return this.#inPlace(where, order, { ...caller, title: titleOf(kind, order) }, async (place, job) => {
+      const { emit, signal } = job
       const found: Findings = { tenant: order.tenant }
       const { spec } = order
       const created = spec && createdAt(store, spec)
@@ -395,7 +397,7 @@ export class Backups {
     const usual = (await this.#onlySpec(tenant, signal))?.to ?? lastOutcome(store, 'backup', tenant)?.place
     // The advice for a tenant's lost workload has only the time. A spec's place may have a password, which its name lacks.
     const last = workload === undefined ? undefined : lastBackupOf(store, workload)
-    const named = last?.time === at ? last?.place : undefined
+    const named = at !== undefined && [last?.time, last?.damage?.next].includes(at) ? last?.place : undefined
     const nameOf = (to: string): string => new Place(to, { work: this.#parts.node.backups.directory, signal }).name
     const place = named === undefined ? usual : (this.#specs().find(({ to }) => nameOf(to) === named)?.to ?? named)
     if (place === undefined) throw backupError('this cluster has taken no backup: say where they are with --from')

@@ -9,7 +9,7 @@ test('a place on a missing disk is named', async () => {
   onTestFinished(() => rmSync(home, { recursive: true }))
   const root = join(home, 'backups')
   symlinkSync(join(home, 'unplugged'), root)
-  await expect(Draft.begin(root, { last: undefined, writer: 'a' }, 0, new AbortController().signal)).rejects.toThrow(
+  await expect(Draft.begin(root, { last: undefined, watch: (step) => step, writer: 'a' }, 0, new AbortController().signal)).rejects.toThrow(
     `${root} cannot be made`,
   )
 })

@@ -1,7 +1,7 @@
 // Backups in a plain directory. docs/wire/backup.md describes the files.
 import { createHash, hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, readdir, rm, stat } from 'node:fs/promises'
+import { type FileHandle, mkdir, open, readdir, rm, stat } from 'node:fs/promises'
 import { dirname, join } from 'node:path'
 import { asError, codeOf, ignoring, isSystemError, messageOf, readFileLimited, renameOver, syncDirectory, writeAll } from '@dwcp/base'
 import type { BackupAccess } from '@dwcp/core'
@@ -9,8 +9,12 @@ import { createDeltaDecoder, createDeltaEncoder, fileBase } from '@dwcp/core/del
 import { isDwcpError, type StoredBytes } from '@dwcp/interface'
 import { controlError } from '../errors.js'
 import { ID, type Manifest, openManifest, type Part, timeOf } from './manifest.js'
+import type { WaitKind } from './turns.js'
 
 type Bytes = AsyncIterable<Uint8Array>
+
+/** Awaits a step of the work on a directory. One that hangs never fails, so somebody must be told of the wait. */
+export type Watch = <T>(step: Promise<T>, kind?: WaitKind, what?: string) => Promise<T>
 
 /** How files are hashed. */
 export interface Hashing {
@@ -52,7 +56,7 @@ export async function* lendPieces(path: string): Bytes {
 
 const fileOf = (name: string): string => (name.includes('/') ? `workload-${hash('sha256', name).slice(0, 32)}` : name)
 export const damaged = (id: string, why: unknown): Error =>
-  controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`)
+  controlError('ERR_CONTROL_BACKUP_DAMAGED', `the backup ${id} is damaged or incomplete: ${messageOf(why)}`, { backup: id })
 
 /** The backups of a directory, oldest first. */
 export async function idsIn(root: string): Promise<readonly string[]> {
@@ -170,6 +174,7 @@ interface DraftOptions extends Pick<Hashing, 'sha256OfFile'> {
   readonly writer: string
   /** The backup to build on. It must be of the same series, since another series may delete its backups at any time. */
   readonly last: string | undefined
+  readonly watch: Watch
 }
 
 /** A backup that is being written. It has a hidden name until it is complete, and disposal deletes it unless it is. */
@@ -179,8 +184,15 @@ export class Draft implements AsyncDisposable {
   readonly #bases: ReadonlyMap<string, string>
   readonly #signal: AbortSignal
   readonly #sha256OfFile: Hashing['sha256OfFile']
+  readonly #watch: Watch
 
-  private constructor(root: string, path: string, bases: ReadonlyMap<string, string>, { sha256OfFile, signal }: Hashing) {
+  private constructor(
+    root: string,
+    path: string,
+    bases: ReadonlyMap<string, string>,
+    { sha256OfFile, signal, watch }: Hashing & Pick<DraftOptions, 'watch'>,
+  ) {
+    this.#watch = watch
     this.#root = root
     this.#path = path
     this.#bases = bases
@@ -188,31 +200,36 @@ export class Draft implements AsyncDisposable {
     this.#signal = signal
   }
 
-  static async begin(root: string, { last, sha256OfFile, writer }: DraftOptions, nowMs: number, signal: AbortSignal): Promise<Draft> {
+  static async begin(
+    root: string,
+    { last, sha256OfFile, watch, writer }: DraftOptions,
+    nowMs: number,
+    signal: AbortSignal,
+  ): Promise<Draft> {
     const path = join(root, `.unfinished-${hash('sha256', writer).slice(0, 16)}`)
-    await rm(path, { recursive: true, force: true })
-    await mkdir(path, { recursive: true, mode: 0o700 }).catch((error: unknown) => {
+    await watch(rm(path, { recursive: true, force: true }))
+    await watch(mkdir(path, { recursive: true, mode: 0o700 })).catch((error: unknown) => {
       // A missing drive of Windows gives an error that names another path. A link to a missing disk gives ENOTDIR.
       if (!isSystemError(error, 'ENOENT', 'ENOTDIR')) throw error
       throw Object.assign(asError(error), { message: `${root} cannot be made: is its disk connected? (${messageOf(error)})` })
     })
-    return new Draft(root, path, await basesAfter(root, last, nowMs), { sha256OfFile, signal })
+    return new Draft(root, path, await watch(basesAfter(root, last, nowMs)), { sha256OfFile, signal, watch })
   }
 
   /** Writes a part, whole for now. @param read - Gets the bytes as they pass, and must take them all, or else their file. */
   async add(name: string, bytes: StoredBytes | Iterable<Uint8Array>, read: (bytes: StoredBytes) => Promise<void> = drain): Promise<Part> {
     const path = join(this.#path, fileOf(name))
     const piped = 'writeTo' in bytes && bytes.writeTo ? await this.#addPiped(name, path, bytes.writeTo) : undefined
-    if (piped !== undefined) return read(readPieces(path)).then(() => piped)
+    if (piped !== undefined) return this.#watch(read(readPieces(path)), 'transfer', `reading ${name}`).then(() => piped)
     const tally = new Tally(this.#signal)
-    await read(written(path, tally.count(bytes), !this.#bases.has(name)))
+    await read(written(path, tally.count(bytes), !this.#bases.has(name), this.#watch))
     return { name, bytes: tally.bytes, digest: tally.digest(), storedBytes: tally.bytes }
   }
 
   /** The whole part on which that of this name would build. */
   async baseOf(name: string): Promise<Part | undefined> {
     const base = this.#bases.get(name)
-    const manifest = base === undefined ? undefined : await readManifest(this.#root, base).catch(() => undefined)
+    const manifest = base === undefined ? undefined : await this.#watch(readManifest(this.#root, base)).catch(() => undefined)
     return manifest?.parts.find((part) => part.name === name)
   }
 
@@ -221,56 +238,57 @@ export class Draft implements AsyncDisposable {
     const file = fileOf(part.name)
     const base = this.#bases.get(part.name)
     const signal = this.#signal
+    const watch = this.#watch
     const whole = join(this.#path, file)
     const delta = join(this.#path, `${file}.delta`)
     if (part.baseDigest !== undefined) {
-      await renameOver(whole, delta)
-      await sync(delta)
+      await watch(renameOver(whole, delta).then(() => sync(delta)))
       return { ...part, base }
     }
-    await using former = base === undefined ? undefined : await fileBase(join(this.#root, base, file)).catch(() => undefined)
+    await using former = base === undefined ? undefined : await watch(fileBase(join(this.#root, base, file))).catch(() => undefined)
     const tally = new Tally(signal)
     if (former !== undefined) {
-      await using next = await fileBase(whole)
+      await using next = await watch(fileBase(whole))
       const pieces = createDeltaEncoder({ level: 'fast' }).encode(next, { base: former, signal, lends: true })
-      await drain(written(delta, tally.count(pieces), true))
+      await watch(drain(written(delta, tally.count(pieces), true, watch)), 'transfer', `comparing ${part.name} with its base`)
     }
     const isDelta = former !== undefined && (tally.bytes <= part.bytes / 2 || part.bytes > STEP_BYTES)
-    await rm(isDelta ? whole : delta, { force: true })
-    await sync(isDelta ? delta : whole)
+    await watch(rm(isDelta ? whole : delta, { force: true }))
+    await watch(sync(isDelta ? delta : whole))
     return isDelta ? { ...part, base, storedBytes: tally.bytes } : part
   }
 
   async commit(id: string, manifest: string): Promise<void> {
     await this.add(MANIFEST, [Buffer.from(manifest)])
-    await sync(join(this.#path, MANIFEST))
-    await syncDirectory(this.#path)
-    await renameOver(this.#path, join(this.#root, id))
-    await Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)])
+    await this.#watch(sync(join(this.#path, MANIFEST)).then(() => syncDirectory(this.#path)))
+    await this.#watch(renameOver(this.#path, join(this.#root, id)))
+    await this.#watch(Promise.all([syncDirectory(this.#root), syncDirectory(dirname(this.#root)).catch(() => undefined)]))
   }
 
   /** Deletes these backups, except the bases of any that stay. The newer go first, so that none is ever left without its base. */
   async delete(unwanted: readonly string[]): Promise<void> {
-    for (const id of await deletable(this.#root, unwanted))
-      await renameOver(join(this.#root, id), this.#path).then(() => this[Symbol.asyncDispose]())
+    for (const id of await this.#watch(deletable(this.#root, unwanted)))
+      await this.#watch(renameOver(join(this.#root, id), this.#path)).then(() => this[Symbol.asyncDispose]())
   }
 
   [Symbol.asyncDispose](): Promise<void> {
-    return rm(this.#path, { recursive: true, force: true })
+    return this.#watch(rm(this.#path, { recursive: true, force: true }))
   }
 
   /** Each step is hashed while it is synced, and so before it leaves the cache. @returns undefined on a host without the addon */
   async #addPiped(name: string, path: string, writeTo: NonNullable<StoredBytes['writeTo']>): Promise<Part | undefined> {
-    await using file = await open(path, 'w+', 0o600)
+    const file = await this.#watch(open(path, 'w+', 0o600))
+    await using _closed = closing(file, this.#watch)
     const sha256 = await this.#sha256OfFile?.(file.fd, this.#signal)
     if (sha256 === undefined) return undefined
     let bytes = 0
     let syncedBytes = 0
     try {
-      for await (bytes of writeTo(path)) {
+      // Native threads receive and write, so a wait for them may also be one for the node of the workload.
+      for await (bytes of watchEach(writeTo(path), (next) => this.#watch(next, 'answer', `receiving ${name}`))) {
         const isDue = !this.#bases.has(name) && bytes - syncedBytes >= STEP_BYTES
         if (isDue) syncedBytes = bytes
-        const steps = await Promise.allSettled([sha256.readTo(bytes), isDue && file.datasync()])
+        const steps = await this.#watch(Promise.allSettled([sha256.readTo(bytes), isDue && file.datasync()]))
         for (const step of steps) if (step.status === 'rejected') throw step.reason
       }
     } catch (error) {
@@ -304,14 +322,27 @@ class Tally {
 }
 
 /** @param isKept - Whether the file will have to reach the disk. */
-async function* written(path: string, pieces: Bytes, isKept = false): Bytes {
-  await using file = await open(path, 'w', 0o600)
+async function* written(path: string, pieces: Bytes, isKept = false, watch: Watch = (step) => step): Bytes {
+  const file = await watch(open(path, 'w', 0o600))
+  await using _closed = closing(file, watch)
   let unsyncedBytes = 0
   for await (const piece of pieces) {
-    await writeAll(file, piece).catch(sayingWhere(path))
+    await watch(writeAll(file, piece)).catch(sayingWhere(path))
     unsyncedBytes += piece.length
-    if (isKept && unsyncedBytes >= STEP_BYTES) await file.datasync().then(() => (unsyncedBytes = 0), sayingWhere(path))
+    if (isKept && unsyncedBytes >= STEP_BYTES) await watch(file.datasync()).then(() => (unsyncedBytes = 0), sayingWhere(path))
     yield piece
+  }
+}
+
+/** A file server may get the data only when the file is closed. */
+const closing = (file: FileHandle, watch: Watch): AsyncDisposable => ({ [Symbol.asyncDispose]: () => watch(file.close()) })
+
+async function* watchEach<T>(values: AsyncIterable<T>, watch: Watch): AsyncIterable<T> {
+  const iterator = values[Symbol.asyncIterator]()
+  try {
+    for (let next = await watch(iterator.next()); !next.done; next = await watch(iterator.next())) yield next.value
+  } finally {
+    await iterator.return?.()
   }
 }
 

@@ -6,8 +6,9 @@ import { asError, ignoring, isSystemError, sleep } from '@dwcp/base'
 import { type Clock, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
-import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack } from './directory.js'
-import { ID, type Manifest, summaryOf, timeOf } from './manifest.js'
+import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack, type Watch } from './directory.js'
+import { ID, type Manifest, type Part, summaryOf, timeOf } from './manifest.js'
+import { requireMounted } from './mounts.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
 import type { WaitKind } from './turns.js'
 
@@ -81,14 +82,27 @@ export class Place {
   /** Oldest first. */
   async list(): Promise<readonly Listed[]> {
     if (this.repository !== undefined) return [...new Map((await this.#snapshots()).map((one) => [one.id, one])).values()]
-    using _waiting = this.#options.onWait?.(`the directory ${this.name}`, 'answer')
-    return await listedIn(this.directory)
+    return await this.watch(listedIn(this.directory))
   }
 
-  /** Like `list`, but before this node's first backup it tries to make the repository, which restic refuses if there is one. */
+  /** Awaits a step of the work on the directory, and says so if that lasts. */
+  readonly watch: Watch = async (step, kind = 'answer', what) => {
+    using _waiting = this.#options.onWait?.(`the directory ${this.directory}${what === undefined ? '' : ` (${what})`}`, kind)
+    return await step
+  }
+
+  /**
+   * Like `list`, but refuses a directory whose disk is gone. Before this node's first backup it tries to make the repository, which restic
+   * refuses if there is one.
+   */
   async prepare(): Promise<readonly Listed[]> {
+    if (this.repository === undefined) {
+      const earlier = await this.list()
+      await this.watch(requireMounted(this.directory, { isEmpty: earlier.length === 0, work: this.#options.work }))
+      return earlier
+    }
     // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.
-    if (this.repository === undefined || (await idsIn(this.directory)).length > 0) return this.list()
+    if ((await idsIn(this.directory)).length > 0) return this.list()
     const refusal = await this.#restic(['init']).then(() => undefined, asError)
     return this.list().catch((error: unknown) => {
       // Where no repository could be made, as without a password, only `init` has said why.
@@ -128,13 +142,14 @@ export class Place {
       const root = this.repository === undefined ? this.directory : join(scratch, 'restic')
       if (this.repository !== undefined)
         await this.#restic(['restore', (await this.#snapshots()).findLast((one) => one.id === id)?.snapshot ?? id, '--target', root])
-      const manifest = await readManifest(root, id)
+      const manifest = await this.watch(readManifest(root, id))
       const parts = new Map(manifest.parts.map((part) => [part.name, part]))
       const unpacked = new Map<string, Promise<readonly string[]>>()
+      const read = (part: Part): Promise<readonly string[]> =>
+        this.watch(unpack(root, id, part, scratch, this.#options), 'transfer', `verifying ${part.name}`)
       const files = (name: string): Promise<readonly string[]> => {
         const part = parts.get(name)
-        const paths =
-          unpacked.get(name) ?? (part ? unpack(root, id, part, scratch, this.#options) : Promise.reject(damaged(id, `it has no ${name}`)))
+        const paths = unpacked.get(name) ?? (part ? read(part) : Promise.reject(damaged(id, `it has no ${name}`)))
         unpacked.set(name, paths)
         return paths
       }

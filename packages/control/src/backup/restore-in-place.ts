@@ -4,8 +4,9 @@
 import { messageOf } from '@dwcp/base'
 import { type OperationCall, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
-import { isDwcpError, systemClock } from '@dwcp/interface'
+import { systemClock } from '@dwcp/interface'
 import { backupError } from '../errors.js'
+import { hasLostCopy } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { checkBasis } from '../operations/basis.js'
 import { whoIs, writeSpecs } from '../operations/write-specs.js'
@@ -188,15 +189,16 @@ function whyNotRestored(
   if (declared?.isDeleted) return 'it is being deleted; restore it when dwcp specs no longer lists it'
   const handOver = reportFor(contents.handOvers.get(name) ?? NO_RECORD)
   if (handOver !== undefined) return handOver.why
+  const isLost = node.workloads(name)[0]?.status === 'lost'
   if (part.kind === MACHINE) {
-    if (spec === undefined)
+    if (spec === undefined && !isLost)
       return 'it is a machine without a spec; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
-    if (!isMachine(spec) || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
+    if ((spec && !isMachine(spec)) || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
       return 'what has that name now is no machine; delete that first, or restore a copy with --as'
     return whyNoHome(parts, part)
   }
   if (part.kind !== undefined)
-    return `it is of the kind ${part.kind}; end it and restore it without --in-place, or restore a copy with --as`
+    return isLost ? undefined : `it is of the kind ${part.kind}; end it and restore it without --in-place, or restore a copy with --as`
   const isProgram = declared === undefined || (declared.isDurable && declared.spec.program !== undefined)
   if (!isProgram || (running.includes(name) && node.ownership.known(name)?.keepers === undefined))
     return 'what has that name now is no durable program; delete that first, or restore a copy with --as'
@@ -225,22 +227,25 @@ async function stepFor(
     .catch((error: unknown) => {
       throw backupError(`${name} cannot be restored in place: ${messageOf(error)}`)
     })
-  if (part.kind === MACHINE && spec !== undefined)
-    return { subject: name, ...(await machineStep(parts, { backup, part, spec }, note, signal)) }
-  const isLost = node.workloads(name)[0]?.status === 'lost'
+  // An owner without a sound copy has no state to swap. It frees the name, once all of the backup is verified.
+  const isLost = hasLostCopy(parts, name)
+  const abandon = async (): Promise<void> => (isLost ? node.backups.abandonCopy?.(name, signal).then(() => store.sync(signal)) : undefined)
+  const remains = isLost ? `; what is left of its copy on ${owner} is given up` : ''
+  if (part.kind === MACHINE && spec !== undefined) {
+    const step = await machineStep(parts, { backup, part, spec }, note, signal)
+    return { ...step, subject: name, what: step.what + remains, run: () => abandon().then(() => step.run()) }
+  }
   const file = await backup.file(part.name)
   const checkpoint = { lengthBytes: part.bytes, path: file, stream: () => lendPieces(file) }
   return {
     subject: name,
-    what: owner === undefined || isLost ? `${name}, which was not running` : `the state of ${name} on ${owner}`,
+    what: owner === undefined || isLost ? `${name}, which was not running${remains}` : `the state of ${name} on ${owner}`,
     async run() {
       const replace = async (): Promise<boolean> => (await node.backups.replace?.(name, checkpoint, signal)) ?? false
+      await abandon()
+      if (part.kind !== undefined) return (await startUnderOwnName(parts, backup, part, signal)).forEach(note)
       // One that does not run has no state to lose. If the loop starts it first, that state is replaced.
-      // An owner that misses the only copy ends its epoch, and the second attempt finds that.
-      if (
-        await replace().catch((error: unknown) => (isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') && isLost ? replace() : Promise.reject(error)))
-      )
-        return
+      if (await replace()) return
       await startUnderOwnName(parts, backup, part, signal).catch(async (error: unknown) => (await replace()) || Promise.reject(error))
     },
   }

@@ -168,20 +168,25 @@ export function whereElse({ store }: Parts, workload: string): string {
   return last === undefined ? '' : `; ${backupInWords(workload, last)}: choose it with --from and --at`
 }
 
-/** Starts a program that does not run from its checkpoint. @throws `ERR_CONTROL_BACKUP` if it runs by then */
+/**
+ * Starts a workload that does not run from the backup.
+ *
+ * @returns what the user has to know
+ * @throws `ERR_CONTROL_BACKUP` if it runs by then
+ */
 export async function startUnderOwnName(
   parts: Parts,
   backup: OpenBackup,
   part: Part & { readonly workload: string },
   signal: AbortSignal,
-): Promise<void> {
+): Promise<readonly string[]> {
   const { contents, node, store } = parts
   const id = part.workload
   const ready = await prepare(parts, backup, part, id, await store.kv)
   for (const step of contents.declared.has(id) ? [] : bindingOf(id, part, node.ownership.known(id)?.epoch))
     await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
   await store.sync(signal)
-  await start(parts, ready, signal, false)
+  return await start(parts, ready, signal, false)
 }
 
 async function verifyAll(backup: OpenBackup): Promise<void> {

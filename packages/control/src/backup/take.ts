@@ -6,7 +6,7 @@ import type { Kv } from '@dwcp/core/consensus'
 import { readGroupSettings } from '@dwcp/core/security'
 import { type ArchiveReport, isDwcpError } from '@dwcp/interface'
 import { backupError } from '../errors.js'
-import { allLost, lastResorts } from '../loop/lost-state.js'
+import { allLost, cannotLoad, lastResorts, type NewestBackup } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import type { BackupSpec } from '../specs/spec.js'
 import { headAt } from '../store/audit-log.js'
@@ -16,7 +16,7 @@ import { LIVE, parseJson, ROOT } from '../store/store.js'
 import { LIMIT, sealAuthority, sealSecretKeys } from './authority.js'
 import { basesAfter, Draft, deletable, idsIn } from './directory.js'
 import { MACHINE } from './machines.js'
-import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart } from './manifest.js'
+import { idOf, type Manifest, type Part, sealManifest, tenantOf, timeOf, workloadPart, workloadsIn } from './manifest.js'
 import { type Listed, originFor } from './origin.js'
 import { listedIn, newScratch, type Place, type Progress } from './place.js'
 import { digestOfStore, lastingEntries, startLoneNode } from './stored-keys.js'
@@ -59,7 +59,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const writer = node.backups.directory + node.id + origin.cluster + place.name
   await using draft = await Draft.begin(
     place.directory,
-    { last, writer, sha256OfFile: node.backups.sha256OfFile },
+    { last, writer, watch: place.watch, sha256OfFile: node.backups.sha256OfFile },
     store.clock.nowMs(),
     signal,
   )
@@ -79,7 +79,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   const packed: Part[] = []
   for (const part of taking.parts) packed.push(await draft.pack(part))
   // A clock that has gone back must not hide the newest backup behind older ones.
-  const staged = await idsIn(place.directory)
+  const staged = await place.watch(idsIn(place.directory))
   const newest = [...earlier.slice(-1).map((one) => one.id), ...staged.slice(-1)]
   const id = idOf(Math.max(store.clock.nowMs(), ...newest.map((one) => Date.parse(timeOf(one)) + 1)), tenant)
   const flags = tenant === undefined ? node.flags().fleet : undefined
@@ -104,7 +104,7 @@ export async function takeBackup(parts: Parts, place: Place, options: TakeOption
   }
   if (keep === undefined) return { manifest, foreign: 0 }
   const own = earlier.filter(isOwn).map((one) => one.id)
-  const needed = neededOf(parts, own, taking.skipped)
+  const needed = neededOf(parts, own, { skipped: taking.skipped, taken: workloadsIn(manifest).map(({ workload }) => workload) })
   const unwanted = [...own, id].slice(0, -keep).filter((one) => !needed.has(one))
   await (place.repository === undefined ? draft.delete(unwanted) : place.forget(unwanted)).catch((error: unknown) => {
     throw backupError(`the backup ${id} is complete, but older ones could not be deleted: ${messageOf(error)}`)
@@ -146,9 +146,10 @@ export async function previewBackup(parts: Parts, place: Place, options: Omit<Ta
   return [written, ...unwanted.map((id) => `the backup ${id} ${fateOf(id)}`)]
 }
 
-/** Each series keeps its own last backup of a lost workload, since the newest of all may have been lost with its host. */
-function neededOf(parts: Parts, ids: readonly string[], skipped?: readonly string[]): ReadonlySet<string | undefined> {
-  return new Set(lastResorts(parts, skipped).map(({ time }) => ids.findLast((id) => timeOf(id) <= time)))
+/** Each series keeps what it had when a workload was lost, since the newest backup with it may be damaged, or lost with its host. */
+function neededOf(parts: Parts, ids: readonly string[], newest?: NewestBackup): ReadonlySet<string> {
+  const resorts = lastResorts(parts, newest)
+  return new Set(ids.filter((id) => resorts.some(({ time }) => timeOf(id) <= time)))
 }
 
 /** The keys of the specs that tell one series of backups from another. */
@@ -308,24 +309,29 @@ class Taking {
           (error: unknown) => (isSystemError(error, 'ENOSPC', 'EDQUOT') ? Promise.reject(error) : missing.set(workload, error)),
         )
       signal.throwIfAborted()
-      for (const [workload, error] of missing) if (this.#skip(workload, error)) missing.delete(workload)
       // The move of a machine takes as long as its disks need.
       if (node.fleet.workloads().some(({ id, migration }) => migration && machines.has(id) && missing.has(id)))
         endMs = Number.POSITIVE_INFINITY
       endMs = Math.min(endMs, store.clock.nowMs() + PATIENCE_MS)
-      if (missing.size > 0 && store.clock.nowMs() >= endMs)
-        throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
+      const isLate = store.clock.nowMs() >= endMs
+      for (const [workload, error] of missing) if (this.#skip(workload, error, isLate)) missing.delete(workload)
+      if (missing.size > 0 && isLate) throw lacks([...missing].map(([workload, error]) => `the workload ${workload}: ${messageOf(error)}`))
       if (missing.size > 0) await sleep(store.clock, RETRY_MS, signal)
     }
   }
 
-  /** Leaves a workload out if its state is gone. That lasts until somebody decides, and the others need their backups meanwhile. */
-  #skip(workload: string, error: unknown): boolean {
+  /**
+   * Leaves a workload out if its owner cannot load it. That lasts until somebody decides, and the others need their backups meanwhile.
+   *
+   * @param isLate - Whether a replica has had the time to take over.
+   */
+  #skip(workload: string, error: unknown, isLate: boolean): boolean {
     const status = this.#control.node.workloads(workload)[0]?.status
     const isOld = status === 'failed' && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD')
-    if (status !== 'lost' && !isOld) return false
+    if (status !== 'lost' && !isOld && !(isLate && cannotLoad(this.#control, workload))) return false
+    const why = isOld ? 'of which only an old copy is left' : `which ${status === 'lost' ? 'is lost' : `has failed: ${messageOf(error)}`}`
     this.skipped.push(workload)
-    this.leftOut.push(`the workload ${workload}, ${isOld ? 'of which only an old copy is left' : 'which is lost'}`)
+    this.leftOut.push(`the workload ${workload}, ${why}`)
     return true
   }
 

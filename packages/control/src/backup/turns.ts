@@ -6,11 +6,13 @@ import type { Clock } from '@dwcp/interface'
 export interface Job extends Pick<OperationCall, 'emit' | 'signal'> {
   /** The subject of a sentence, such as `the backup schedule hourly`. */
   readonly title: string
+  /** Present if the loop has begun it: what tells its schedule from others, and from other versions of itself. */
+  readonly scheduleKey?: string
 }
 
 /** After this time, the caller is told what its job waits for. */
 const NOTICE_MS = 5000
-/** When a wait becomes a problem. A place lists its backups within seconds, while a transfer takes as long as its size needs. */
+/** When a wait becomes a problem. A place lists its backups or takes a piece of a file within seconds, while a transfer takes as long as its size needs. */
 const PROBLEM_MS = { answer: 30_000, transfer: 3_600_000 } as const
 
 export type WaitKind = keyof typeof PROBLEM_MS
@@ -59,9 +61,14 @@ export class Turns {
     })
   }
 
-  /** The waits that have lasted too long, or those of the jobs with one title. */
-  problems(title?: string): readonly ReportedProblem[] {
-    return [...this.#overdue].flatMap(([problem, job]) => ((title ?? job.title) === job.title ? [problem] : []))
+  /** The waits that have lasted too long. */
+  problems(): readonly ReportedProblem[] {
+    return [...this.#overdue.keys()]
+  }
+
+  /** Whether the job of a schedule has such a wait. */
+  isOverdue(scheduleKey: string): boolean {
+    return [...this.#overdue.values()].some((job) => job.scheduleKey === scheduleKey)
   }
 
   /** Resolves when no job has a turn. */

@@ -3,6 +3,7 @@
 import { backupInWords, type LastBackup, type OffWorkloadStatus } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
+import * as v from 'valibot'
 import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { LAST_BACKUPS, lastBackupOf } from '../store/backup-outcomes.js'
@@ -11,17 +12,33 @@ import type { Parts } from './parts.js'
 
 type LossParts = Pick<Parts, 'contents' | 'node' | 'store'>
 
+interface Loss {
+  readonly name: string
+  readonly why: string
+  /** Whether it is a machine, whose state is its disks. */
+  readonly hasDisks: boolean
+}
+
+export interface NewestBackup {
+  readonly skipped?: readonly string[]
+  readonly taken?: readonly string[]
+}
+
 const NOTES = 'lost/'
+/** Beside each note, a record says what kind of state it is about. Older versions read a note only if it is a text. */
+const KINDS = 'lost-kinds/'
+const Kind = v.object({ hasDisks: v.boolean() })
 const NO_DISKS = 'no node has its newest disks'
 /** The ends of an epoch in which a workload has never had any state. They say nothing of the state before it. */
 const NEVER_RAN: readonly EndCause[] = ['not-started', 'lost']
 
 /** The workloads that have lost their state, each with the cause. @param among - By default, the declared ones. */
-export function lostWorkloads(
-  { contents, node, store }: LossParts,
-  among: Iterable<string> = contents.declared.keys(),
-): ReadonlyMap<string, string> {
-  const lost = new Map<string, string>()
+export function lostWorkloads(parts: LossParts, among: Iterable<string> = parts.contents.declared.keys()): ReadonlyMap<string, string> {
+  return new Map(lossesAmong(parts, among).map(({ name, why }) => [name, why]))
+}
+
+function lossesAmong({ contents, node, store }: LossParts, among: Iterable<string>): readonly Loss[] {
+  const lost: Loss[] = []
   let off: readonly OffWorkloadStatus[] | undefined
   const disksOf = (name: string): readonly OffWorkloadStatus[] => (off ??= node.fleet.off()).filter(({ id }) => id === name)
   for (const name of among) {
@@ -30,7 +47,10 @@ export function lostWorkloads(
     if (spec?.durable === false || (grant !== undefined && (grant.ended === undefined || grant.keepers === undefined))) continue
     const { cause, reason } = decodeEnding(grant?.ended ?? '')
     const noted = store.get(NOTES + name)?.value
-    const hasDisks = spec === undefined ? noted === NO_DISKS || disksOf(name).length > 0 : isMachine(spec)
+    const kind = store.get(KINDS + name)?.value
+    // The note of an older version has only its text.
+    const isNotedWithDisks = noted !== undefined && (v.is(Kind, kind) ? kind.hasDisks : noted === NO_DISKS)
+    const hasDisks = spec === undefined ? isNotedWithDisks || disksOf(name).length > 0 : isMachine(spec)
     // The reason names the replica that was buried last, which need not be the owner.
     let why = cause !== 'node-dead' ? undefined : grant?.keepers?.includes(grant.owner) === false ? ownerIsDead(grant.owner) : reason
     if (grant === undefined || NEVER_RAN.includes(cause)) why = typeof noted === 'string' ? noted : undefined
@@ -38,7 +58,7 @@ export function lostWorkloads(
     // A member that is only silent may come back with the disks, and one that was given up counts again when it does.
     const isThere = ({ copies, node: home }: OffWorkloadStatus): boolean =>
       (cause !== 'node-dead' && [home, ...(copies?.keepers ?? [])].some((id) => isMember(node, id))) || isAlive(node, home)
-    if (why !== undefined && !(hasDisks && disksOf(name).some(isThere))) lost.set(name, why)
+    if (why !== undefined && !(hasDisks && disksOf(name).some(isThere))) lost.push({ name, why, hasDisks })
   }
   return lost
 }
@@ -49,11 +69,22 @@ export function allLost(parts: LossParts): ReadonlyMap<string, string> {
   return lostWorkloads(parts, new Set([...ended, ...notedIn(parts)]))
 }
 
-/** Why a workload is lost, if it is. One whose owner misses its only copy has not ended, since the disk may come back. */
+/** Why a workload is lost, if it is. One whose only copy is missing or damaged has not ended, since its files may come back. */
 export function causeOfLoss(parts: LossParts, name: string): string | undefined {
-  const { owner, state, status } = parts.node.workloads(name)[0] ?? {}
-  if (status !== 'lost' || state === 'ended') return lostWorkloads(parts, [name]).get(name)
-  return `its only copy is missing on ${owner}`
+  if (!hasLostCopy(parts, name)) return lostWorkloads(parts, [name]).get(name)
+  return `its only copy is missing or damaged on ${parts.node.workloads(name)[0]?.owner}`
+}
+
+/** Whether a workload is lost and still has an owner. */
+export function hasLostCopy({ node }: LossParts, name: string): boolean {
+  const { state, status } = node.workloads(name)[0] ?? {}
+  return status === 'lost' && state !== 'ended'
+}
+
+/** Whether the node of a workload cannot load it, or finds fault with the disks of a machine that is off. */
+export function cannotLoad({ node }: LossParts, name: string): boolean {
+  const { status } = node.workloads(name)[0] ?? {}
+  return (status === 'lost' || status === 'failed') && !node.fleet.workloads().some(({ id }) => id === name)
 }
 
 /** Whether the leader of the loop has notes to look after. */
@@ -79,13 +110,16 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
     one.kind === 'leftover' && one.workload === name ? [one.node] : [],
   )
   const revive = holders.length === 0 ? '' : `resume from the copy that is left on ${holders.join(' or ')} (dwcp revive ${name}), `
-  const left = [...(copies === undefined ? [] : [copies]), backupInWords(name, backup)].join('; ')
+  const unread =
+    backup !== undefined && backup.damage === undefined && 'a restore verifies that backup, and names an earlier one if it is damaged'
+  const left = [copies, backupInWords(name, backup), unread].filter(Boolean).join('; ')
   const { ended, owner } = node.ownership.known(name) ?? { ended: '' }
   const remount = ended === undefined ? `put its files back and restart ${owner}, ` : ''
   const inPlace = (machine ?? program) === undefined && ended !== undefined ? '' : ' --in-place'
   // A tenant is not told where the cluster keeps its backups.
   const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)
-  const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup ? `${from(backup.place)} --at ${backup.time}` : ''})`
+  const at = backup?.damage === undefined ? backup?.time : backup.damage.next
+  const restore = `restore it (dwcp backup restore --workload ${name}${inPlace}${backup && at ? `${from(backup.place)} --at ${at}` : ''})`
   const anew =
     copies === undefined
       ? `${contents.declared.has(name) ? 'let it begin anew without its state' : 'give it up'} (dwcp end ${name})`
@@ -96,44 +130,54 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
 /** The steps that bring the notes up to date. A note stays during a restore, until the workload runs. */
 export function noteLosses(parts: LossParts): readonly TransactionStep[] {
   const { contents, node, store } = parts
-  const lost = lostWorkloads(parts, [...contents.declared.keys(), ...notedIn(parts)])
+  const losses = lossesAmong(parts, new Set([...contents.declared.keys(), ...notedIn(parts)]))
+  const lost = new Set(losses.map(({ name }) => name))
   const isSettled = (name: string): boolean => {
     const { ended, epoch } = node.ownership.known(name) ?? { ended: '' }
     return ended !== undefined || node.fleet.workloads().some((one) => one.id === name && one.epoch === epoch)
   }
   return [
-    ...[...lost].flatMap(([name, why]) => (store.get(NOTES + name) ? [] : [putLive(NOTES + name, why)])),
-    ...store.under(NOTES).flatMap(([name]) => (!lost.has(name) && isSettled(name) ? [deleteLive(NOTES + name)] : [])),
+    ...losses.flatMap((loss) => (store.get(NOTES + loss.name) ? [] : noteOf(loss))),
+    ...store
+      .under(NOTES)
+      .flatMap(([name]) => (!lost.has(name) && isSettled(name) ? [deleteLive(KINDS + name), deleteLive(NOTES + name)] : [])),
   ]
 }
 
 /** Notes the loss of a workload, if it is lost. Await this before its name is taken, since the leader may not have noted it yet. */
 export async function keepLoss(parts: LossParts, name: string, signal: AbortSignal): Promise<void> {
   const { store } = parts
-  const why = lostWorkloads(parts, [name]).get(name)
-  if (why !== undefined && !store.get(NOTES + name))
-    await store.use(signal, (kv, options) => kv.txn([putLive(NOTES + name, why), NEW_VERSION], options))
+  const [loss] = lossesAmong(parts, [name])
+  if (loss !== undefined && !store.get(NOTES + name))
+    await store.use(signal, (kv, options) => kv.txn([...noteOf(loss), NEW_VERSION], options))
 }
+
+/** The kind comes first, since the leader may write only the first steps of many. */
+const noteOf = ({ hasDisks, name, why }: Loss): readonly TransactionStep[] => [
+  putLive(KINDS + name, { hasDisks }),
+  putLive(NOTES + name, why),
+]
 
 /**
  * The newest backup of each workload that no later backup can have: it is lost, its owner cannot load it, or it is only on nodes that
  * have left the group.
  *
- * @param skipped - Those that a backup has just left out. They count even if they run again by now.
+ * @param newest - What a backup has just left out, which counts even if it runs again by now, and what it has taken, which does not.
  */
-export function lastResorts(parts: LossParts, skipped: readonly string[] = []): readonly LastBackup[] {
+export function lastResorts(parts: LossParts, { skipped = [], taken = [] }: NewestBackup = {}): readonly LastBackup[] {
   const { node, store } = parts
   // One that is being restored has only its note.
   const lost = new Set([...allLost(parts).keys(), ...notedIn(parts), ...skipped])
   const homes = new Map(node.backups.machines.list().map((one) => [one.id, [one.node]]))
-  const loaded = new Set(node.fleet.workloads().map(({ id }) => id))
   const isStranded = (name: string): boolean => {
     const grant = node.ownership.known(name)
-    if (grant?.ended === undefined && !loaded.has(name) && ['lost', 'failed'].includes(node.workloads(name)[0]?.status ?? '')) return true
+    if (cannotLoad(parts, name)) return true
     const holders = grant !== undefined && grant.ended === undefined ? (grant.keepers ?? [grant.owner]) : homes.get(name)
     return holders?.every((id) => !isMember(node, id)) ?? false
   }
-  return store.under(LAST_BACKUPS).flatMap(([name]) => ((lost.has(name) || isStranded(name)) && lastBackupOf(store, name)) || [])
+  return store
+    .under(LAST_BACKUPS)
+    .flatMap(([name]) => ((lost.has(name) || (isStranded(name) && !taken.includes(name))) && lastBackupOf(store, name)) || [])
 }
 
 const notedIn = ({ store }: LossParts): readonly string[] => store.under(NOTES).map(([name]) => name)

@@ -4,7 +4,7 @@ import type { StoredSpec } from '../plan/plan-types.js'
 import { digestOf } from '../specs/modules.js'
 import { type BackupSpec, millisecondsIn } from '../specs/spec.js'
 import type { Rules } from '../tenants/rules.js'
-import { putLive, type Store } from './store.js'
+import { isAtRevision, LIVE, putLive, type Store } from './store.js'
 
 /** How the last backup or drill has ended. */
 export interface Outcome {
@@ -76,7 +76,13 @@ export function lastOutcome(store: Store, kind: 'backup' | 'drill' | 'spec', nam
 
 /** Below this, each workload has the newest backup that holds it. Older versions neither read nor delete these keys. */
 export const LAST_BACKUPS = 'backups/workload/'
-const LastBackupSchema = v.object({ id: v.string(), time: v.string(), place: v.string(), node: v.string() })
+const LastBackupSchema = v.object({
+  id: v.string(),
+  time: v.string(),
+  place: v.string(),
+  node: v.string(),
+  damage: v.optional(v.object({ next: Maybe })),
+})
 
 export function lastBackupOf(store: Store, workload: string): LastBackup | undefined {
   const stored = store.get(LAST_BACKUPS + workload)?.value
@@ -95,6 +101,21 @@ export async function noteBackup(store: Store, { id, node, place, time }: LastBa
     const batch = steps.splice(0, STEPS_MAX)
     await store.use(undefined, (kv, options) => kv.txn(batch, options))
   }
+}
+
+/** Notes that a restore has found the backup damaged which is advised for a workload, so that the advice names `next` from now on. */
+export async function noteDamage(
+  store: Store,
+  workload: string,
+  found: { readonly time: string; readonly next: string | undefined },
+): Promise<void> {
+  const last = lastBackupOf(store, workload)
+  if (last === undefined || ![last.time, last.damage?.next].includes(found.time)) return
+  const key = LAST_BACKUPS + workload
+  const unchanged = isAtRevision(LIVE + key, store.get(key)?.revision)
+  await store.use(undefined, (kv, options) =>
+    kv.txn([putLive(key, { ...last, damage: { next: found.next } })], { ...options, if: [unchanged] }),
+  )
 }
 
 /** The revision in which a schedule was created. It tells the schedule from a former one of the same name. */

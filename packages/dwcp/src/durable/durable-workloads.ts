@@ -298,6 +298,14 @@ export class DurableWorkloads implements AsyncDisposable {
     }).finally(() => this.review(id))
   }
 
+  /** Frees the name of a workload whose only copy is lost. It is still lost then, so nothing starts it empty if a restore gets no further. */
+  async abandonCopy(id: WorkloadId, epoch: number): Promise<void> {
+    await this.busy(id)
+    if (this.owned(id)?.epoch !== epoch || !this.loaded.isCopyLost(id))
+      throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has got its files back, or has begun anew meanwhile`)
+    await this.end(id, encodeEnding('node-dead', `"the copy on ${this.#parts.self}" was declared dead by "backup restore"`))
+  }
+
   async [Symbol.asyncDispose](): Promise<void> {
     this.#closing.abort(new DwcpError('ERR_CORE_CLOSED', `node ${this.#parts.self} is closing`))
     // A turn may wait for a workload whose answers are held back, so the workloads are closed first.

@@ -8,7 +8,7 @@ import type { DurableStatus } from '../workloads/durable-types.js'
 import { reasonFor } from '../workloads/end-reason.js'
 import type { ReportedProblem } from '../workloads/health-types.js'
 import { notNowError } from '../workloads/stopped.js'
-import { statusInWords, type WorkloadStatus } from '../workloads/workload-status.js'
+import { LOST_IN_WORDS, statusInWords, type WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableParts } from './durable-parts.js'
 import type { ReplicaStores } from './replica-stores.js'
 import { defaultReplicas, needsIn } from './settings.js'
@@ -107,7 +107,7 @@ export class LoadedWorkloads {
     const workload = this.get(id)
     if (workload !== undefined) return workload
     const { table } = this.#parts
-    throw this.failures.get(id) ?? notNowError('ERR_WORKLOAD_STATE', id, table.isDurable(id) ? table.status(id).status : 'unknown')
+    throw this.refusalOf(id) ?? notNowError('ERR_WORKLOAD_STATE', id, table.isDurable(id) ? table.status(id).status : 'unknown')
   }
 
   /** Lets requests and orders reach a workload. */
@@ -172,11 +172,17 @@ export class LoadedWorkloads {
     return mayKeep && hasReplica(ownership.known(id)) ? 1 : byDefault
   }
 
-  /** Whether the group counts on a copy here alone, and there is none. The disk may only be unmounted, so this node stays the owner. */
-  isCopyMissing(id: WorkloadId): boolean {
+  /** Whether the group counts on a copy here alone, which is missing or damaged. Its files may come back, so this node stays the owner. */
+  isCopyLost(id: WorkloadId): boolean {
     const { group, ownership } = this.#parts
-    if (group === undefined || !isDwcpError(this.failures.get(id), 'ERR_WORKLOAD_DAMAGED')) return false
-    return !hasReplica(ownership.known(id)) && this.#life.stores.get(id) === undefined
+    return group !== undefined && isDwcpError(this.failures.get(id), 'ERR_WORKLOAD_DAMAGED') && !hasReplica(ownership.known(id))
+  }
+
+  /** What a caller is told of a workload that cannot be loaded. The code of a lost one stays, since clients know that it may pass. */
+  refusalOf(id: WorkloadId): unknown {
+    const cause = this.failures.get(id)
+    if (!this.isCopyLost(id)) return cause
+    return new DwcpError('ERR_WORKLOAD_DAMAGED', `workload ${id} is ${LOST_IN_WORDS}`, { cause, details: { workload: id, status: 'lost' } })
   }
 
   /** Describes a durable workload that this node owns. */
@@ -209,7 +215,7 @@ export class LoadedWorkloads {
       return { durable, state: 'settling', reason: 'it is paused for a hand-over between clusters' }
     if (durable.condition === 'held up' && stats?.state !== 'disk full' && waitsFor) return { durable, reason: WAITS_FOR[waitsFor] }
     if (durable.condition === 'short of copies') return { durable, ...withoutUndefined({ reason: this.#whyShort(grant) }) }
-    if (this.isCopyMissing(id)) return { durable: { ...durable, keepers: [], isCopyMissing: true }, reason: messageOf(error) }
+    if (this.isCopyLost(id)) return { durable: { ...durable, keepers: [], isCopyLost: true }, reason: messageOf(error) }
     const waits = this.#parts.group !== undefined && waitsForKeeper(error)
     return {
       durable: waits ? { ...durable, waitsForKeeper: true } : durable,

@@ -96,6 +96,11 @@ export interface BackupAccess {
    * @returns false if it does not run.
    */
   replace?(workload: WorkloadId, checkpoint: WorkloadImage, signal: AbortSignal): Promise<boolean>
+  /**
+   * Frees the name of a workload whose only copy is missing or damaged, so that it can be restored. It stays `lost` until then.
+   * @throws `ERR_OWNERSHIP_EPOCH` if it has a sound copy.
+   */
+  abandonCopy?(workload: WorkloadId, signal: AbortSignal): Promise<void>
   /** Does ahead what the first durable program of a cluster would wait for. It starts nothing, and never fails. */
   prepareForPrograms?(signal: AbortSignal): Promise<void>
   /** Begins the SHA-256 of an open file. @returns undefined on a host without the addon */

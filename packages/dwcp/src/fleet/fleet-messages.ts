@@ -113,6 +113,8 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: { readonly since?: string } }
     /** Has the owner of a durable program go on from the checkpoint of a backup, or a machine from a new image. */
     | { readonly kind: 'restore' | 'upgrade-image'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
+    /** Has an owner give up a lost copy, so that a backup can take its name. */
+    | { readonly kind: 'abandon-copy' }
     /** Gives the target of a migration the context of its trace. */
     | { readonly kind: 'trace' }
     /** Asks whether the node would carry out the effects that a class uses. */

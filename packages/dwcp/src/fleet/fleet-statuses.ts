@@ -51,7 +51,7 @@ export class FleetStatuses {
     return [...new Set([...buried.filter((id) => !present.has(id)), ...rules.lost(only)])]
   }
 
-  /** The lost workloads that still have an owner, which misses their only copy. */
+  /** The lost workloads that still have an owner, on which their only copy is missing or damaged. */
   missing(): readonly WorkloadId[] {
     const { hasGroup, ownership, self, table, view } = this.#parts
     return (hasGroup ? ownership.allKnown() : []).flatMap(({ ended, keepers, owner, workload }) => {

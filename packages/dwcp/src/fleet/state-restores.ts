@@ -7,7 +7,10 @@ interface StateRestoreParts {
   readonly self: NodeId
   readonly calls: FleetCalls
   readonly launches: Launches
-  readonly durable: { restore(workload: WorkloadId, epoch: number, checkpoint: WorkloadImage): Promise<void> }
+  readonly durable: {
+    restore(workload: WorkloadId, epoch: number, checkpoint: WorkloadImage): Promise<void>
+    abandonCopy(workload: WorkloadId, epoch: number): Promise<void>
+  }
 }
 
 /** The workload whose state is replaced. Its owner refuses the order in another epoch, so a late one hits no namesake. */
@@ -34,6 +37,12 @@ export class StateRestores {
     await launches.send({ ...LAUNCH, workload, image: checkpoint }, { to: owner, isPlain: false, signal }, ({ image }) =>
       calls.call(owner, { kind: 'restore', workload, epoch, image }, signal),
     )
+  }
+
+  /** Has the owner give up the only copy, which is missing or damaged. Only a version that takes this call reports such a loss. */
+  async abandonCopy({ epoch, owner, workload }: Target & { readonly owner: NodeId }, signal: AbortSignal): Promise<void> {
+    const { calls, durable, self } = this.#parts
+    await (owner === self ? durable.abandonCopy(workload, epoch) : calls.call(owner, { kind: 'abandon-copy', workload, epoch }, signal))
   }
 
   /** @throws `ERR_CORE_NO_IMAGE` until the checkpoint has arrived */

@@ -49,6 +49,10 @@ export function backupAccess(
       if (grant !== undefined) await fleet.restores.send(grant, checkpoint, signal)
       return grant !== undefined
     },
+    async abandonCopy(workload, signal) {
+      const grant = await reachableGrant(workload, 'restores-in-place', signal)
+      if (grant !== undefined) await fleet.restores.abandonCopy(grant, signal)
+    },
     prepareForPrograms: async (signal) =>
       void (await Promise.allSettled([durable.open(), context.group?.ownership.prepareDurable?.(signal)])),
     sha256OfFile: async (descriptor, signal) => (await import('@dwcp/migration/durable')).sha256OfFile(descriptor, signal),

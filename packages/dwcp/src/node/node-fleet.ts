@@ -201,7 +201,10 @@ export function openFleet(
       self: transport.self,
       calls,
       launches,
-      durable: { restore: async (...order) => (await runtime.durable.programs()).restore(...order) },
+      durable: {
+        restore: async (...order) => (await runtime.durable.programs()).restore(...order),
+        abandonCopy: async (...order) => (await runtime.durable.open()).abandonCopy(...order),
+      },
     }),
     checkpoints: own(
       new Checkpoints({

@@ -13,7 +13,7 @@ import type { NodeContext, Runtime } from './runtime.js'
 export function serveRequests(
   { clock, closing, counter, group, network, options, own, rights, rules, warnings }: NodeContext,
   runtime: Runtime,
-  { locate, view }: FleetParts,
+  { locate, statuses, view }: FleetParts,
 ): Requester {
   const { durable, migrator, ownership, phases, table } = runtime
   const { peers, transport } = network
@@ -47,6 +47,7 @@ export function serveRequests(
       },
       search: locate,
       whyNotOne: (name) => rules.whyNotOne(name),
+      isLost: (workload) => statuses.lost(workload).length > 0,
       incoming: (workload) => migrator.arrival(workload),
       migratingTo: (workload) => migrator.destination(workload),
       address: (node) => peers.lookup(node)[0],

@@ -3,7 +3,6 @@ import { DwcpError, type Grant, type NodeId, type WorkloadId } from '@dwcp/inter
 import * as v from 'valibot'
 import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
-import { keyStateOf } from './health.js'
 import { isLinked, linkLive } from './links-on-demand.js'
 
 const NAMED_MAX = 10
@@ -18,7 +17,7 @@ const Departure = v.object({
 
 /**
  * Refuses a name that no node is known to have had. A mistyped one would be reported as given up, while the dead member keeps its vote.
- * Former members count, so that a command can be repeated.
+ * Former members count, so that a command can be repeated. A key does not, since clients have keys too.
  *
  * @throws `RangeError`
  */
@@ -28,8 +27,6 @@ export async function requireKnown(names: readonly NodeId[], { context, fleet, n
     [...members, ...(context.recoveries.last?.lost ?? [])].includes(name) ||
     fleet.view.named(name).length > 0 ||
     context.network.peers.lookup(name).length > 0 ||
-    // Clients have keys too, by default outside the trusted domain.
-    (keyStateOf(name, context.options) ?? 'untrusted') !== 'untrusted' ||
     node.ownership.allKnown().some(({ keepers, owner }) => owner === name || keepers?.includes(name))
   if (names.every(isKnown)) return
   const asked = node.ownership.grants().then(() => node.operations.call('audit.list', { limit: HISTORY.records }, { signal }))

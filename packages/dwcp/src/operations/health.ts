@@ -18,7 +18,7 @@ const Group = v.object({
   answering: v.array(Text),
 })
 
-const Entries = v.array(v.object({ nodeId: v.string(), domain: v.optional(v.string()) }))
+const Entries = v.array(v.object({ nodeId: v.string() }))
 const Listed = v.object({ members: Entries, revoked: Entries })
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
@@ -58,7 +58,7 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     !isDraining &&
     !members.includes(id) &&
     !(group && fleet.view.metadata(id)?.isInGroup) &&
-    keyStateOf(id, context.options) !== 'revoked'
+    !isRevoked(id, context.options)
   const problems: Problem[] = [
     ...(group === undefined ? [] : groupProblems(group, members)),
     ...nodes.filter((one) => inScope(one.id) && isMissed(one)).map(nodeProblem),
@@ -143,12 +143,10 @@ function warningProblems(warnings: readonly (Warning & { readonly node: NodeId }
 }
 
 /** A trust store of the user's own need not list its members. */
-export function keyStateOf(id: NodeId, { trust }: NodeOptions): 'valid' | 'untrusted' | 'revoked' | undefined {
+function isRevoked(id: NodeId, { trust }: NodeOptions): boolean {
   const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
-  if (!success) return undefined
-  const member = output.members.find(({ nodeId }) => nodeId === id)
-  if (member !== undefined) return member.domain === 'untrusted' ? 'untrusted' : 'valid'
-  return output.revoked.some(({ nodeId }) => nodeId === id) ? 'revoked' : undefined
+  const has = (list: 'members' | 'revoked'): boolean => success && output[list].some(({ nodeId }) => nodeId === id)
+  return has('revoked') && !has('members')
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {
@@ -166,7 +164,7 @@ function linkProblems(pairs: readonly UnreachablePair[]): readonly Problem[] {
 }
 
 function lossProblem({ id, node: owner, status }: DownWorkload, { context, node }: OperationParts): Problem {
-  const cause = node.ownership.known(id)?.ended ?? `its only copy is missing on ${owner}`
+  const cause = node.ownership.known(id)?.ended ?? `its only copy is missing or damaged on ${owner}`
   const why = context.rules.describeLoss(id) ?? `${cause}; restore it, or give it up (dwcp end ${id})`
   return { kind: 'workload', workload: id, message: `${id} ${statusInWords(status)}: ${why}` }
 }

@@ -52,7 +52,8 @@ async function lossOf(
   if (step === 'revert') return `this loses all that ${workload} has written since its last upgrade`
   const isMissing = fleet.statuses.missing().includes(workload)
   if (step === 'revive') {
-    if (isMissing) return `the only copy of ${workload} is missing on ${grant?.owner}, so there is nothing to resume from until it is back`
+    if (isMissing)
+      return `the only copy of ${workload} is missing or damaged on ${grant?.owner}, so there is nothing to resume from until its files are back`
     if (left !== undefined) return `this resumes from the copy that is left on ${left}, and loses any later answers`
     // A program that has only trapped stays loaded, and goes on with all its answers.
     const isLoaded = fleet.view.holders(workload).length > 0

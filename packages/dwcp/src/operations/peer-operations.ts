@@ -100,6 +100,14 @@ export const PEER_OPERATIONS: Operations = {
     handle: (request, { fleet }) => fleet.restores.receive(request),
   }),
 
+  'abandon-copy': operation({
+    summary: 'Gives up the only copy of a durable workload of this node, if it is missing or damaged.',
+    right: 'deploy',
+    args: v.object({ workload: Name, epoch: Epoch }),
+    result: v.void(),
+    handle: (request, { fleet, node, signal }) => fleet.restores.abandonCopy({ ...request, owner: node.id }, signal),
+  }),
+
   run: operation({
     summary: 'Starts a workload, and gives its epoch.',
     right: 'deploy',

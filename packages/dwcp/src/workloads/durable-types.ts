@@ -28,15 +28,15 @@ export interface DurableStatus {
   readonly condition: 'recovering' | 'running' | 'short of copies' | 'held up' | 'failed'
   /** Present while it has `failed` only because another keeper may have a newer copy. It goes on by itself, and cannot be revived. */
   readonly waitsForKeeper?: true
-  /** Present while it has `failed` because its only copy is not on the disk of its owner, a member of a group. It is then `lost`. */
-  readonly isCopyMissing?: true
+  /** Present while it has `failed` because its only copy is missing or damaged on its owner, a member of a group. It is then `lost`. */
+  readonly isCopyLost?: true
   /** Present while it sleeps, and so takes no thread and no memory. A call, a timer or the result of an effect wakes it. */
   readonly isAsleep?: true
   /** Present while its program is stopped, by an order or by its spec. `condition` then still tells of its state and its copies. */
   readonly stoppedBy?: 'order' | 'spec'
   /** The last trap of its present program on this node, also if it was revived since. */
   readonly lastTrap?: string
-  /** The nodes whose disks have all that it has answered. The owner is one of them, unless its copy is missing. */
+  /** The nodes whose disks have all that it has answered. The owner is one of them, unless its copy is lost. */
   readonly keepers: readonly NodeId[]
   /** How many keepers it should have. */
   readonly wanted: number

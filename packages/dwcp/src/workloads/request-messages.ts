@@ -71,7 +71,7 @@ interface LocateQuestion {
 
 type Question = WorkloadRequestMessage | FateQuestion | StandbyQuestion | LocateQuestion
 
-/** What a node knows of a workload that nobody runs: it has ended, it was lost with the process that ran it, or nothing is known of it. */
+/** What a node knows of a workload that nobody runs: it has ended, it was lost with its process or its last copy, or nothing is known of it. */
 export interface Fate {
   readonly state: 'ended' | 'lost' | 'unknown'
   readonly reason?: string

@@ -3,6 +3,7 @@ import { type Address, decodeEnding, type Grant, type NodeId, type Ownership, ty
 import { setBounded } from '../links/bounded-map.js'
 import type { Caller } from './caller.js'
 import { type Fate, MAX_STANDBYS, type NodePlace } from './request-messages.js'
+import { LOST_IN_WORDS } from './workload-status.js'
 
 export interface WorkloadLocation {
   readonly owner: NodeId
@@ -26,6 +27,8 @@ export interface WhereaboutsParts {
   readonly ownership: Pick<Ownership, 'current'> & { known(workload: WorkloadId): Grant | undefined }
   /** Why a name is no workload's, if it is that of a spec. */
   readonly whyNotOne: (name: string) => string | undefined
+  /** Whether a durable workload has lost its state, and waits for a decision. */
+  readonly isLost: (workload: WorkloadId) => boolean
   /** Whether a group decides about ownership. */
   readonly isAgreed: boolean
 }
@@ -95,6 +98,7 @@ export class Whereabouts {
     const grant = await ownership.current(workload)
     const reason = isOver(grant) ? this.#parts.whyNotOne(workload) : undefined
     if (reason !== undefined) return { state: 'unknown', reason, isAgreed }
+    if (isOver(grant) && this.#parts.isLost(workload)) return { state: 'lost', reason: LOST_IN_WORDS, isAgreed }
     if (grant === undefined) return { state: 'unknown', isAgreed }
     if (grant.ended === undefined) return undefined
     return { state: decodeEnding(grant.ended).cause === 'lost' ? 'lost' : 'ended', reason: grant.ended.slice(0, 4096), isAgreed }

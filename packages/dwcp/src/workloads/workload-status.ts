@@ -81,7 +81,7 @@ export interface WorkloadStatus {
 export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'condition' | 'phase' | 'state'>> {
   /** What its owner has derived. An owner of an older version publishes only the other facts. */
   readonly status?: WorkloadStatusName | undefined
-  readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'isCopyMissing' | 'stoppedBy' | 'waitsForKeeper'>
+  readonly durable?: Pick<DurableStatus, 'condition' | 'isAsleep' | 'isCopyLost' | 'stoppedBy' | 'waitsForKeeper'>
   readonly migration?: { readonly phase: MigrationPhase }
   readonly activity?: WorkloadActivity | undefined
   /** Whether its owner is suspect or gone. */
@@ -104,7 +104,7 @@ export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
   if (phase !== undefined) return phase === 'settling' ? 'blocked' : 'migrating'
   if (activity !== undefined) return activity
   if (state === 'moved') return 'unknown'
-  if (durable?.isCopyMissing) return 'lost'
+  if (durable?.isCopyLost) return 'lost'
   if (durable?.waitsForKeeper) return 'blocked'
   if (durable?.condition === 'failed' || condition?.problem !== undefined) return 'failed'
   if (durable?.condition === 'recovering') return 'recovering'
@@ -115,6 +115,10 @@ export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
   if (durable?.condition === 'short of copies') return 'degraded'
   return durable?.isAsleep ? 'sleeping' : 'running'
 }
+
+/** What a caller is told of a lost workload, after `is` or `was`. It names no backup, since a client is not to learn the paths of a node. */
+export const LOST_IN_WORDS =
+  'lost, since its last copy is missing or damaged. An operator must restore it or give it up: "dwcp fleet" names the commands'
 
 /** Completes a sentence that begins with the name of a workload, as in `is migrating` and `has failed`. */
 export const statusInWords = (status: WorkloadStatusName): string =>

@@ -30,7 +30,7 @@ export interface DurableSide {
   end(id: WorkloadId, reason: string): Promise<void>
   readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined } | undefined
   readonly loaded: {
-    readonly failures: ReadonlyMap<WorkloadId, unknown>
+    refusalOf(id: WorkloadId): unknown
     hosted(id: WorkloadId): HostedWorkload | undefined
     allHosted(): readonly HostedWorkload[]
     kindOf(id: WorkloadId): string | undefined
@@ -173,7 +173,7 @@ export class WorkloadTable {
     const workload = this.find(id)
     if (workload !== undefined) return answeringOf(workload, this.#parts.kind)
     // No keeper will take over a workload whose only copy cannot be loaded, or that waits for a keeper.
-    const error = this.#durable?.loaded.failures.get(id)
+    const error = this.#durable?.loaded.refusalOf(id)
     const copies = error === undefined ? undefined : this.#durable?.owned(id)?.keepers?.length
     const isStuck = copies === 1 || (copies !== undefined && isDwcpError(error, 'ERR_CORE_STORED_WORKLOAD'))
     return isStuck ? { request: () => Promise.reject(error) } : undefined

@@ -1,36 +1,9 @@
 // What the commands claim after a loss or before a stop is true.
-import { expect, test } from 'vitest'
-import { Fleet } from '../../src/fleet/fleet.ts'
+import { expect } from 'vitest'
+import type { Fleet } from '../../src/fleet/fleet.ts'
 import type { NodeHost } from '../../src/fleet/node-host.ts'
-import { Story } from '../../src/fleet/story.ts'
 import { Workload } from '../../src/fleet/workload.ts'
-import { Simulation } from '../../src/system/simulation.ts'
-import { RUN_MS, today } from './products.ts'
-
-type Play = (fleet: Fleet, a: NodeHost, b: NodeHost, c: NodeHost) => Promise<void>
-
-/** Defines a test on a healthy group of n0, n1 and n2. */
-function inGroup(name: string, play: Play, identities = false): void {
-  test(`in a group of three, ${name}`, { timeout: RUN_MS }, async () => {
-    const simulation = new Simulation(1)
-    const story = new Story(simulation, undefined)
-    const fleet = new Fleet(simulation, story, { fleet: { nodes: 3, identities }, steps: [] }, { today: await today() })
-    const failure = await simulation.run(async () => {
-      await fleet.form()
-      await simulation.sleep(8000)
-      await play(fleet, fleet.first, fleet.named('n1'), fleet.named('n2'))
-    })
-    for (const host of fleet.network.hosts) for (const process of host.processes.values()) process.end('SIGKILL')
-    if (failure) throw new Error([failure.message, ...story.lines.slice(-30)].join('\n'), { cause: failure.cause })
-  })
-}
-
-async function says(on: NodeHost, line: string, code: number, text: RegExp | string = ''): Promise<string> {
-  const outcome = await on.dwcp(line)
-  expect(outcome.text, line).toMatch(text)
-  expect(outcome.code, `${line}: ${outcome.text}`).toBe(code)
-  return outcome.text
-}
+import { inGroup, says } from './in-group.ts'
 
 function sever({ network }: Fleet, one: NodeHost, ...others: readonly NodeHost[]): void {
   const far = others.map(({ host }) => host)
@@ -59,6 +32,8 @@ inGroup('a workload without a spec is lost, and keeps its last backups, until it
   await says(a, 'cluster bury n2 --force', 0, 'which are lost')
   for (const on of [a, b]) await says(on, 'fleet --check', 1, /till +n2 .*lost[^]*! till is lost: .*give it up \(dwcp end till\)/)
   await says(b, 'explain till', 0, 'its state is lost')
+  await says(b, 'request till hello', 1, /ERR_CORE_WORKLOAD_LOST.*till was lost.*restore it or give it up/)
+  await says(b, 'stop till', 1, 'till is lost')
   await says(a, 'backup run --to far --keep 1', 0, 'left out: the workload till, which is lost')
   await says(a, 'copies', 0, '(cluster)')
   await restart(fleet, a, b)
@@ -81,7 +56,8 @@ inGroup('a workload whose only copy is missing is lost until its files are back,
   const mount = c.snapshotCopies()
   await c.wipe()
   await simulation.sleep(20_000)
-  for (const on of [a, c]) await says(on, 'ps --check', 1, /! till is lost: its only copy is missing on n2.*--workload till --in-place/)
+  for (const on of [a, c])
+    await says(on, 'ps --check', 1, /! till is lost: its only copy is missing or damaged on n2.*--workload till --in-place/)
   expect((await b.survey())?.down?.map(({ status }) => status)).toEqual(['lost', 'lost', 'lost'])
   await says(b, 'revive till', 1, 'nothing to resume from')
   await says(a, 'backup run --to far --keep 1', 0, 'the workload till, which is lost')
@@ -100,6 +76,61 @@ inGroup('a workload whose only copy is missing is lost until its files are back,
   await switchOn()
   await simulation.sleep(15_000)
   await says(a, 'fleet --check', 0, /shelf +n2 .*running/)
+})
+
+inGroup('a damaged only copy is lost, holds up no backup, and gets the newest backup that is sound', async (fleet, a, b, c) => {
+  await says(c, 'start kv --id till --durable --replicas 0', 0)
+  await says(b, 'start kv --id cart --durable --replicas 0', 0)
+  const backUp = async (): Promise<string> => /wrote (\S+)/.exec(await says(a, 'backup run --to far', 0))?.[1] ?? ''
+  const sound = await backUp()
+  a.host.disk.erase(new RegExp(`${await backUp()}/manifest`))
+  const rotten = [await backUp(), await backUp()]
+  for (const id of rotten) a.host.disk.erase(new RegExp(`${id}/workload-`))
+  const switchOn = c.cutPower()
+  expect(c.host.disk.rot(/\/durable\/.*image/)).toBeDefined()
+  await switchOn()
+  await fleet.simulation.sleep(15_000)
+  const advice = async (): Promise<string> =>
+    /dwcp (backup restore [^)]*)/.exec(await says(b, 'fleet --check', 1, 'till is lost'))?.[1]?.replaceAll("'", '') ?? ''
+  await says(b, 'request till hello', 1, /till is lost.*restore it or give it up/)
+  await says(a, 'backup run --to far --keep 1', 0, /1 durable workload[^]*the workload till, which is lost/)
+
+  const failure = await says(a, `${await advice()} --yes`, 4, new RegExp(`${rotten[1]} is damaged.*The newest sound backup with till`))
+  const [, next = ''] = /--at (\S+)/.exec(failure) ?? []
+  expect(next.replaceAll(/\D/g, '')).toBe(sound.replaceAll(/\D/g, ''))
+  await says(b, 'explain till', 0, 'a restore has found it damaged')
+  await says(a, `${await advice()} --yes`, 0, `from the backup of ${next}`)
+  await fleet.simulation.sleep(8000)
+  await says(b, 'fleet --check', 0, /till .*running/)
+})
+
+inGroup('a directory that hangs in the middle of a backup is named, and is a problem', async (fleet, a, b) => {
+  a.host.disk.hungPaths = /\/silent\/\.unfinished.*\/store$/
+  const waiting = says(a, 'backup run --to silent', 0, /waiting for the directory \S*silent/)
+  await fleet.simulation.sleep(40_000)
+  await says(b, 'fleet --check', 1, /a backup waits for the directory \S*silent/)
+  await says(a, 'backup run --to far', 0)
+  a.host.disk.hungPaths = undefined
+  a.host.disk.resume()
+  await waiting
+  await fleet.simulation.sleep(5000)
+  await says(a, 'fleet --check', 0)
+})
+
+inGroup('a command that removes something can be repeated, and refuses a name that never existed', async (fleet, a, b) => {
+  await says(a, 'start kv --id till --durable', 0)
+  await says(a, 'token create --name ci --role viewer', 0)
+  a.put('secret', 'made-up')
+  await says(a, 'secret set shop KEY --file secret', 0)
+  expect(await new Workload(fleet, 'cart', { kind: 'program', isDeclared: true }).start(a)).toBe(true)
+  for (const line of ['end till', 'token revoke ci', 'secret delete shop KEY', 'delete cart']) {
+    await says(a, `${line}x`, 1)
+    await says(a, line, 0)
+    await fleet.simulation.sleep(8000)
+    await says(b, line, 0)
+    await says(b, `${line}x`, 1)
+  }
+  await says(a, 'delete cart --kind backup', 1)
 })
 
 inGroup('a declared workload on a wiped host is not started empty, and is restored in place', async (fleet, a, b) => {
@@ -136,11 +167,11 @@ inGroup('an old copy that waits for a decision holds up no backup, and keeps its
 inGroup(
   'the name of a client is not taken for that of a node',
   async (fleet, a) => {
-    const token = await a.dwcp('trust invite --node-id shop --identity identity')
+    const token = await a.dwcp('trust invite --node-id shop --domain trusted --identity identity')
     await says(fleet.newHost(), `trust join ${token.stdout.trim()} ${a.address} --node-id shop --identity identity`, 0)
     await says(a, 'cluster bury shop', 2, 'no node is called shop')
   },
-  true,
+  { identities: true },
 )
 
 inGroup('a survivor that was cut off says how old its copy is, and what may be lost', async (fleet, a, b, c) => {

@@ -3,7 +3,7 @@ import { DwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Epoch, type Origin } from '../../fleet/fleet-messages.js'
 import { NEWS_WAIT_MS } from '../../limits.js'
-import { deriveStatus, statusInWords, type WorkloadStatus } from '../../workloads/workload-status.js'
+import { deriveStatus, LOST_IN_WORDS, statusInWords, type WorkloadStatus } from '../../workloads/workload-status.js'
 import { DryRunSchema, isDryRun } from './dry-run.js'
 import { type Operation, type OperationContext, operationError } from './operation.js'
 
@@ -80,6 +80,7 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
   const last = context.runtime.table.location(workload)?.owner ?? view.workloadsOfGone().find(({ id }) => id === workload)?.node
   const [known] = context.fleet.statuses.known(workload)
   const fate = context.runtime.ownership.known(workload)?.ended
+  if (known?.status === 'lost') throw unknown(`${workload} is ${LOST_IN_WORDS}`, known)
   if (last === undefined && fate !== undefined) throw unknown(`no node of the fleet runs ${workload} any more: ${fate}`, known)
   if (last === undefined || view.isMember(last)) throw unknown(`no node of the fleet runs ${workload}`, known)
   const isOlder = view.nodes().some(({ id, gossips, state }) => id === last && !gossips && state === 'alive')

@@ -6,7 +6,6 @@ import {
   type CopyVerdict,
   type DurableStart,
   DwcpError,
-  encodeEnding,
   type HostedWorkload,
   type HostingTarget,
   type ReplicaStore,
@@ -170,11 +169,6 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     const { logger, table } = this.#parts
     await this.#life.busy(id)
     if (this.#life.owned(id)?.epoch !== epoch) throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has moved or begun anew meanwhile`)
-    if (this.#life.loaded.isCopyMissing(id)) {
-      // There is no state to swap. After this end it is still lost, so nothing starts it empty if the restore gets no further.
-      await this.#life.end(id, encodeEnding('node-dead', `"the copy on ${this.#parts.self}" was declared dead by "backup restore"`))
-      throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} had no state to replace, and can now be started from the backup`)
-    }
     const bytes = { filePath: checkpoint.path, [Symbol.asyncIterator]: () => checkpoint.stream()[Symbol.asyncIterator]() }
     await this.require(id).revert(() => bytes, { isFromBackup: true })
     table.changed(id)

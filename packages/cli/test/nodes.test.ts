@@ -105,7 +105,8 @@ test('a workload is moved, asked and ended from another shell', async () => {
   expect((await run('end', 'hash-chain', '--dir', a.directory, '--reason', 'enough')).stdout).toBe('hash-chain has ended\n')
   expect(a.said).toContainEqual(expect.objectContaining({ event: 'workload', state: 'ended', reason: 'enough' }))
   expect(b.said).toContainEqual(expect.objectContaining({ event: 'workload', state: 'moved', owner: 'a' }))
-  const gone = await run('end', 'hash-chain')
+  expect(await run('end', 'hash-chain')).toMatchObject({ status: 0, stdout: 'hash-chain was ended before\n' })
+  const gone = await run('end', 'hash-chains')
   expect(gone.stderr).toMatch(/^dwcp: ERR_CLI_NO_WORKLOAD: /)
 })
 

@@ -7,7 +7,7 @@ import { Simulation } from '../../src/system/simulation.ts'
 import { RUN_MS, today } from './products.ts'
 
 /** No test needs so much virtual time. */
-const LIMIT_MS = 300_000
+const LIMIT_MS = 200_000
 
 type Play = (fleet: Fleet, a: NodeHost, b: NodeHost, c: NodeHost) => Promise<void>
 

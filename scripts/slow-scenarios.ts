@@ -28,6 +28,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/control/test/going-back.scenario.test.ts',
   'packages/control/test/identities.scenario.test.ts',
   'packages/control/test/loop.scenario.test.ts',
+  'packages/control/test/lost-machines.scenario.test.ts',
   'packages/control/test/lost-state.scenario.test.ts',
   'packages/control/test/machine-backups.scenario.test.ts',
   'packages/control/test/machine-restores.scenario.test.ts',
@@ -74,5 +75,6 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/federation/test/shards.scenario.test.ts',
   'packages/gateway/test/sockets.scenario.test.ts',
   'packages/migration/test/kept-copy.scenario.test.ts',
+  'packages/sim/test/fleet/recovery-guide.scenario.test.ts',
   'scripts/spec-names.scenario.test.ts',
 ]

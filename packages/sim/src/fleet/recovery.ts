@@ -77,8 +77,7 @@ async function bringBack({ fleet, lost }: Run, workload: Workload): Promise<bool
   else if (loss !== undefined) {
     loss.isDecided = true
     const line = `backup restore --from backups --workload ${id}${loss.backupTime ? ` --at ${loss.backupTime}` : ''} --yes`
-    const { text } = await fleet.first.dwcp(options.isDeclared || loss.isInPlace ? `${line} --in-place` : line)
-    if (text.includes('end it and restore it without --in-place')) loss.isInPlace = (await fleet.first.dwcp(`end ${id} --yes`)).code !== 0
+    await fleet.first.dwcp(options.isDeclared || loss.isInPlace ? `${line} --in-place` : line)
   }
   return false
 }

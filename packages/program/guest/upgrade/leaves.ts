@@ -9,8 +9,6 @@ import { whenFilled } from './fields.js'
 import { lose, propertiesOfViews } from './lost.js'
 import { type Reference, referenceToFunction, remedyByExport, resolve } from './origins.js'
 
-export { fromBase64, toBase64 }
-
 interface Leaf {
   readonly split: (value: never) => readonly unknown[]
   readonly make: (...parts: never[]) => object

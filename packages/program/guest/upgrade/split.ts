@@ -1,12 +1,14 @@
 // Cuts the state of a shared heap into one for each object, when a class is upgraded to one that sleeps. `enter` has just shown in this
 // heap that all objects can be carried, and what it has made is thrown away. Each object enters its own heap when it first wakes.
+
+import { fromBase64 } from '../bytes.js'
 import { envStatus } from '../env.js'
 import { tellShard } from '../home.js'
 import { timers } from '../timers.js'
 import { firstParts, nextPart } from './enter.js'
 import { type Header, NUMBER } from './format.js'
 import { sendPart } from './leave.js'
-import { FUNCTION, fromBase64 } from './leaves.js'
+import { FUNCTION } from './leaves.js'
 import {
   collectionOf,
   fieldOf,

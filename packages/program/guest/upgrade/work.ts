@@ -2,6 +2,7 @@
 // the schedules and the effects, ends the rest, and names it.
 import type { UpgradeReport } from '@dwcp/interface'
 import { Feed } from '../../src/feed.js'
+import { fromBase64, toBase64 } from '../bytes.js'
 import { type Held, Refusal, refuse, waiting } from '../calls.js'
 import { classes } from '../objects.js'
 import { continueNumbering, outbox } from '../outbox.js'
@@ -18,7 +19,6 @@ import {
 import { constructing, fieldsOfSetUp } from '../set-up.js'
 import { timers } from '../timers.js'
 import type { Header, Work } from './format.js'
-import { fromBase64, toBase64 } from './leaves.js'
 import { migrations } from './migration-list.js'
 import { countByMethod, noted } from './report.js'
 

@@ -148,7 +148,8 @@ describe.each([
     await Promise.all([streamer.say('two'), streamer.say('end'), once(said, 'end')])
     expect(heard()).toBe('one two')
 
-    expect((await text(await open(`${url}/bytes?bytes=${3 * MIB}`))) === 'a'.repeat(3 * MIB)).toBe(true)
+    const large = await open(`${url}/bytes?bytes=${3 * MIB}`)
+    expect([large.headers['content-length'], (await text(large)) === 'a'.repeat(3 * MIB)]).toEqual([String(3 * MIB), true])
     expect(await text(await open(`${web.url}/slow`))).toBe('one two')
     expect((await open(`${url}/pulled?bytes=5`)).headers['content-length']).toBe('5')
     expect((await open(`${url}/broken`)).statusCode).toBe(500)

@@ -13,7 +13,7 @@ import {
   MAX_MESSAGE_BYTES,
 } from '@dwcp/program/wire'
 import { Downloads } from '../kinds/programs/calls/downloads.js'
-import { FieldWarnings, withObject } from '../logs/field-warnings.js'
+import { FieldWarnings, withObject } from '../kinds/programs/calls/field-warnings.js'
 import { Engine, type Outcome, type Ticketed } from './engine.js'
 import { carryOut } from './stand-ins.js'
 import type { TestLogLine, TestProgramOptions } from './test-types.js'

@@ -20,6 +20,7 @@ const READERS: Readonly<Record<string, string>> = {
   'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
   'migration/src/programs/log/piped-pages.ts': 'the addon',
   'migration/src/programs/log/recovery.ts': 'V8',
+  'program/src/messages/values.ts': 'the JavaScript engines, and only the wording of a refusal depends on it',
 }
 
 test('only the listed files read the words of a message', () => {

@@ -2,6 +2,7 @@
 // the program as an answer does: only when the state that asked for it is durable.
 import { CLASS_REQUEST, EFFECT_NUMBERS_BYTES, MAX_EFFECTS_BYTES, noEffectsAnswer } from '@dwcp/interface'
 import type { Failure } from '../src/messages/failure.js'
+import { withMembers } from '../src/messages/stand-in.js'
 import { readValue, writeValue } from '../src/messages/values.js'
 import { joinBytes, textOf, utf8 } from './bytes.js'
 import { calleeFrames, isToRepeat } from './call-results.js'
@@ -181,9 +182,7 @@ function standIn(madeWith: readonly string[], start: (name: string, args: unknow
       if (!/^[JD]/.test(head)) throw new TypeError(`"${madeWith[0]}" does not answer as a class does`)
       return readValue(head)
     }
-  // With `then` it would pass for a promise, and with `toJSON` a log line would call it.
-  const isMethod = (name: string | symbol): name is string => typeof name === 'string' && name !== 'then' && name !== 'toJSON'
-  const made = new Proxy(new StandIn(), { get: (_, name) => (isMethod(name) ? method(name) : undefined) })
+  const made = withMembers(new StandIn(), method)
   standIns.set(made, madeWith)
   return made
 }

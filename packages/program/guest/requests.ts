@@ -100,8 +100,9 @@ function listOf(head: string): unknown[] {
   try {
     const list = LETTERS.includes(head.charAt(0)) ? readValue(head) : undefined
     if (Array.isArray(list)) return list
-  } catch {
-    // It is refused below.
+  } catch (thrown) {
+    // Text that is no value at all is refused below.
+    if (thrown instanceof RangeError) throw new Refusal('ERR_PROGRAM_BAD_REQUEST', thrown.message)
   }
   throw new Refusal('ERR_PROGRAM_BAD_REQUEST', 'this workload is a class, and the request is no call; use client.program or `dwcp call`')
 }

@@ -1,5 +1,6 @@
 // The runtime that the builder evaluates in the engine before the user's code. It sets up the globals, and takes the glue's events.
 import { noteFilled } from './full-heap.js'
+import './sort.js'
 import './web/globals.js'
 import { Feed } from '../src/feed.js'
 import { checkStarted, turn } from './calls.js'

@@ -45,4 +45,5 @@ export {
 } from './messages/frames.js'
 export { encodeNamesRead, type NamesRead } from './messages/object-names.js'
 export { ProgramError } from './messages/program-error.js'
+export { standInOf } from './messages/stand-in.js'
 export { readValue, toJson, writeValue } from './messages/values.js'

@@ -93,3 +93,17 @@ test('the package has the licenses of what its engine is compiled from', () => {
     expect(licenses).toContain(owner)
   expect(licenses).toMatch(/Apache License\s+Version 2\.0/)
 })
+
+test.each(['server.edge', 'server'])('react-dom/server is the renderer for edge servers if there is one: %s', async (name) => {
+  const files = {
+    'node_modules/react-dom/server.js': 'export default "server"',
+    [`node_modules/react-dom/${name}.js`]: `export default "${name}"`,
+  }
+  const module = await buildText(`import name from 'react-dom/server'\nexport default class { name() { return name } }`, files)
+  expect(new Host(module).call('name')).toBe(name)
+})
+
+test('a library that asks for another calendar while it loads is refused with that reason', async () => {
+  const files = { 'node_modules/days.js': `new Date(0).toLocaleDateString('en-US-u-ca-indian')` }
+  await expect(buildText(`import 'days'\n${CLASS}`, files)).rejects.toThrow(/only the Gregorian one.*node_modules\/days\.js/s)
+})

@@ -31,6 +31,11 @@ describe('a call', () => {
     expect(host.call('echo', new TypeError('as a value'))).toMatchObject({ name: 'TypeError', message: 'as a value' })
   })
 
+  test('with a value of Temporal, which the engine lacks, is refused by that name', () => {
+    const day = Object.create({ [Symbol.toStringTag]: 'Temporal.PlainDate', toString: () => '2030-01-01' })
+    expect(() => new Host(module).call('echo', day)).toThrow('has no Temporal.PlainDate')
+  })
+
   test('sends no more of a buffer than its view', () => {
     expect(wire.encodeCall({ method: 'echo', args: [Buffer.from('a')] }).length).toBeLessThan(100)
   })
@@ -40,6 +45,8 @@ describe('a call', () => {
     expect(wire.decodeResult(answer)).toEqual({ a: ['1'] })
     const others = [undefined, Uint8Array.of(1), new ArrayBuffer(1), new Map([[{}, 1]]), new Error('a')]
     expect(wire.toJson(others)).toBe('[null,[1],[0],[[{},1]],{"name":"Error","message":"a"}]')
+    const alike = new Map<unknown, number>([1, '1'].map((key, at) => [key, at]))
+    expect(wire.toJson([alike, /a/g, new DataView(Uint8Array.of(1, 2).buffer, 1)])).toBe('[[[1,0],["1",1]],"/a/g",[2]]')
   })
 
   test('that throws gives the error with the line of the source, and undoes nothing', () => {

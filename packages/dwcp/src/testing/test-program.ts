@@ -39,7 +39,7 @@ export async function testProgram(file: string | URL | Uint8Array, options: Test
     { send: (_target, payload, { signal }) => unlessAborted(signal, host.request(payload)), knownShardOf: ({ workload }) => workload },
     systemClock,
   )
-  const object = (name: string): Remote<object> => client.program<object>(WORKLOAD, name)
+  const object = (name: string): Remote<object> => client.program<object>(WORKLOAD, name, {})
   await host.settle()
   return {
     main: object(''),

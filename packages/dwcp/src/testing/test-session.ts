@@ -9,6 +9,7 @@ import {
   type SocketNotice,
   type SocketOrder,
   type SocketRequest,
+  standInOf,
   writeValue,
 } from '@dwcp/program/wire'
 import type { TestHost } from './test-host.js'
@@ -21,10 +22,12 @@ export async function connect(host: TestHost, method: string, options: ConnectOp
   const { object = '', url = object === '' ? '/sockets' : `/sockets/${encodeURIComponent(object)}`, headers } = options
   const session = new Session(host, object)
   await session.join(method, new Request(new URL(url, 'http://localhost'), { headers: new Headers(headers) }))
-  const methodOf = (name: string | symbol): unknown =>
-    typeof name === 'symbol' || name === 'then' ? undefined : (...args: unknown[]) => session.call(name, args)
   return {
-    call: new Proxy({}, { get: (_target, name) => methodOf(name) }),
+    call: standInOf(
+      (name) =>
+        (...args: unknown[]) =>
+          session.call(name, args),
+    ),
     events: (feed: string) => session.events(feed),
     close: () => session.close(),
     get endReason() {

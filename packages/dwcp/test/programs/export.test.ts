@@ -25,6 +25,8 @@ const data = () => ({
   bigInts: [0n, -5n, 2n ** 63n, -(2n ** 70n)],
   texts: ['', 'häß', '€😀\\n', long + long.toUpperCase(), long.slice(3, 15000), ('€' + long).slice(5, 9000)],
   maps: [new Map(), new Map([['a', 1], ['__proto__', 2]]), new Map([[1.5, 'a']]), new Map([[1, 'a'], ['1', 'b']]), new Map([[{ a: 1 }, 2]])],
+  byDate: new Map([[new Date(0), 'ann'], [new Date(0), 'bob']]),
+  byNumber: new Map([[NaN, 1], [2, -0]]),
   set: new Set(['a', 1]),
   dates: [new Date(1e12), new Date(NaN)],
   bytes: [Uint8Array.of(0, 1, 2, 3, 4).subarray(1, 4), Uint8Array.of(1, 2, 3).buffer, new DataView(Uint8Array.of(0, 1, 2, 3, 4).buffer, 1, 3)],
@@ -45,6 +47,8 @@ export default class Thing {
     ring.next = { next: ring }
     Object.assign(this, { ring, self: this, twice: [small, small, large, large], money: new Money(), tags: new Tags(['x']), gone: 1 })
     Object.assign(this, { error: Object.assign(new Error('no'), { code: 7 }), env, header: 'Bearer ' + env.TOKEN })
+    const noted = Object.assign(Uint8Array.of(1, 2, 3).buffer, { note: 1 })
+    this.noted = [noted, noted, new Uint8Array(noted, 1)]
     delete this.gone
     this.feed = new Feed({ keep: 3 })
     for (const event of ['dropped', undefined, { a: [1] }, data()]) this.feed.push(event)
@@ -70,6 +74,8 @@ const DATA = {
   bigInts: ['0', '-5', String(2n ** 63n), String(-(2n ** 70n))],
   texts: ['', 'häß', '€😀\n', LONG + LONG.toUpperCase(), LONG.slice(3, 15_000), LONG.slice(4, 8999)],
   maps: JSON.parse('[{}, {"a":1,"__proto__":2}, {"1.5":"a"}, [[1,"a"],["1","b"]], [[{"a":1},2]]]'),
+  byDate: ['ann', 'bob'].map((name) => ['1970-01-01T00:00:00.000Z', name]),
+  byNumber: { NaN: 1, 2: -0 },
   set: ['a', 1],
   dates: ['2001-09-09T01:46:40.000Z', null],
   bytes: ['AQID', 'AQID', 'AQID'],
@@ -87,6 +93,7 @@ const FILLED = {
   money: { '#id': 'base', '##id': 'money', cents: 5 },
   tags: { $items: ['x'], owner: 'ann' },
   error: { name: 'Error', message: 'no', code: 7 },
+  noted: [{ $value: 'AQID', note: 1 }, { $value: 'AQID', note: 1 }, 'AgM='],
   env: { $opaque: 'env' },
   header: 'Bearer [secret TOKEN]',
   feed: { next: 4, events: [null, { a: [1] }, DATA] },

@@ -1,4 +1,5 @@
 // The client of a class's sockets. It runs in browsers, so it uses nothing of Node.
+import { standInOf } from '@dwcp/program/wire'
 import { Connection, type ConnectOptions, type SocketEntry, type SocketFeedOptions } from './connection.js'
 
 /** A feed of a session. Each loop over it begins with the oldest event that the feed has kept, and then waits for more. */
@@ -41,11 +42,7 @@ export async function connect(urls: string | URL | readonly (string | URL)[], op
       entries: (given: SocketFeedOptions = {}) => ({ [Symbol.asyncIterator]: () => connection.follow(name, given, (entry) => entry) }),
       [Symbol.asyncIterator]: () => connection.follow(name, {}, ({ event }) => event),
     })
-  const isMember = (name: string | symbol): name is string => typeof name === 'string' && name !== 'then' && name !== 'toJSON'
-  const session = new Proxy(
-    {},
-    { get: (target, name) => (isMember(name) && !(name in target) ? memberOf(name) : Reflect.get(target, name)) },
-  )
+  const session = standInOf(memberOf)
   connections.set(session, connection)
   return session
 }

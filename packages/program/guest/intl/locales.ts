@@ -12,6 +12,11 @@ export function tagOf(locales: unknown): string {
   if (first === undefined) return 'en-US'
   if (first === null) throw new TypeError('a locale cannot be null')
   const [, language, region] = /^([a-z]{2})(?:-([a-z]{2}|\d{3}))?$/i.exec(toText(first)) ?? []
+  if (language === undefined && toText(first).includes('-u-ca-'))
+    throw refusal(
+      `use the calendar that the locale "${toText(first)}" names`,
+      'it has only the Gregorian one, with which `Date` and luxon work',
+    )
   if (language === undefined) throw refusal(`use the locale "${toText(first)}"`, 'give a language, or one with a region, such as en-US')
   return language.toLowerCase() + (region === undefined ? '' : `-${region.toUpperCase()}`)
 }

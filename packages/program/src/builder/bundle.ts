@@ -29,7 +29,7 @@ export async function bundle(file: string, onFile: (path: string) => void): Prom
   const { outputFiles, metafile } = await build({
     stdin: { contents: `import * as exported from ${JSON.stringify(`./${basename(file)}`)}; $dwcp.serve(exported)`, resolveDir: folder },
     absWorkingDir: folder,
-    plugins: [reporting(onFile), runtime, refusals, pages(ofPages, onFile)],
+    plugins: [reporting(onFile), runtime, reactForEdges, refusals, pages(ofPages, onFile)],
     bundle: true,
     format: 'iife',
     banner: { js: "'use strict';" },
@@ -79,6 +79,17 @@ const runtime: Plugin = {
         'export const env = /* @__PURE__ */ $dwcp.importEnv()',
       ].join('\n'),
     }))
+  },
+}
+
+/** React 19's renderer for browsers opens a `MessageChannel` while it loads. Its renderer for edge servers has the same exports. */
+const reactForEdges: Plugin = {
+  name: 'react',
+  setup(build) {
+    build.onResolve({ filter: /^react-dom\/server$/ }, async ({ kind, resolveDir }) => {
+      const found = await build.resolve('react-dom/server.edge', { kind, resolveDir })
+      return found.errors.length === 0 ? { path: found.path } : undefined
+    })
   },
 }
 

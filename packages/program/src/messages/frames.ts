@@ -237,8 +237,9 @@ function decode<Value>(answer: Uint8Array, letters: string, read: (head: string,
   try {
     if (head !== '' && letters.includes(head.charAt(0))) return read(head, answer.subarray(end + 1))
     if (head.startsWith('E{')) failure = JSON.parse(head.slice(1))
-  } catch {
-    // Whatever cannot be read is refused below.
+  } catch (error) {
+    // Text that is no value at all is refused below.
+    if (error instanceof RangeError) throw new ProgramError('ERR_PROGRAM_BAD_ANSWER', error.message)
   }
   if (failure?.code === 'ERR_PROGRAM_INTERRUPTED') throw new DwcpError(failure.code, failure.message)
   if (String(failure?.code).startsWith('ERR_PROGRAM_') && failure !== undefined)

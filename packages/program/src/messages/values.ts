@@ -1,5 +1,5 @@
 // Values as text, for the host and for the runtime in the engine alike. The first letter names the encoding: J is JSON and D is devalue.
-import { parse, stringify } from 'devalue'
+import { defaultParseOperations, stringify, unflatten } from 'devalue'
 
 interface Kinds {
   ArrayBuffer: ArrayBuffer
@@ -8,6 +8,7 @@ interface Kinds {
   Error: Error
   Map: Map<unknown, unknown>
   Object: object
+  RegExp: RegExp
   Set: Set<unknown>
   Uint8Array: Uint8Array
   URL: URL
@@ -15,6 +16,10 @@ interface Kinds {
 
 /** Deeper values take the slower encoding, which also finds cycles. */
 const PLAIN_DEPTH = 8
+const ERRORS = [AggregateError, EvalError, RangeError, ReferenceError, SyntaxError, TypeError, URIError]
+const INDEX = /^(0|[1-9]\d*)$/
+/** Begins the last entry of a list that has extras. Nothing refers to that entry, so older readers pass it over. */
+const EXTRAS = 'Extras'
 
 const REDUCERS = {
   // A view must not take along the rest of its buffer, which in Node holds other people's data.
@@ -22,19 +27,31 @@ const REDUCERS = {
   Error: (value: unknown) => isError(value) && { ...fieldsOf(value), name: value.name, message: value.message },
   // A reducer cannot give 0, '' or null. Older readers know only `Fields`, so all other results of `toJSON` go by that name.
   Falsy: (value: unknown) => isOpaque(value) && !value.toJSON() && [value.toJSON()],
-  Fields: (value: unknown) => (isOpaque(value) ? value.toJSON() : isInstance(value) && fieldsOf(value)),
+  Fields: (value: unknown) =>
+    isOpaque(value) ? value.toJSON() : isInstance(value) && !Object.hasOwn(value, '__proto__') && fieldsOf(value),
   // devalue refuses this key in an object.
   Entries: (value: unknown) => isKind(value, 'Object') && Object.hasOwn(value, '__proto__') && new Map(Object.entries(value)),
 }
 const REVIVERS = {
   Bytes: (buffer: ArrayBuffer) => new Uint8Array(buffer),
-  Error: (fields: object) => Object.defineProperties(new Error(), Object.getOwnPropertyDescriptors(fields)),
+  Error(fields: { name?: unknown }) {
+    const { prototype } = ERRORS.find(({ name }) => name === fields.name) ?? Error
+    return Object.setPrototypeOf(revive(fields, fields, new Error()), prototype)
+  },
   Falsy: ([value]: unknown[]) => value,
   Fields: (fields: object) => fields,
-  Entries: (entries: Map<string, unknown>) => {
-    const object = Object.defineProperties(revived.get(entries) ?? {}, Object.getOwnPropertyDescriptors(Object.fromEntries(entries)))
-    revived.set(entries, object)
-    return object
+  Entries: (entries: Map<string, unknown>) => revive(entries, Object.fromEntries(entries), {}),
+}
+const OPERATIONS: Partial<typeof defaultParseOperations> = {
+  fromStringValue: (kind, text) =>
+    kind.startsWith('Temporal.') && !('Temporal' in globalThis) ? lacking(kind) : defaultParseOperations.fromStringValue(kind, text),
+  fromViewInfo: (kind, ...view) => (kind in globalThis ? defaultParseOperations.fromViewInfo(kind, ...view) : lacking(kind)),
+  fromRegExpInfo(source, flags) {
+    try {
+      return new RegExp(source, flags)
+    } catch {
+      return lacking(`regular expression /${source.slice(0, 100)}/${flags ?? ''}`)
+    }
   },
 }
 /** In a cycle the same entries are revived twice, and must give the same object. */
@@ -48,7 +65,7 @@ function isPlain(value: unknown, depth: number = PLAIN_DEPTH): boolean {
   const prototype: unknown = Object.getPrototypeOf(value)
   if (prototype !== Object.prototype && prototype !== Array.prototype) return false
   for (const item of Array.isArray(value) ? value : Object.values(value)) if (!isPlain(item, depth - 1)) return false
-  return true
+  return !Array.isArray(value) || Object.values(value).length === value.length
 }
 
 /** Writes a value so that it arrives with its type. An instance of a class arrives as its fields, or else as its `toJSON` gives it. */
@@ -56,38 +73,106 @@ export function writeValue(value: unknown): string {
   if (value === undefined) return 'J'
   if (isPlain(value)) return `J${JSON.stringify(value)}`
   try {
-    return `D${stringify(value, REDUCERS)}`
+    return `D${writeTyped(value)}`
   } catch (cause) {
-    if (!(isError(cause) && 'path' in cause)) throw cause
+    if (!(isError(cause) && 'path' in cause)) throw explained(cause)
     const where = cause.path === '' ? '' : ` (at ${String(cause.path)})`
     throw new TypeError(`only data can be sent, and no function, symbol, promise or object of a Web API${where}`, { cause })
   }
 }
 
-/** Reads what {@link writeValue} wrote. */
+/** Reads what {@link writeValue} wrote. @throws RangeError if it is too deep for this engine, or has a type that this engine lacks. */
 export function readValue(text: string): unknown {
   if (text === 'J') return undefined
-  return text.startsWith('D') ? parse(text.slice(1), REVIVERS) : JSON.parse(text.slice(1))
+  try {
+    const data = JSON.parse(text.slice(1))
+    return text.startsWith('D') ? readTyped(data) : data
+  } catch (cause) {
+    throw explained(cause)
+  }
 }
 
 /**
- * Writes any result or event as JSON. A `Map` becomes an object, or a list of pairs if it has objects as keys. A `Set` and bytes become
+ * Writes any result or event as JSON. A `Map` becomes an object, or a list of pairs if that would lose keys. A `Set` and bytes become
  * lists, a `BigInt` becomes text, and `undefined` becomes `null`.
  *
  * @public
- * @throws TypeError for a value that contains itself.
+ * @throws TypeError for a value that contains itself, and RangeError for one that is nested too deeply.
  */
 export function toJson(value: unknown): string {
-  return (isPlain(value) ? JSON.stringify(value) : JSON.stringify(value, forJson)) ?? 'null'
+  try {
+    return (isPlain(value) ? JSON.stringify(value) : JSON.stringify(value, forJson)) ?? 'null'
+  } catch (cause) {
+    throw explained(cause)
+  }
+}
+
+/** devalue leaves out the named properties of an array and the `cause` of an error. These extras follow the value, in a map. */
+function writeTyped(value: unknown): string {
+  const extras = new Map<unknown, Map<string, unknown>>()
+  const note = (one: unknown): void => {
+    const keys = extraKeysOf(one)
+    if (keys.length > 0) extras.set(one, new Map(keys.map((key) => [key, Object(one)[key]])))
+  }
+  const reducers = { note, ...REDUCERS }
+  const text = stringify(value, reducers)
+  if (extras.size === 0) return text
+  extras.clear()
+  try {
+    const [pair, ...entries] = JSON.parse(stringify([value, extras], reducers))
+    return JSON.stringify([entries[0], ...entries, [EXTRAS, ...pair]])
+  } catch {
+    // An error whose cause is a socket has always been sent.
+    return text
+  }
+}
+
+function extraKeysOf(value: unknown): string[] {
+  if (isError(value)) return ['cause', 'errors'].filter((key) => Object.getOwnPropertyDescriptor(value, key)?.enumerable === false)
+  if (!Array.isArray(value)) return []
+  const keys = Object.keys(value)
+  return keys.slice(keys.findLastIndex((key) => INDEX.test(key) && Number(key) < value.length) + 1)
+}
+
+function readTyped(entries: unknown[]): unknown {
+  const last = Array.isArray(entries) ? entries.at(-1) : undefined
+  if (!Array.isArray(last) || last[0] !== EXTRAS) return unflatten(entries, REVIVERS, { operations: OPERATIONS })
+  const [value, extras] = unflatten([last.slice(1), ...entries.slice(1)], REVIVERS, { operations: OPERATIONS })
+  for (const [owner, fields] of extras) {
+    const enumerable = Array.isArray(owner)
+    for (const [key, field] of fields) Object.defineProperty(owner, key, { value: field, enumerable, writable: true, configurable: true })
+  }
+  return value
+}
+
+function revive(payload: object, fields: object, empty: object): object {
+  const object = Object.defineProperties(revived.get(payload) ?? empty, Object.getOwnPropertyDescriptors(fields))
+  revived.set(payload, object)
+  return object
+}
+
+function lacking(what: string): never {
+  throw new RangeError(`the value cannot be read, since the receiver's JavaScript has no ${what}`)
+}
+
+/** Each engine has its own words for a full stack, and none of them names the value. */
+function explained(cause: unknown): unknown {
+  if (!isError(cause) || !/call stack|too much recursion|stack overflow/i.test(cause.message)) return cause
+  return new RangeError('the value is nested too deeply; a class takes and gives about 400 levels, so send a flat list', { cause })
 }
 
 function forJson(_key: string, value: unknown): unknown {
   if (typeof value === 'bigint') return String(value)
-  if (isKind(value, 'Map')) return [...value.keys()].some((key) => typeof key === 'object') ? [...value] : Object.fromEntries(value)
+  if (isKind(value, 'Map')) {
+    const names = new Set([...value.keys()].filter((key) => typeof key !== 'object').map(String))
+    return names.size < value.size ? [...value] : Object.fromEntries(value)
+  }
+  if (isKind(value, 'RegExp')) return String(value)
+  if (isKind(value, 'DataView')) return [...new Uint8Array(value.buffer, value.byteOffset, value.byteLength)]
   if (isKind(value, 'ArrayBuffer')) return [...new Uint8Array(value)]
   if (isError(value)) return REDUCERS.Error(value)
   if (isKind(value, 'Set')) return [...value]
-  return ArrayBuffer.isView(value) && !isKind(value, 'DataView') ? Object.values(value) : value
+  return ArrayBuffer.isView(value) ? Object.values(value) : value
 }
 
 function isError(value: unknown): value is Error {

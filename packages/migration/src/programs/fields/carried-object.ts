@@ -2,17 +2,20 @@
 // @dwcp/program describes.
 import { feedOf } from './feed-events.js'
 import {
+  type Container,
   type Content,
   dateOf,
   type Entry,
-  fieldsOf,
   itemBytesOf,
+  type KeyType,
   mapOfList,
   namedObject,
   opaque,
   privateKey,
+  regExpOf,
   sparseListOf,
   type Value,
+  valueWithFields,
   viewOf,
   withFields,
 } from './values.js'
@@ -25,6 +28,7 @@ interface Node {
 }
 
 const TOKEN = { holes: -1, number: 0, undefined: 1, oddNumber: 2, bigInt: 3, again: 4, shape: 5, leaf: 6, lost: 7, node: 8 } as const
+const EXTENDED = 'built-in object with properties of its own'
 const FEED = '@dwcp/program Feed'
 
 /** The fields of such an object. @param parts - Each ends in a zero byte. */
@@ -36,6 +40,8 @@ export function carriedFields(parts: Uint8Array): Value {
   const shapes: Shape[] = []
   const seen: Value[] = []
   const nodes: Node[] = []
+  /** The leaves that have properties, without those. A view needs the bytes of its buffer. */
+  const bare = new Map<Value, Value>()
   let at = 2
 
   function read(): Value {
@@ -47,10 +53,23 @@ export function carriedFields(parts: Uint8Array): Value {
     if (token === TOKEN.shape) return shapes.push(operand) > 0 && read()
     if (token === TOKEN.again) return operand === 0 ? namedObject(name) : (seen[operand] ?? null)
     if (token === TOKEN.lost) return opaque(operand.replace(/^an? /, ''))
-    if (token !== TOKEN.leaf) return token === TOKEN.oddNumber && operand === '-0' ? 0 : operand
-    const values = Array.from({ length: tokens[at++] }, read)
-    seen.push(leafOf(operand, values))
+    if (token !== TOKEN.leaf) return token === TOKEN.oddNumber && operand === '-0' ? -0 : operand
+    const values = Array.from({ length: tokens[at++] }, read).map((value) => bare.get(value) ?? value)
+    seen.push(operand === EXTENDED ? extend(values) : leafOf(operand, values))
     return seen.at(-1) ?? null
+  }
+
+  function extend([leaf = null, properties]: readonly Value[]): Value {
+    const container: Container = Object(properties)
+    const extended = { id: properties, open: () => valueWithFields(leaf, Object(container.open()).entries) }
+    bare.set(extended, leaf)
+    // Later mentions name the leaf, which was seen just before its properties.
+    return (seen[seen.length - 2] = extended)
+  }
+
+  function typeOfNext(): KeyType {
+    if (typeof tokens[at] === 'string') return 'string'
+    return tokens[at] === TOKEN.number || tokens[at] === TOKEN.oddNumber ? 'number' : 'other'
   }
 
   function mention(node: Node): Value {
@@ -63,8 +82,12 @@ export function carriedFields(parts: Uint8Array): Value {
   function readItems(kind: string): () => Content {
     const length = tokens[at++]
     const items: Value[] = []
-    while (items.length < (kind === 'Map' ? 2 * length : length) && tokens[at] !== TOKEN.holes) items.push(read())
-    if (kind === 'Map') return () => mapOfList(items)
+    const types: KeyType[] = []
+    while (items.length < (kind === 'Map' ? 2 * length : length) && tokens[at] !== TOKEN.holes) {
+      if (kind === 'Map') types.push(typeOfNext())
+      items.push(read())
+    }
+    if (kind === 'Map') return () => mapOfList(items, types)
     if (items.length === length) return () => ({ items })
     const sparse = new Map(items.map((item, index) => [String(index), item]))
     for (let left = tokens[(at += 2) - 1]; left > 0; left--) sparse.set(JSON.stringify(read()), read())
@@ -99,9 +122,10 @@ export function carriedFields(parts: Uint8Array): Value {
 
 function leafOf(kind: string, [first = null, second, third]: readonly Value[]): Value {
   if (kind === 'Date') return dateOf(Number(first))
-  if (kind === 'RegExp' && typeof first === 'string' && typeof second === 'string') return `/${first}/${second}`
+  if (kind === 'RegExp' && typeof first === 'string' && typeof second === 'string') return regExpOf(first, second)
   if (kind === 'Env') return opaque('env')
-  if (kind === 'StandIn') return fieldsOf([])
+  if (kind === 'function' || kind === 'value of dinero.js') return opaque(kind)
+  if (kind === 'StandIn') return opaque('program')
   if (typeof first !== 'string' || !/Array$|^DataView$/.test(kind)) return first
   const start = Number(second)
   return viewOf(

@@ -6,11 +6,11 @@ import { BLOCK_BYTES } from '../shard/paged-memory.js'
 export type Blocks = (index: number) => Buffer
 
 /** A value is two words. The second is one of these, or else a part of a float. */
-export const TAG = { bigInt: -9, symbol: -8, string: -7, rope: -6, object: -1, int: 0, boolean: 1, shortBigInt: 7 } as const
+export const TAG = { bigInt: -9, symbol: -8, string: -7, rope: -6, object: -1, int: 0, boolean: 1, undefined: 3, shortBigInt: 7 } as const
 /** The ids of the engine's classes. Those from `firstView` to `lastView` are typed arrays. */
 export const CLASS = { object: 1, array: 2, closure: 13, firstView: 22, lastView: 33, proxy: 51 } as const
 /** Where the parts of an object lie. `data` depends on its class. */
-export const OBJECT = { references: -4, flags: 8, shape: 12, values: 16, data: 24, items: 28, count: 32 } as const
+export const OBJECT = { references: -4, flags: 8, shape: 12, values: 16, weakUses: 20, data: 24, items: 28, count: 32 } as const
 export const VALUE_BYTES = 8
 
 const BLOCK_BITS = Math.log2(BLOCK_BYTES)
@@ -22,6 +22,8 @@ const ROPE = { left: 8, right: 16 } as const
 const MAP = { head: 4, first: 8, count: 12 } as const
 /** These count from the link of a map's record. */
 const RECORD = { isDeleted: -8, next: 4, key: 20 } as const
+/** What holds an object weakly. Kind 0 is a record of a `WeakMap` or a `WeakSet`, whose value lies at `value`. */
+const WEAK_USE = { kind: 0, next: 4, record: 8, value: 40 } as const
 const BYTECODE = { closure: 28, counts: 40, context: 48 } as const
 const RUNTIME = { inContext: 8, atoms: 568, classes: 584, classBytes: 24 } as const
 const VARIABLE_VALUE = 12
@@ -138,6 +140,14 @@ export class EngineHeap {
   property(object: number, name: string): number | undefined {
     for (const [key, value] of this.properties(object)) if (key === name) return value
     return undefined
+  }
+
+  /** Whether a `WeakMap` has a value for the object. */
+  isWeakKey(object: number): boolean {
+    for (let use = this.word(object + OBJECT.weakUses); use !== 0; use = this.word(use + WEAK_USE.next)) {
+      if (this.word(use + WEAK_USE.kind) === 0 && this.tag(this.word(use + WEAK_USE.record) + WEAK_USE.value) !== TAG.undefined) return true
+    }
+    return false
   }
 
   /** The items of an array that has them side by side. */

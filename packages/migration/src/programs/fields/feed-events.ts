@@ -6,16 +6,19 @@ import {
   type Entry,
   fieldsOf,
   itemBytesOf,
+  type KeyType,
   listOf,
   mapOfList,
   mapped,
+  regExpOf,
   sparseListOf,
   type Value,
   viewOf,
+  withFields,
 } from './values.js'
 
 /** What devalue means by a negative index. Any other is undefined, or a hole. */
-const SPECIAL: Readonly<Record<number, Value>> = { [-3]: 'NaN', [-4]: 'Infinity', [-5]: '-Infinity', [-6]: 0 }
+const SPECIAL: Readonly<Record<number, Value>> = { [-3]: 'NaN', [-4]: 'Infinity', [-5]: '-Infinity', [-6]: -0 }
 const SPARSE = -7
 
 /** A feed, from its fields: the events that it still has, and the position of the next one. */
@@ -47,7 +50,25 @@ function fromJson(value: unknown): Value {
 
 function fromFlat(text: string): Value {
   const all = JSON.parse(text)
+  // The last entry may name the real root, and a map with the named properties of arrays and the causes of errors.
+  const [, root = 0, map] = all.at?.(-1)?.[0] === 'Extras' && Array.isArray(all.at(-1)) ? all.at(-1) : []
+  const extras = new Map(map === undefined ? [] : pairsOf(all[map]))
+  const typeOf = (index: number): KeyType => {
+    if (index in SPECIAL || typeof all[index] === 'number') return 'number'
+    return typeof all[index] === 'string' ? 'string' : 'other'
+  }
   const read = (index: number): Value => {
+    const value = readBare(index)
+    const extra = extras.get(index)
+    if (extra === undefined || typeof value !== 'object' || value === null) return value
+    const open = (): Content => {
+      const content = value.open()
+      const fields = pairsOf(all[extra]).map(([key, field]): Entry => [all[key], read(field)])
+      return all[index][0] === 'Error' && 'entries' in content ? { entries: [...content.entries, ...fields] } : withFields(content, fields)
+    }
+    return { id: value.id, open }
+  }
+  const readBare = (index: number): Value => {
     const one = all[index]
     if (index < 0) return SPECIAL[index] ?? null
     if (typeof one !== 'object' || one === null) return one
@@ -59,8 +80,8 @@ function fromFlat(text: string): Value {
     if (typeof kind !== 'string') return { id: one, open: () => ({ items: one.map(read) }) }
     if (kind === 'Set') return { id: one, open: () => ({ items: parts.map(read) }) }
     if (kind === 'null') return { id: one, open: () => ({ entries: entries(0) }) }
-    if (kind === 'Map') return { id: one, open: () => mapOfList(parts.map(read)) }
-    if (kind === 'RegExp') return `/${parts[0]}/${parts[1] ?? ''}`
+    if (kind === 'Map') return { id: one, open: () => mapOfList(parts.map(read), parts.map(typeOf)) }
+    if (kind === 'RegExp') return regExpOf(parts[0], parts[1] ?? '')
     // A date, a URL, a BigInt and a buffer are text already. An invalid date is empty.
     if (typeof parts[0] === 'string') return kind === 'Date' ? parts[0] || null : parts[0]
     if (kind === 'Falsy') return read(all[parts[0]][0])
@@ -69,5 +90,10 @@ function fromFlat(text: string): Value {
     const end = parts[2] === undefined ? undefined : start + parts[2] * itemBytesOf(kind)
     return viewOf(kind, Buffer.from(all[parts[0]][1], 'base64').subarray(start, end))
   }
-  return read(typeof all === 'number' ? all : 0)
+  return read(typeof all === 'number' ? all : root)
+}
+
+/** The indexes of the keys and values of a map. */
+function pairsOf([, ...parts]: number[]): [key: number, value: number][] {
+  return parts.flatMap((key, at) => (at % 2 === 0 ? [[key, parts[at + 1] ?? -1]] : []))
 }

@@ -6,14 +6,17 @@ import {
   dateOf,
   type Entry,
   itemBytesOf,
+  type KeyType,
   mapOf,
   mapped,
   namedObject,
   numberOf,
   opaque,
   privateKey,
+  regExpOf,
   sparseListOf,
   type Value,
+  valueWithFields,
   viewOf,
   withFields,
 } from './values.js'
@@ -25,6 +28,8 @@ const DATA_VIEW = { buffer: 12, start: 16, length: 20, followsBuffer: 24 } as co
 const URL_TEXT = { data: 8, length: 12, last: 16 } as const
 /** The bits of the flags, with which the compiled form of a regular expression begins. */
 const REGEXP_FLAGS = Object.entries({ d: 64, g: 1, i: 2, m: 4, s: 8, u: 16, v: 256, y: 32 })
+/** The engine itself gives these objects such a property. */
+const BUILT_IN_KEYS: Readonly<Record<string, string>> = { RegExp: 'lastIndex', String: 'length' }
 const MAX_PROTOTYPES = 100
 const ARRAY_INDEX = /^(0|[1-9]\d*)$/
 
@@ -92,28 +97,61 @@ export class HeapObjects {
   #content(object: number, id: number | undefined): Value {
     const heap = this.#heap
     const classId = heap.classOf(object)
-    if (classId === CLASS.object)
-      return {
-        id,
-        open: () => (heap.prototypeOf(object) === this.#feedPrototype ? feedOf(this.#fields(object)) : { entries: this.#fields(object) }),
-      }
+    if (classId === CLASS.object) return { id, open: () => this.#instance(object) }
     if (classId === CLASS.array) return { id, open: () => this.#array(object) }
     const data = heap.word(object + OBJECT.data)
     // The target of a proxy is the data that can be had without its traps.
-    if (classId === CLASS.proxy)
-      return object === this.#env ? opaque('env') : this.#content(heap.object(data), id ?? this.#idOf(heap.object(data)))
+    if (classId === CLASS.proxy) {
+      const target = heap.object(data)
+      if (object === this.#env) return opaque('env')
+      const isStandIn = heap.isWeakKey(object) && this.#classNameOf(target) === 'StandIn'
+      return isStandIn ? opaque('program') : this.#content(target, id ?? this.#idOf(target))
+    }
     const kind = heap.className(classId)
-    if (classId >= CLASS.firstView && classId <= CLASS.lastView)
-      return viewOf(kind, heap.bytes(heap.word(object + OBJECT.items), heap.word(object + OBJECT.count) * itemBytesOf(kind)))
     switch (kind) {
       case 'Map':
         return { id, open: () => withFields(this.#map(object), [...this.#fields(object)]) }
       case 'Set':
         return { id, open: () => withFields({ items: this.#values(heap.keys(object)) }, [...this.#fields(object)]) }
-      case 'Date':
-        return dateOf(heap.number(object + OBJECT.data) ?? Number.NaN)
       case 'Error':
         return { id, open: () => this.#error(object) }
+      default: {
+        const value = this.#leaf(object, kind)
+        if (value === undefined) return opaque(kind.endsWith('Function') ? 'function' : kind)
+        const hasFields = [...heap.properties(object)].some(([key]) => key !== BUILT_IN_KEYS[kind])
+        return hasFields ? { id, open: () => valueWithFields(value, this.#fields(object, BUILT_IN_KEYS[kind])) } : value
+      }
+    }
+  }
+
+  /** A library may keep the state of its instances in a `WeakMap`, as that of `Blob` does. Their fields are then not all of it. */
+  #instance(object: number): Content {
+    const heap = this.#heap
+    const prototype = heap.prototypeOf(object)
+    if (prototype === this.#feedPrototype) return feedOf(this.#fields(object))
+    const hidesState = heap.isWeakKey(object) && prototype !== 0 && heap.prototypeOf(prototype) !== 0 && this.#nameOf(object) === undefined
+    return { entries: hidesState ? [['$opaque', this.#classNameOf(object)], ...this.#fields(object)] : this.#fields(object) }
+  }
+
+  #classNameOf(object: number): string {
+    const heap = this.#heap
+    const prototype = heap.prototypeOf(object)
+    const Class = prototype && heap.object(heap.property(prototype, 'constructor'))
+    const name = Class && heap.property(Class, 'name')
+    // The bundler may have put `_` first, and has numbered these two classes of the runtime.
+    return (name && heap.text(name)?.replace(/^_|(?<=^_?(Blob|File))\d$/g, '')) || 'Object'
+  }
+
+  /** The data of a built-in object that holds no other values, or undefined if it has none that can be read. */
+  #leaf(object: number, kind: string): Value | undefined {
+    const heap = this.#heap
+    const classId = heap.classOf(object)
+    const data = heap.word(object + OBJECT.data)
+    if (classId >= CLASS.firstView && classId <= CLASS.lastView)
+      return viewOf(kind, heap.bytes(heap.word(object + OBJECT.items), heap.word(object + OBJECT.count) * itemBytesOf(kind)))
+    switch (kind) {
+      case 'Date':
+        return dateOf(heap.number(object + OBJECT.data) ?? Number.NaN)
       case 'Number':
       case 'String':
       case 'Boolean':
@@ -129,7 +167,7 @@ export class HeapObjects {
       }
       case 'RegExp': {
         const bits = Buffer.from(heap.string(heap.word(object + OBJECT.items)), 'latin1').readUInt16LE()
-        return `/${heap.string(data)}/${REGEXP_FLAGS.map(([letter, bit]) => (bits & bit ? letter : '')).join('')}`
+        return regExpOf(heap.string(data), REGEXP_FLAGS.map(([letter, bit]) => (bits & bit ? letter : '')).join(''))
       }
       case 'URL': {
         const last = heap.word(data + URL_TEXT.last) >>> 24
@@ -137,14 +175,14 @@ export class HeapObjects {
         return heap.bytes(heap.word(data + URL_TEXT.data), heap.word(data + URL_TEXT.length)).toString()
       }
       default:
-        return opaque(kind.endsWith('Function') ? 'function' : kind)
+        return undefined
     }
   }
 
-  *#fields(object: number): Generator<Entry> {
+  *#fields(object: number, builtInKey?: string): Generator<Entry> {
     let privateNames: Set<string> | undefined
     for (const [key, value] of this.#heap.properties(object)) {
-      yield [key.startsWith('#') ? privateKey(key, (privateNames ??= new Set())) : key, this.#value(value)]
+      if (key !== builtInKey) yield [key.startsWith('#') ? privateKey(key, (privateNames ??= new Set())) : key, this.#value(value)]
     }
   }
 
@@ -154,7 +192,11 @@ export class HeapObjects {
 
   #map(map: number): Content {
     const pairs = mapped(this.#heap.keys(map), (key) => [this.#value(key), this.#value(key + VALUE_BYTES)] as const)
-    return mapOf(this.#values(this.#heap.keys(map)), pairs)
+    const typeOf = (key: number): KeyType => {
+      if (this.#heap.number(key) !== undefined) return 'number'
+      return this.#heap.tag(key) === TAG.string || this.#heap.tag(key) === TAG.rope ? 'string' : 'other'
+    }
+    return mapOf(mapped(this.#heap.keys(map), typeOf), pairs)
   }
 
   /** An array that has holes or is frozen has its items among its properties. The first of those is its length. */
@@ -164,7 +206,7 @@ export class HeapObjects {
     const isDense = (heap.word(array + OBJECT.flags) & IS_DENSE) !== 0
     if (isDense && length === heap.word(array + OBJECT.count)) return withFields({ items: this.#values(heap.items(array)) }, others)
     const first = Array.from(isDense ? this.#values(heap.items(array)) : [], (item, at): Entry => [String(at), item])
-    const items = new Map([...first, ...others.filter(([key]) => ARRAY_INDEX.test(key))])
+    const items = new Map([...first, ...others.filter(([key]) => ARRAY_INDEX.test(key) && Number(key) < Number(length))])
     return withFields(
       sparseListOf(Number(length), items),
       others.filter(([key]) => !items.has(key)),

@@ -93,7 +93,8 @@ export class LineWriter {
   }
 
   #scalar(value: Exclude<Value, Container>): string {
-    return typeof value === 'string' ? JSON.stringify(this.#hide(value)) : String(value)
+    if (typeof value === 'string') return JSON.stringify(this.#hide(value))
+    return Object.is(value, -0) ? '-0' : String(value)
   }
 
   #hide(text: string): string {

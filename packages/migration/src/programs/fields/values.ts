@@ -11,6 +11,8 @@ export interface Container {
   open(): { readonly items: Iterable<Value> } | { readonly entries: Iterable<Entry> }
 }
 
+export type KeyType = 'string' | 'number' | 'other'
+
 export type Content = ReturnType<Container['open']>
 
 export const listOf = (items: Iterable<Value>): Container => ({ open: () => ({ items }) })
@@ -24,6 +26,7 @@ export const dateOf = (ms: number): Value => (Number.isNaN(ms) ? null : new Date
 
 /** An array with more holes than this is written as an object. Otherwise one item could make gigabytes. */
 const MAX_HOLES = 10_000
+const LINE_ENDS: Readonly<Record<string, string>> = { '\n': '\\n', '\r': '\\r', '\u2028': '\\u2028', '\u2029': '\\u2029' }
 /** The size of an item of each typed array, and how to read one. */
 const ITEMS: Readonly<Record<string, readonly [bytes: number, read: (bytes: Buffer, at: number) => number | bigint]>> = {
   Int8Array: [1, (bytes, at) => bytes.readInt8(at)],
@@ -41,6 +44,14 @@ const ITEMS: Readonly<Record<string, readonly [bytes: number, read: (bytes: Buff
 
 export const itemBytesOf = (kind: string): number => ITEMS[kind]?.[0] ?? 1
 
+/** The engine keeps the source as it was given. This escapes it as Node does, so that the text is a valid literal. */
+export function regExpOf(source: string, flags: string): string {
+  const escaped = source
+    .replaceAll(/\\.|\[(?:\\.|[^\]\\])*\]|\//gs, (part) => (part === '/' ? '\\/' : part))
+    .replaceAll(/\\?([\n\r\u2028\u2029])|\\./gs, (part, end?: string) => LINE_ENDS[end ?? ''] ?? part)
+  return `/${escaped || '(?:)'}/${flags}`
+}
+
 /** A typed array is a list of its numbers. Plain bytes are base64. */
 export function viewOf(kind: string, bytes: Buffer): Value {
   const [itemBytes, read] = ITEMS[kind] ?? []
@@ -52,22 +63,23 @@ export function viewOf(kind: string, bytes: Buffer): Value {
   return { open: () => ({ items: mapped(countTo(bytes.length / itemBytes), itemAt) }) }
 }
 
-/** A map is an object if all its keys are strings, or all are numbers. Any other is a list of pairs. */
-export function mapOf(keys: Iterable<Value>, pairs: Iterable<readonly [Value, Value]>): Content {
-  let kind: string | undefined
-  for (const key of keys) {
-    kind ??= typeof key
-    if (typeof key !== kind || (kind !== 'string' && kind !== 'number')) return { items: mapped(pairs, listOf) }
-  }
+/**
+ * A map is an object if all its keys are strings, or all are numbers. Any other is a list of pairs.
+ *
+ * @param types - Of the keys as they are stored. Their values cannot tell, since a date is written as a string too.
+ */
+export function mapOf(types: Iterable<KeyType>, pairs: Iterable<readonly [Value, Value]>): Content {
+  let first: KeyType | undefined
+  for (const type of types) if (type === 'other' || type !== (first ??= type)) return { items: mapped(pairs, listOf) }
   return { entries: mapped(pairs, ([key, value]) => [typeof key === 'string' ? key : JSON.stringify(key), value]) }
 }
 
 /** Does the same for keys and values that take turns in a list. */
-export function mapOfList(list: readonly Value[]): Content {
-  const keys = list.filter((_, at) => at % 2 === 0)
+export function mapOfList(list: readonly Value[], types: readonly KeyType[]): Content {
+  const places = [...countTo(list.length / 2)]
   return mapOf(
-    keys,
-    keys.map((key, at) => [key, list[2 * at + 1] ?? null]),
+    places.map((at) => types[2 * at] ?? 'other'),
+    places.map((at) => [list[2 * at] ?? null, list[2 * at + 1] ?? null]),
   )
 }
 
@@ -79,6 +91,11 @@ export function sparseListOf(length: number, items: ReadonlyMap<string, Value>):
 /** A collection may have fields beside its items, as one of a subclass does. */
 export function withFields(collection: Content, fields: readonly Entry[]): Content {
   return fields.length === 0 ? collection : { entries: [['$items', { open: () => collection }], ...fields] }
+}
+
+/** A date, bytes or another value that is no collection may have fields too. */
+export function valueWithFields(value: Value, fields: Iterable<Entry>): Content {
+  return { entries: [['$value', value], ...fields] }
 }
 
 /** A class and its base class may each have a private field of one name. The later one gets one more `#`. */

@@ -10,7 +10,15 @@ import {
   withoutUndefined,
 } from '@dwcp/base'
 import { type Clock, isDwcpError, type WorkloadId } from '@dwcp/interface'
-import { decodeFeedEvents, decodeResult, encodeCall, encodeFeedRead, encodeHttpRequest, type FeedEvents } from '@dwcp/program/wire'
+import {
+  decodeFeedEvents,
+  decodeResult,
+  encodeCall,
+  encodeFeedRead,
+  encodeHttpRequest,
+  type FeedEvents,
+  standInOf,
+} from '@dwcp/program/wire'
 import { isUnavailable } from '../../../client/refusals.js'
 import { checkName } from '../../../client/requester.js'
 import { RETRY_MS } from '../../../limits.js'
@@ -19,8 +27,8 @@ import { openResponse, toResponse } from './response-pieces.js'
 import type { ShardRouter } from './shard-router.js'
 import { SharedWaits } from './shared-waits.js'
 
-/** `await` and `JSON.stringify` look for these, and must not call the program. */
-const NO_MEMBERS: readonly string[] = ['then', 'toJSON']
+/** The keys of the options, beside `signal` and `timeoutMs`. */
+const RARE_OPTIONS: readonly PropertyKey[] = ['tenant', 'traceparent', 'encoding', 'caller', 'isExpected', 'outlasts']
 /** The base of a URL that has only a path. */
 const ORIGIN = 'http://localhost'
 
@@ -100,16 +108,24 @@ export function createProgramClient(router: Pick<ShardRouter, 'send' | 'knownSha
   }
 
   function program<Class>(workload: WorkloadId, object?: string | RemoteOptions, options?: RemoteOptions): Remote<Class>
-  function program(workload: WorkloadId, object?: string | RemoteOptions, options: RemoteOptions = {}): object {
-    if (typeof object === 'object') return program(workload, undefined, object)
+  function program(workload: WorkloadId, object?: string | RemoteOptions, given?: RemoteOptions): object {
+    if (given === undefined && areOptions(object)) return program(workload, undefined, object)
+    if (object !== undefined) checkString('the name of an object', object)
+    const options = given === undefined ? {} : given
     const target = { workload, object }
     checkMember(target, '', options)
-    return new Proxy(target, {
-      get: (_target, name) =>
-        typeof name === 'symbol' || NO_MEMBERS.includes(name) ? undefined : memberOf(programs, { target, name }, options),
-    })
+    return standInOf((name) => memberOf(programs, { target, name }, options))
   }
   return { program, programs }
+}
+
+/** An id that is an object must not pass for options, or all ids would lead to the main object. */
+function areOptions(value: unknown): value is RemoteOptions {
+  if (typeof value !== 'object' || value === null) return false
+  if ('signal' in value || 'timeoutMs' in value) return true
+  // Unlike a comparison with Object.prototype, this knows the plain objects of another realm.
+  const isPlain = Object.getPrototypeOf(Object.getPrototypeOf(value) ?? Object.prototype) === null
+  return isPlain && Reflect.ownKeys(value).every((key) => RARE_OPTIONS.includes(key))
 }
 
 function isPassing(error: unknown): boolean {

@@ -104,6 +104,8 @@ export interface ProgramClient {
   /**
    * Gives the main object of a program, or the one of that name. It costs no request, so make one for each set of options. Calls are
    * carried out once, and begin in their order. An error of a method arrives as `ERR_PROGRAM_THREW`, with its name, message and stack.
+   *
+   * @throws TypeError if the name of the object is no string.
    */
   program<Class = Record<string, (...args: unknown[]) => unknown>>(workload: WorkloadId, options?: RemoteOptions): Remote<Class>
   program<Class = Record<string, (...args: unknown[]) => unknown>>(

@@ -35,8 +35,15 @@ describe('the build', () => {
     await expect(build(listing(migrations), before)).rejects.toThrow(message)
   })
 
-  test('refuses migrations beside upgraded', async () => {
-    await expect(build(`${listing('1() {}')} upgraded() {}`)).rejects.toThrow('cannot have upgraded(former)')
+  test.each([
+    [`${listing('1(f) { f.runs++ }')} upgraded() { Main.migrations[1](this) }`, 1, 'the class has upgraded(former)'],
+    ['static migrations = [(f) => { f.runs++ }];', 0, 'it is no numbered list'],
+  ])('leaves the member to a class that has it for its own ends, and the upgrade warns: %s', async (members, runs, why) => {
+    const program = await testProgram<Subject>(await build('runs = 0;'))
+    await program.main.run('')
+    const report = await program.upgrade(await build(`${members} runs = 0;`))
+    expect(report.warnings).toEqual([expect.stringContaining(`static migrations was not run, since ${why}`)])
+    expect([report.migrated, await program.main.run('return this.runs')]).toEqual([undefined, runs])
   })
 
   test('gives a migration the same digest until its meaning changes', async () => {

@@ -1,6 +1,7 @@
 // The class's `static migrations`. They are read once, when the program is built. Each object of a heap has reached the newest of them.
 import type { Migration } from '../../src/migrations.js'
 import { shared } from '../host.js'
+import { noted } from './report.js'
 
 const KEYS = ['up', 'down', 'replaces']
 const FORM = 'static migrations = { 1(fields) { … }, 2: { up(fields) { … }, down(fields) { … } } }'
@@ -15,9 +16,10 @@ export const newestMigration = (): number => Math.max(0, ...migrations.keys())
 /** @throws Error if the list has another form, or a gap. */
 export function addMigrations(Main: object): void {
   const listed: unknown = Reflect.get(Main, 'migrations')
-  // A class of a released version may have a member of this name for its own ends.
   if (typeof listed !== 'object' || listed === null) return
   const entries = Object.entries(listed)
+  const ignored = whyIgnored(Main, listed)
+  if (ignored !== undefined) return void noted.warnings.add(`static migrations was not run, since ${ignored}`)
   if (entries.length > MAX_MIGRATIONS) throw new Error(`a class has at most ${MAX_MIGRATIONS} migrations; remove the oldest`)
   for (const [key, value] of entries) {
     if (!/^[1-9]\d{0,8}$/.test(key)) throw new Error(`migrations are numbered from 1, and one is ${JSON.stringify(key)}; write ${FORM}`)
@@ -32,8 +34,16 @@ export function addMigrations(Main: object): void {
       throw new Error(`replaces of migration ${key} must be a list of digests, as the refused upgrade has named them`)
     migrations.set(number, { ...given })
   }
-  if (migrations.size > 0 && 'upgraded' in Object(Reflect.get(Main, 'prototype')))
-    throw new Error('a class with migrations cannot have upgraded(former); remove that method, since the objects that need it still run it')
+}
+
+/** A class that was written for an earlier version may have a member of this name for its own ends, and must keep working. */
+function whyIgnored(Main: object, listed: object): string | undefined {
+  if (!Array.isArray(listed) && Object.keys(listed).length === 0 && Reflect.getPrototypeOf(listed) === Object.prototype) return undefined
+  const isNumbered = ([key, value]: [string, unknown]): boolean =>
+    /^\d+$/.test(key) && (typeof value === 'function' || 'up' in Object(value))
+  if (Array.isArray(listed) || !Object.entries(listed).some(isNumbered)) return `it is no numbered list; write ${FORM}`
+  const hasUpgraded = 'upgraded' in Object(Reflect.get(Main, 'prototype'))
+  return hasUpgraded ? 'the class has upgraded(former); remove that method to change over' : undefined
 }
 
 /** Tells the builder where in the bundle each function is. */

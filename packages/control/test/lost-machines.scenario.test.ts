@@ -5,6 +5,7 @@ import { eventually } from '@dwcp/compliance'
 import type { Health } from '@dwcp/core'
 import { expect, test } from 'vitest'
 import { timeOf } from '../src/backup/manifest.ts'
+import { LIVE } from '../src/store/store.ts'
 import { call, type Host, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members } from './members.ts'
 
@@ -13,29 +14,38 @@ const DISK = 'disk-0.qcow2'
 const problemsOf = async ({ node }: Host): Promise<string> =>
   ((await node.operations.call('fleet', {})) as Health).problems.map(({ message }) => message).join('\n')
 
-/** Backs up a durable machine, cuts the power of its host, and starts that again after `harm`. */
-async function harmed(members: Members, isDeclared: boolean, harm: (host: Host) => void): Promise<Host> {
+interface Machine {
+  readonly isDeclared?: boolean
+  readonly durable?: boolean
+  readonly isStopped?: boolean
+}
+
+const wipe = (host: Host): void => rmSync(host.fileOf('db', '.'), { recursive: true })
+
+/** Backs up a machine, cuts the power of its host, and starts that again after `harm`. */
+async function harmed(members: Members, { durable = true, isDeclared, isStopped }: Machine, harm: (host: Host) => void): Promise<Host> {
   const a = await startHost(members, 'a')
   a.define({ disks: [{ size: '1MiB' }] })
-  if (isDeclared) await eventually(() => a.control.apply([{ kind: 'workload', name: 'db', machine: 'db', durable: true }], { wait: true }))
-  else await a.node.run({ machine: 'db' }, { id: 'db', durable: true })
+  if (isDeclared) await eventually(() => a.control.apply([{ kind: 'workload', name: 'db', machine: 'db', durable }], { wait: true }))
+  else await a.node.run({ machine: 'db' }, { id: 'db', durable })
   await (await openMonitor(a)).onDisk(0, 'write -P 5 0 4k')
   await call(a, 'run', { to: join(members.home, 'backups') })
   const pid = Number(readFileSync(a.fileOf('db', 'pid'), 'utf8'))
+  if (isStopped) await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
   await a.control.close()
   await a.node.close()
-  process.kill(pid, 'SIGKILL')
+  if (!isStopped) process.kill(pid, 'SIGKILL')
   await eventually(() => expect(() => readFileSync(`/proc/${pid}/exe`)).toThrow('ENOENT'))
   harm(a)
   return startHost(members, 'a')
 }
 
 test.for([
-  ['a declared machine', true],
-  ['a machine without a spec', false],
-] as const)('%s on a wiped host is lost, holds up no backup, and is restored as advised', OPTIONS, async ([, isDeclared]) => {
+  ['a declared machine', { isDeclared: true }],
+  ['a machine without a spec', {}],
+] as const)('%s on a wiped host is lost, holds up no backup, and is restored as advised', OPTIONS, async ([, machine]) => {
   const members = new Members('a')
-  const a = await harmed(members, isDeclared, (host) => rmSync(host.fileOf('db', '.'), { recursive: true }))
+  const a = await harmed(members, machine, wipe)
   await eventually(async () => expect(await problemsOf(a)).toMatch(/db is lost.*--workload db --in-place/))
   const [, at] = /--at ([^\s)]+)/.exec(await problemsOf(a)) ?? []
   expect((await call(a, 'run', { to: join(members.home, 'backups'), keep: 1 })).leftOut).toContain('the workload db, which is lost')
@@ -44,10 +54,86 @@ test.for([
   expect(a.read('db', DISK)[0]).toBe(5)
 })
 
+test.for([
+  ['a stopped durable machine', { isStopped: true }],
+  ['a declared machine that is not durable', { isDeclared: true, durable: false }],
+  ['a machine that is neither', { durable: false }],
+] as const)('%s on a wiped host gets no blank disks, and keeps its last backup', OPTIONS, async ([, machine]) => {
+  const members = new Members('a')
+  const to = join(members.home, 'backups')
+  const a = await harmed(members, machine, wipe)
+  await eventually(async () => expect(await problemsOf(a)).toMatch(/^db is lost.*--workload db .*$/))
+  const [, at] = /--at ([^\s)]+)/.exec(await problemsOf(a)) ?? []
+  await expect(a.node.run({ machine: 'db' }, { id: 'db' })).rejects.toThrow('no node has the disks of db any more')
+  expect((await call(a, 'run', { to, keep: 1 })).leftOut).toContain('the workload db, which is lost')
+  await a.node.operations.call('backup.restore-in-place', { workload: 'db', at })
+  await eventually(async () => expect([a.node.workloads('db')[0]?.status, await problemsOf(a)]).toEqual(['running', '']))
+  expect(a.read('db', DISK)[0]).toBe(5)
+
+  await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
+  const { notice } = (await a.node.operations.call('losses', { workload: 'db', step: 'delete-disks' })) as { notice: string }
+  expect(notice).toContain(`the newest backup with db is of ${at}`)
+  await a.node.operations.call('delete-disks', { workload: 'db' })
+  await eventually(async () => expect(await problemsOf(a)).toBe(''))
+})
+
+test('a stopped durable machine without a backup is lost with its disks, until it is given up', OPTIONS, async () => {
+  const a = await startHost(new Members('a'), 'a')
+  a.define({ disks: [{ size: '1MiB' }] })
+  await a.node.run({ machine: 'db' }, { id: 'db', durable: true })
+  await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
+  await eventually(async () => expect(await (await a.node.kv).get(`${LIVE}had-disks/db`)).toBeDefined())
+  wipe(a)
+  await eventually(async () => expect(await problemsOf(a)).toMatch(/db is lost.*dwcp end db/))
+  await a.node.operations.call('end', { workload: 'db' })
+  await eventually(async () => expect(await problemsOf(a)).toBe(''))
+  await a.node.run({ machine: 'db' }, { id: 'db' })
+})
+
+test.for([true, false])('a machine whose host was given up is listed once, as lost (durable: %s)', OPTIONS, async (durable) => {
+  const members = new Members('a')
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b', { here: 'b' })
+  for (const host of [a, b]) host.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
+  const spec = { kind: 'workload', name: 'db', machine: 'db', nodeLabels: { here: 'b' }, ...(durable && { durable, replicas: 0 }) } as const
+  await eventually(() => a.control.apply([spec], { wait: true }))
+  await call(a, 'run', { to: join(members.home, 'backups') })
+  await b.control.close()
+  await b.node.close()
+  await eventually(() => a.node.ownership.declareNodeDead('b'))
+  await eventually(async () => {
+    const { down, off, problems, workloads } = (await a.node.operations.call('fleet', {})) as Health &
+      Record<'off' | 'workloads', unknown[]>
+    expect([...down, ...off, ...workloads]).toEqual([{ id: 'db', node: 'b', status: 'lost', isDurable: durable }])
+    expect(problems.filter(({ workload }) => workload === 'db')).toMatchObject([{ message: expect.stringContaining('--in-place --from') }])
+  })
+})
+
+test('a lost machine that is restored on a node without its labels starts on the node with them', OPTIONS, async () => {
+  const members = new Members('a', 'b')
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b', { here: 'b' })
+  for (const host of [a, b]) host.define({ disks: [{ size: '1MiB' }] })
+  const spec = { kind: 'workload', name: 'db', machine: 'db', nodeLabels: { here: 'b' }, durable: true, replicas: 0 } as const
+  await eventually(() => a.control.apply([spec], { wait: true }))
+  await call(a, 'run', { to: join(members.home, 'backups') })
+  const pid = Number(readFileSync(b.fileOf('db', 'pid'), 'utf8'))
+  await b.control.close()
+  await b.node.close()
+  process.kill(pid, 'SIGKILL')
+  await eventually(() => expect(() => readFileSync(`/proc/${pid}/exe`)).toThrow('ENOENT'))
+  wipe(b)
+  await startHost(members, 'b', { here: 'b' })
+  await eventually(async () => expect(await problemsOf(a)).toContain('db is lost'))
+  expect(await a.node.operations.call('backup.restore-in-place', { workload: 'db' })).not.toHaveProperty('note')
+  await eventually(() => expect(a.node.fleet.workloads()).toMatchObject([{ node: 'b', status: 'running' }]))
+})
+
 test('a machine whose only disk is damaged holds up no backup, keeps its last one, and can be restored', OPTIONS, async () => {
   const members = new Members('a')
   const to = join(members.home, 'backups')
-  const a = await harmed(members, false, (host) => truncateSync(host.fileOf('db', DISK), 100))
+  const a = await harmed(members, {}, (host) => truncateSync(host.fileOf('db', DISK), 100))
   const [first = ''] = readdirSync(to)
   await eventually(async () => expect(await problemsOf(a)).toContain('db has failed'))
   expect((await call(a, 'run', { to, keep: 1 })).leftOut).toContainEqual(expect.stringContaining('the workload db, which has failed'))

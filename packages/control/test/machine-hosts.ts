@@ -23,11 +23,11 @@ export interface Host extends TestMember {
   define(keys?: object): void
 }
 
-export async function startHost(members: Members, id: string): Promise<Host> {
+export async function startHost(members: Members, id: string, labels: Readonly<Record<string, string>> = {}): Promise<Host> {
   const folder = join(members.home, `${id}-machines`)
   const disks = join(members.home, id, 'machines')
   mkdirSync(folder, { recursive: true })
-  const member = await members.start(id, { machines: folder })
+  const member = await members.start(id, { machines: folder, labels })
   onTestFinished(async () => {
     await member.control.close()
     await member.node.close()

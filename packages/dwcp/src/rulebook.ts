@@ -89,6 +89,10 @@ export interface NodeRules {
   changes?(signal: AbortSignal): AsyncIterable<unknown>
   /** Undefined if the group has no record of a backup with this workload. It needs no majority. */
   lastBackupOf?(workload: WorkloadId): LastBackup | undefined
+  /** Whether a machine has had disks that nobody has given up, so that it must not get blank ones without an order. */
+  hadDisks?(workload: WorkloadId): boolean
+  /** Records that the disks of a machine were deleted or given up. */
+  forgetDisks?(workload: WorkloadId): Promise<void>
   /** The declared workloads that have lost their state and wait for an order: this one, and the other shards if it is the first. */
   lostOf?(workload: WorkloadId): readonly WorkloadId[]
   /** All workloads that have lost their state, declared or not, or only this one if it has. */
@@ -152,6 +156,8 @@ export class Rulebook implements NodeRules {
   readonly countedBy: NonNullable<NodeRules['countedBy']> = (spec) => this.#rules?.countedBy?.(spec)
   readonly workloadsOf: NonNullable<NodeRules['workloadsOf']> = (name) => this.#rules?.workloadsOf?.(name)
   readonly lastBackupOf: NonNullable<NodeRules['lastBackupOf']> = (workload) => this.#rules?.lastBackupOf?.(workload)
+  readonly hadDisks: NonNullable<NodeRules['hadDisks']> = (workload) => this.#rules?.hadDisks?.(workload) ?? false
+  readonly forgetDisks: NonNullable<NodeRules['forgetDisks']> = async (workload) => this.#rules?.forgetDisks?.(workload)
   readonly lostOf: NonNullable<NodeRules['lostOf']> = (workload) => this.#rules?.lostOf?.(workload) ?? []
   readonly lost: NonNullable<NodeRules['lost']> = (only) => this.#rules?.lost?.(only) ?? []
   readonly describeLoss: NonNullable<NodeRules['describeLoss']> = (workload) => this.#rules?.describeLoss?.(workload)

@@ -82,7 +82,7 @@ export const lossLines = ({ workloads }: Survey): readonly string[] => workloads
 function fateText({ backup: found, fate, hasFailed, id, node }: Fate): string {
   if (hasFailed) return `${id} has failed on ${node}, and waits for a command: "dwcp fleet" says which`
   const backup = found ? `the last backup is of ${found.time}, written by ${found.node} to ${found.place}` : 'no backup of it is known'
-  if (fate === 'ends') return `${id} is lost: it is not durable`
+  if (fate === 'ends') return `${id} is lost: it is not durable${found ? `; ${backup}` : ''}`
   if (fate === 'lost') return `${id} is lost: no survivor has a copy${node === undefined ? '' : `, but ${node} has older disks`}; ${backup}`
   if (fate === 'stale') return `${id} loses its last answers: only an older copy on ${node} is left; ${backup}`
   return fate === 'waits' ? `${id} waits for ${node}, which does not answer` : `${id} resumes from its copy on ${node}`

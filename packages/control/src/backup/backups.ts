@@ -6,6 +6,7 @@ import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import type { Election } from '../loop/election.js'
+import { markDisks } from '../loop/known-disks.js'
 import type { Parts } from '../loop/parts.js'
 import { subjectsOf } from '../loop/spec-names.js'
 import { whoIs } from '../operations/write-specs.js'
@@ -311,6 +312,7 @@ export class Backups {
       const note = `${place.name} also has ${foreign} of another cluster, schedule or version, which keep neither counts nor deletes`
       const done = reportOf(manifest, place)
       await noteBackup(this.#parts.store, { ...done, node: manifest.node }, done.workloads).catch(this.#parts.report)
+      await markDisks(this.#parts, (name) => done.workloads.includes(name)).catch(this.#parts.report)
       return { ...done, ...(foreign > 0 && { note }) }
     })
   }

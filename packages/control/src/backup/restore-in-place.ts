@@ -192,7 +192,7 @@ function whyNotRestored(
   const isLost = node.workloads(name)[0]?.status === 'lost'
   if (part.kind === MACHINE) {
     if (spec === undefined && !isLost)
-      return 'it is a machine without a spec; stop it, delete its disks with dwcp delete-disks, and restore it without --in-place'
+      return `it is a machine without a spec; ${node.backups.machines.describeCopies?.(name) === undefined ? '' : 'stop it, delete its disks with dwcp delete-disks, and '}restore it without --in-place`
     if ((spec && !isMachine(spec)) || node.fleet.workloads().some(({ id, kind }) => id === name && kind !== MACHINE))
       return 'what has that name now is no machine; delete that first, or restore a copy with --as'
     return whyNoHome(parts, part)

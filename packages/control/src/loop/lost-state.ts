@@ -8,6 +8,7 @@ import { isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { LAST_BACKUPS, lastBackupOf } from '../store/backup-outcomes.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
+import { hadDisks, markedMachines } from './known-disks.js'
 import type { Parts } from './parts.js'
 
 type LossParts = Pick<Parts, 'contents' | 'node' | 'store'>
@@ -44,16 +45,18 @@ function lossesAmong({ contents, node, store }: LossParts, among: Iterable<strin
   for (const name of among) {
     const { spec } = contents.declared.get(name) ?? {}
     const grant = node.ownership.known(name)
-    if (spec?.durable === false || (grant !== undefined && (grant.ended === undefined || grant.keepers === undefined))) continue
+    if (grant !== undefined && grant.ended === undefined) continue
+    const isMarked = grant !== undefined && hadDisks(store, name) && (spec === undefined || isMachine(spec))
+    if (!isMarked && (spec?.durable === false || (grant !== undefined && grant.keepers === undefined))) continue
     const { cause, reason } = decodeEnding(grant?.ended ?? '')
     const noted = store.get(NOTES + name)?.value
     const kind = store.get(KINDS + name)?.value
     // The note of an older version has only its text.
     const isNotedWithDisks = noted !== undefined && (v.is(Kind, kind) ? kind.hasDisks : noted === NO_DISKS)
-    const hasDisks = spec === undefined ? isNotedWithDisks || disksOf(name).length > 0 : isMachine(spec)
+    const hasDisks = spec === undefined ? isMarked || isNotedWithDisks || disksOf(name).length > 0 : isMachine(spec)
     // The reason names the replica that was buried last, which need not be the owner.
     let why = cause !== 'node-dead' ? undefined : grant?.keepers?.includes(grant.owner) === false ? ownerIsDead(grant.owner) : reason
-    if (grant === undefined || NEVER_RAN.includes(cause)) why = typeof noted === 'string' ? noted : undefined
+    if (grant === undefined || (NEVER_RAN.includes(cause) && !isMarked)) why = typeof noted === 'string' ? noted : undefined
     else if (hasDisks) why ??= NO_DISKS
     // A member that is only silent may come back with the disks, and one that was given up counts again when it does.
     const isThere = ({ copies, node: home }: OffWorkloadStatus): boolean =>
@@ -66,7 +69,7 @@ function lossesAmong({ contents, node, store }: LossParts, among: Iterable<strin
 /** The same for all workloads, declared or not. */
 export function allLost(parts: LossParts): ReadonlyMap<string, string> {
   const ended = parts.node.ownership.allKnown().flatMap((one) => (one.keepers && one.ended !== undefined ? [one.workload] : []))
-  return lostWorkloads(parts, new Set([...ended, ...notedIn(parts)]))
+  return lostWorkloads(parts, new Set([...ended, ...notedIn(parts), ...markedMachines(parts.store)]))
 }
 
 /** Why a workload is lost, if it is. One whose only copy is missing or damaged has not ended, since its files may come back. */

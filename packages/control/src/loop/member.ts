@@ -7,6 +7,7 @@ import { lastBackupOf } from '../store/backup-outcomes.js'
 import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { forgetDisks, hadDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
@@ -86,6 +87,7 @@ export class Member {
   async #noteLosses(): Promise<void> {
     const { contents, node, store } = this.#parts
     if (node.group.status().role !== 'leader' || store.revision < 0) return
+    await tendMarks(this.#parts)
     for (const name of allLost(this.#parts).keys()) if (!contents.declared.has(name)) await keepLoss(this.#parts, name, store.closing)
   }
 
@@ -208,6 +210,8 @@ export function nodeRules(parts: Parts): NodeRules {
       }
     },
     lastBackupOf: (workload) => lastBackupOf(store, workload),
+    hadDisks: (workload) => hadDisks(store, workload),
+    forgetDisks: (workload) => forgetDisks(store, [workload]),
     lostOf: (workload) => lostOf(parts, workload),
     lost: (only) => [...(only === undefined ? allLost(parts) : lostWorkloads(parts, [only])).keys()],
     describeLoss(workload) {

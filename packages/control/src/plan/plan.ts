@@ -1,6 +1,7 @@
 import { checkArray, checkNumber, checkObject } from '@dwcp/base'
 import type { OffWorkload } from '@dwcp/core'
 import { decodeEnding, type EndCause } from '@dwcp/interface'
+import { isMachine } from '../specs/image-specs.js'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
 import { planImageStart } from './image-starts.js'
@@ -202,13 +203,16 @@ class Planner {
     // The first is the owner's, unless only a keeper's equal copy is at hand.
     const home = disks?.copies?.keepers[0] ?? disks?.node
     const whyNot = home && (placement.nodes.has(home) ? placement.nodes.get(home)?.whyNot(claim) : 'it is no member')
-    if (whyNot) return this.#tell(name, 'waiting', `its newest disks are on ${home}, which cannot run it: ${whyNot}`)
+    const wayOut = home && !placement.nodes.has(home) ? `; add that node again, or run dwcp start --machine ${name} --blank-disks` : ''
+    if (whyNot) return this.#tell(name, 'waiting', `its newest disks are on ${home}, which cannot run it: ${whyNot}${wayOut}`)
     const to = home === undefined ? placement.choose(claim) : placement.nodes.get(home)
     if (to === undefined) this.#moves.unschedulable.set(name, undefined)
     if (to === undefined) return this.#tell(name, 'waiting', `no node can take it (${placement.refusals(claim)})`)
     placement.put(claim, to)
     const cause = ended === undefined ? 'it is declared' : `it has ended (${ended})`
-    const why = `${cause}, and ${to.id} ${home === undefined ? placement.whyChosen(workload, to) : 'has its newest disks'}`
+    const blank =
+      home === undefined && ended !== undefined && isMachine(workload.spec) ? '; it begins anew, since no node has its disks' : ''
+    const why = `${cause}, and ${to.id} ${home === undefined ? placement.whyChosen(workload, to) : 'has last reported its disks'}${blank}`
     const hasSettings = workload.spec.program !== undefined && leadOf(workload) === name && !this.#observed.hasOlderMembers
     const settings = { settings: hasSettings ? workload.settings : undefined, next: undefined }
     const last = { ended, epoch }

@@ -37,7 +37,7 @@ export interface CopyOptions {
 /** What a backup needs of the virtual machines of a fleet. */
 export interface MachineBackups {
   /** The machines that have disks or were stopped, each with the node that has the newest. */
-  list(): readonly { readonly id: WorkloadId; readonly node: NodeId }[]
+  list(): readonly { readonly id: WorkloadId; readonly node: NodeId; readonly sizeBytes?: number }[]
   /** Has a node take the archive of a machine, on or off, and gives it to `sink`. @returns false if that node is too old for this */
   copy(
     workload: WorkloadId,

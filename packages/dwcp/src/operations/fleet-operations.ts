@@ -79,7 +79,9 @@ async function viewOf(parts: OperationParts) {
   const { disks } = parts.fleet
   const newest = disks.newest()
   const unrelated = disks.known().filter((one) => one.sizeBytes > 0 && isUnrelated(one, newest))
-  const workloads = fleet.workloads()
+  // A node that was given up cannot withdraw what it has published.
+  const ownerless = new Set(parts.fleet.statuses.lost())
+  const workloads = fleet.workloads().filter((one) => !ownerless.has(one.id))
   const listed = new Set([...workloads, ...down].map((one) => one.id))
   const lost = new Set(down.flatMap((one) => (one.status === 'lost' ? [one.id] : [])))
   // These have an owner that has not loaded them, or of which gossip has no news.

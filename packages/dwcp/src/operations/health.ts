@@ -43,12 +43,11 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
   const running = node.fleet.workloads()
   const down = downWorkloads(parts, running, scope)
   const missing = fleet.statuses.missing()
-  const lost = [...fleet.statuses.lost(), ...missing].map((id) => ({
-    id,
-    node: node.ownership.known(id)?.owner ?? node.id,
-    status: deriveStatus({ isLost: true }),
-    isDurable: true,
-  }))
+  const lost = [...fleet.statuses.lost(), ...missing].map((id) => {
+    const grant = node.ownership.known(id)
+    const isDurable = grant === undefined || grant.keepers !== undefined
+    return { id, node: grant?.owner ?? node.id, status: deriveStatus({ isLost: true }), isDurable }
+  })
   // The leader of the loop reports a loss too, for the members of older versions, and so does an owner that misses its copy.
   const isRepeated = ({ kind, workload }: Warning): boolean =>
     kind === 'spec' ? lost.some(({ id }) => id === workload) : kind === 'workload' && missing.includes(workload ?? '')
@@ -66,7 +65,9 @@ export async function healthOf(parts: OperationParts, scope: 'node' | 'fleet'): 
     ...lost.map((one) => lossProblem(one, parts)),
     ...down.map(downProblem),
     ...running.filter((one) => inScope(one.node)).flatMap(workloadProblems),
-    ...fleet.disks.problems().filter((one) => inScope(one.node)),
+    ...fleet.disks
+      .problems()
+      .filter((one) => inScope(one.node) && !(one.kind === 'workload' && lost.some(({ id }) => id === one.workload))),
     ...warningProblems(fleet.view.warnings().filter((one) => inScope(one.node) && !isRepeated(one))),
   ]
   return { ...withoutUndefined({ group }), down: [...lost, ...down], problems }

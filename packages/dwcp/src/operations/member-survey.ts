@@ -185,7 +185,9 @@ export function fatesOf(
     return node === undefined ? lostOne(id) : { id, fate: 'resumes', node }
   }
   const withBackup = (one: Fate): Fate =>
-    one.fate === 'lost' || one.fate === 'stale' ? { ...one, ...withoutUndefined({ backup: rules.lastBackupOf(one.id) }) } : one
+    one.fate === 'lost' || one.fate === 'stale' || one.fate === 'ends'
+      ? { ...one, ...withoutUndefined({ backup: rules.lastBackupOf(one.id) }) }
+      : one
   return [...known, ...off.map(ofOff)].map(withBackup).toSorted((one, other) => (one.id < other.id ? -1 : 1))
 }
 

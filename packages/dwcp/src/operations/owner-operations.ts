@@ -143,6 +143,7 @@ export const OWNER_OPERATIONS: Operations = {
       if (!lost.includes(workload)) await node.end(workload, reason)
       // The first shard comes last, so that the order can be repeated.
       else for (const one of lost.toSorted().toReversed()) await giveUpState(runtime.ownership, { workload: one, ending }, context.context)
+      if (lost.includes(workload)) await context.context.rules.forgetDisks(workload)
       fleet.publisher.publish()
       return null
     },

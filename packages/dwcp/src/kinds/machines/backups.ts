@@ -21,7 +21,7 @@ interface BackupParts {
 
 export function machineBackups({ checkpoints, disks, kinds, self, view }: BackupParts): MachineBackups {
   return {
-    list: () => disks.newest().flatMap(({ id, kind, node }) => (kind === MACHINE_KIND ? [{ id, node }] : [])),
+    list: () => disks.newest().flatMap(({ id, kind, node, sizeBytes }) => (kind === MACHINE_KIND ? [{ id, node, sizeBytes }] : [])),
     async copy(workload, { isForFile, node, signal, since }, sink) {
       if (node !== self && !view.isAlive(node)) throw new DwcpError('ERR_CORE_NO_ANSWER', `its node ${node} does not answer`)
       return (

@@ -36,7 +36,7 @@ interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'tabl
   /** Present on a member of a group. */
   readonly group: { readonly group: Group } | undefined
   readonly local: LocalDisks
-  readonly rules: Pick<Rulebook, 'declaredOf' | 'lastBackupOf'>
+  readonly rules: Pick<Rulebook, 'declaredOf' | 'hadDisks' | 'lastBackupOf'>
   readonly view: FleetView
   readonly calls: FleetCalls
 }
@@ -305,7 +305,7 @@ export class FleetDisks {
   }
 
   #homeIn(survey: DiskSurvey, { hasDisks, workload }: Launch, preferred: NodeId): NodeId | undefined {
-    const { ownership, view } = this.#parts
+    const { ownership, rules, view } = this.#parts
     const usable = usableOf(survey)
     if (usable[0] !== undefined && !survey.newest.includes(usable[0]))
       return (usable.find(({ node }) => node === preferred) ?? usable[0]).node
@@ -326,6 +326,10 @@ export class FleetDisks {
       )
     }
     const others = survey.all.filter(({ sizeBytes }) => sizeBytes > 0).map(({ node }) => node)
+    if (others.length === 0 && hasDisks && rules.hadDisks(workload)) {
+      const backup = backupInWords(workload, rules.lastBackupOf(workload))
+      throw refusal(workload, `no node has the disks of ${workload} any more: restore a backup, or start it with --blank-disks; ${backup}`)
+    }
     if (others.length === 0) return undefined
     throw refusal(
       workload,

@@ -253,8 +253,10 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
   }
   const { ended, keepers } = runtime.ownership.known(workload) ?? {}
   // Without this, the group could not tell disks that were deleted from disks that were lost.
-  if (ended !== undefined && keepers !== undefined && (await hasNoDisks()))
-    await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
+  if (await hasNoDisks()) {
+    if (ended !== undefined && keepers !== undefined) await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
+    await context.context.rules.forgetDisks(workload)
+  }
   return {
     deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),
     kept: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [] : [{ ...one, reason }])),

@@ -1,0 +1,50 @@
+// A wiped host withdraws its disks as if they had been deleted, and the group's log does not say that a name was a machine's. So the store
+// marks each machine whose disks matter, because it is durable or in a backup. Only an order to give them up takes the mark away.
+import type { TransactionStep } from '@dwcp/core/consensus'
+import { deleteLive, NEW_VERSION, putLive, type Store } from '../store/store.js'
+import type { Parts } from './parts.js'
+
+type DiskParts = Pick<Parts, 'node' | 'store'>
+
+const MARKS = 'had-disks/'
+/** A transaction has at most 128 steps. */
+const STEPS_MAX = 100
+
+export const hadDisks = (store: Store, name: string): boolean => store.get(MARKS + name) !== undefined
+
+export const markedMachines = (store: Store): readonly string[] => store.under(MARKS).map(([name]) => name)
+
+/** Marks the chosen ones of the machines that have disks. */
+export function markDisks({ node, store }: DiskParts, isChosen: (name: string) => boolean): Promise<void> {
+  const due = node.backups.machines.list().filter(({ id, sizeBytes }) => sizeBytes !== 0 && !hadDisks(store, id) && isChosen(id))
+  return write(
+    store,
+    due.map(({ id }) => putLive(MARKS + id, true)),
+  )
+}
+
+export function forgetDisks(store: Store, names: readonly string[]): Promise<void> {
+  return write(
+    store,
+    names.flatMap((name) => (hadDisks(store, name) ? [deleteLive(MARKS + name)] : [])),
+  )
+}
+
+/** Marks the durable machines, and forgets a machine whose name a program has taken. */
+export async function tendMarks(parts: DiskParts): Promise<void> {
+  const { node, store } = parts
+  await markDisks(parts, (name) => node.ownership.known(name)?.keepers !== undefined)
+  const machines = new Set(node.backups.machines.list().map(({ id }) => id))
+  const running = store.has(MARKS) ? node.fleet.workloads() : []
+  await forgetDisks(
+    store,
+    running.flatMap(({ id, kind, status }) => (kind !== 'qemu' && status === 'running' && !machines.has(id) ? [id] : [])),
+  )
+}
+
+async function write(store: Store, steps: TransactionStep[]): Promise<void> {
+  while (steps.length > 0) {
+    const batch = steps.splice(0, STEPS_MAX)
+    await store.use(undefined, (kv, options) => kv.txn([...batch, NEW_VERSION], options))
+  }
+}

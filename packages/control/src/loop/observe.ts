@@ -98,6 +98,8 @@ function whyUnloaded({ node, store }: Parts, workload: string, problem: string):
 
 function reportOf(parts: Parts, said: FleetWorkload): ObservedWorkload['report'] {
   const { demand, durable, id, image, migration, restarts } = said
+  // A machine that is off has an owner only for a move that somebody else is about to begin, so the loop must not move it too.
+  if (said.condition?.name === 'off' && migration === undefined) return undefined
   const { condition = 'running', lastTrap, program = '', reason, stoppedBy } = durable ?? {}
   const digest = programOf(parts, id, program)
   // One that is being ended or handed over has a reason too, which must not halt an upgrade.

@@ -8,7 +8,7 @@ import { Members } from './members.ts'
 const OTHER = '/dev/shm'
 const HAS_OTHER = existsSync(OTHER) && statSync(OTHER).dev !== statSync(tmpdir()).dev
 
-test.runIf(HAS_OTHER)('a backup is not written underneath a disk that is no longer mounted', { timeout: 120_000 }, async () => {
+test.runIf(HAS_OTHER)('a disk that is no longer mounted does not pass for an empty place', { timeout: 120_000 }, async () => {
   const members = new Members('a')
   const { node } = await members.start('a')
   const disk = mkdtempSync(join(OTHER, 'dwcp-disk-'))
@@ -25,6 +25,14 @@ test.runIf(HAS_OTHER)('a backup is not written underneath a disk that is no long
   mkdirSync(mount)
   const refusal = await backUp().catch(String)
   expect([refusal, readdirSync(mount)]).toEqual([expect.stringContaining(`${mount} is no longer mounted`), []])
+  const from = join(mount, 'backups')
+  for (const [name, args] of Object.entries({
+    'backup.list': {},
+    'backup.drill': { from },
+    'backup.restore': { from, workload: 'cart', isConfirmed: true },
+    'backup.run': { to: from, keep: 1, dryRun: true },
+  }))
+    await expect(node.operations.call(name, args), name).rejects.toThrow(`${mount} is no longer mounted`)
   rmSync(/delete (\S+)$/.exec(String(refusal))?.[1] ?? '')
   await backUp()
 })

@@ -8,7 +8,7 @@ import * as v from 'valibot'
 import { backupError } from '../errors.js'
 import { BASE_MS, damaged, type Hashing, idsIn, readManifest, unpack, type Watch } from './directory.js'
 import { ID, type Manifest, type Part, summaryOf, timeOf } from './manifest.js'
-import { requireMounted } from './mounts.js'
+import { noteMount, requireMounted } from './mounts.js'
 import { type Asker, chooseBackup, type Listed } from './origin.js'
 import type { WaitKind } from './turns.js'
 
@@ -79,10 +79,12 @@ export class Place {
     this.#options = options
   }
 
-  /** Oldest first. */
+  /** Oldest first. It refuses a directory whose disk is gone, which would seem to have no backups. */
   async list(): Promise<readonly Listed[]> {
     if (this.repository !== undefined) return [...new Map((await this.#snapshots()).map((one) => [one.id, one])).values()]
-    return await this.watch(listedIn(this.directory))
+    const listed = await this.watch(listedIn(this.directory))
+    if (listed.length === 0) await this.watch(requireMounted(this.directory, this.#options.work))
+    return listed
   }
 
   /** Awaits a step of the work on the directory, and says so if that lasts. */
@@ -91,14 +93,11 @@ export class Place {
     return await step
   }
 
-  /**
-   * Like `list`, but refuses a directory whose disk is gone. Before this node's first backup it tries to make the repository, which restic
-   * refuses if there is one.
-   */
+  /** Like `list`, for a backup. Before this node's first one it tries to make the repository, which restic refuses if there is one. */
   async prepare(): Promise<readonly Listed[]> {
     if (this.repository === undefined) {
       const earlier = await this.list()
-      await this.watch(requireMounted(this.directory, { isEmpty: earlier.length === 0, work: this.#options.work }))
+      await this.watch(noteMount(this.directory, this.#options.work))
       return earlier
     }
     // Asking first is no way: restic asks for a missing bucket again and again, for a quarter of an hour.

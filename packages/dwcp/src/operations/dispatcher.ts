@@ -87,7 +87,7 @@ export class Dispatcher implements NodeOperations {
       const audited = this.#listeners.size === 0 ? undefined : auditedArguments(entry, parsed)
       if (audited === undefined) return result
       const outcome = await result.then(
-        () => ({}),
+        (value) => refusalIn(audited, entry.refusedIn?.(value)),
         (error: unknown) => ({ error }),
       )
       await Promise.all([...this.#listeners].map((listener) => listener({ operation: name, args: audited, caller, ...outcome })))
@@ -190,4 +190,8 @@ function auditedArguments(entry: Operation, args: unknown): OperationChange['arg
   const { audited = AUDITED, right, isChange = right !== 'view' && right !== 'request' } = entry
   if (isDryRun(args) || !(typeof isChange === 'function' ? isChange(args) : isChange)) return undefined
   return Object.fromEntries(Object.entries(args ?? {}).filter(([name]) => audited.includes(name)))
+}
+
+function refusalIn(args: OperationChange['args'], refused: readonly string[] | undefined): Partial<OperationChange> {
+  return refused === undefined ? {} : { args: { ...args, refused }, error: operationError(`it has refused ${refused.join(', ')}`) }
 }

@@ -131,6 +131,8 @@ inGroup('a command that removes something can be repeated, and refuses a name th
     await says(b, `${line}x`, 1)
   }
   await says(a, 'delete cart --kind backup', 1)
+  const deletions = (await says(a, 'explain shop', 0)).split('\n').filter((line) => line.includes('secret.delete'))
+  expect(deletions.map((line) => line.includes('failed: '))).toEqual([true, false, false, true])
 })
 
 inGroup('a declared workload on a wiped host is not started empty, and is restored in place', async (fleet, a, b) => {

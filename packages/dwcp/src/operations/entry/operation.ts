@@ -23,6 +23,8 @@ export interface OperationContext extends OperationParts, OperationCall {}
 
 /** An entry of the table. */
 export interface Operation<Args = unknown, Result = unknown> extends Omit<AddedOperation<Args, Result>, 'handle' | 'preview'> {
+  /** The names that a call has refused in its result, and not with an error. If there are any, it is recorded as failed. */
+  refusedIn?(result: Result): readonly string[] | undefined
   readonly args: v.GenericSchema<unknown, Args>
   readonly result: v.GenericSchema<unknown, Result>
   /** Present if the owner of the argument `workload` carries it out. */

@@ -117,6 +117,7 @@ export const ENV_OPERATIONS: Operations = {
       names: v.pipe(v.array(v.pipe(v.string(), v.regex(/^\w{1,128}$/, 'it must be a name'))), v.maxLength(128)),
     }),
     result: Deletion,
+    refusedIn: ({ unknown }) => unknown,
     preview: ({ workload, names }, context) =>
       confined(workload, context, async () => {
         const known = secretsIn((await look(workload, context)).report)

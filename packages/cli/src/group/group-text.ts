@@ -10,8 +10,10 @@ export function quorumOf(members: number, protocol: string | undefined): number 
   return Math.floor((members + liars) / 2) + 1
 }
 
+/** What a group without a leader lacks. */
 export function quorumText({ members, protocol }: GroupStatus): string {
   const voters = [...new Set([...members.incoming, ...members.outgoing])]
+  if (voters.length === 0) return 'this node knows no members: it is not added yet, or has lost its data and waits for the others'
   const count = protocol === 'pbft' ? quorumOf(voters.length, protocol) : 'more than half'
   return `${count} of ${voters.join(', ')} must run and reach each other`
 }

@@ -1,10 +1,10 @@
 import { mkdir, mkdtemp, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
-import { openControlSocket } from '@dwcp/base'
+import { Deferred, openControlSocket } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
-import { withMember } from './members.js'
+import { ask, withMember } from './members.js'
 
 const STATUS = { epoch: 1, members: { incoming: ['a', 'b'], outgoing: [], learners: [] }, newcomers: [], term: 1 }
 
@@ -39,4 +39,14 @@ test('a member that takes no part for now is asked last', async () => {
   const well = await member(root, 'well', { role: 'follower' }, async () => ({ revision: 7 }))
   expect(await withMember({ dir: [gone, well] }, async ({ status }) => status.id)).toBe('well')
   expect(await withMember({ dir: [gone] }, async ({ status }) => status.id)).toBe('gone')
+})
+
+test('a node that knows no members says why that may be, and asks for no majority of nobody', async () => {
+  const root = await mkdtemp(join(tmpdir(), 'dwcp-members-'))
+  onTestFinished(() => rm(root, { recursive: true }))
+  const answer = new Deferred()
+  const wiped = await member(root, 'wiped', { members: { incoming: [], outgoing: [], learners: [] } }, () => answer.promise)
+  onTestFinished(() => answer.resolve())
+  const put = withMember({ dir: [wiped] }, (one) => ask(one, 'kv.put', {}, { signal: new AbortController().signal, timeout: 200 }))
+  await expect(put).rejects.toThrow('nobody leads; this node knows no members: it is not added yet, or has lost its data')
 })

@@ -40,7 +40,7 @@ async function showStatus({ dir, timeout }: MemberFlags, { output }: Command): P
   const { epoch, keys, leader = null, members, operators, primary = null, problem = null, protocol, term, view = null } = latest
   const group = { protocol, epoch, leader, term, primary, view, members, problem, evidence, keys, operators }
   output.record({ ...group, nodes: statuses, hasMajority: working.length > 0, answering: latest.answering })
-  if (working.length === 0) failCheck(`the group has no majority: ${whyNoMajority(latest)}`)
+  if (working.length === 0) failCheck(`the group has no majority: ${quorumText(latest)}`)
 }
 
 async function statusesIn(directories: readonly string[]): Promise<readonly MemberStatus[]> {
@@ -50,9 +50,6 @@ async function statusesIn(directories: readonly string[]): Promise<readonly Memb
 }
 
 const hasMajority = (status: MemberStatus): boolean => status.hasMajority ?? (status.leader !== undefined && status.contact !== 'cut off')
-
-const whyNoMajority = (status: MemberStatus): string =>
-  status.members.incoming.length === 0 ? `no member has added ${status.id}` : quorumText(status)
 
 function print(latest: MemberStatus, statuses: readonly MemberStatus[], evidence: readonly Evidence[], output: Output): void {
   const { epoch, leader, members, protocol, term } = latest

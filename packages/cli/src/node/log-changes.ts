@@ -112,7 +112,8 @@ export function watchGroup(node: DwcpNode, signal: AbortSignal, log: NodeLog): v
         tell('warn', problem, { event: 'problem', problem })
         continue
       }
-      const why = members.incoming.length === 0 ? `a member has to add this node: dwcp cluster add ${node.id}` : quorumText(status)
+      const advice = members.incoming.length === 0 ? `. If it is new, a member has to add this node: dwcp cluster add ${node.id}` : ''
+      const why = quorumText(status) + advice
       wasLed ||= leader !== undefined
       const leads = protocol === 'pbft' ? 'is the primary of the group' : 'leads the group'
       const text = leader === undefined ? `nobody leads the group ${wasLed ? 'any more' : 'yet'}: ${why}` : `${leader} ${leads}`

@@ -103,8 +103,11 @@ export class Problems {
   /** The conditions that take a look at the store. */
   async #ofStore(): Promise<readonly Condition[]> {
     const { contents, node, store } = this.#parts
-    if (node.group.status().members.incoming.length === 0)
-      return [{ kind: 'membership', message: `it waits to be added to the group: dwcp cluster add ${node.id}`, graceMs: SHORT_GRACE_MS }]
+    if (node.group.status().members.incoming.length === 0) {
+      const ifNew = `if it is new, it waits to be added to the group: dwcp cluster add ${node.id}`
+      const ifWiped = 'If it has lost its data, it catches up once the others have a leader, for which they may need dwcp cluster recover'
+      return [{ kind: 'membership', message: `${ifNew}. ${ifWiped}`, graceMs: SHORT_GRACE_MS }]
+    }
     const { settings, storeBytes } = await store.use(undefined, (kv, options) => kv.status(options))
     this.storeUse = settings && { bytes: storeBytes, bytesMax: settings.storeBytesMax }
     const conditions: Condition[] = []

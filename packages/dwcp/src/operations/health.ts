@@ -134,7 +134,8 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
     .map((id) => ({ kind: 'member', node: id, message: `member ${id} does not answer` }))
   if (hasMajority) return silent
   const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
-  const why = voters.length === 0 ? 'no member has added this node' : `${count}${leader === undefined ? ', and nobody leads' : ''}`
+  const why =
+    voters.length === 0 ? 'this node is not added yet, or has lost its data' : `${count}${leader === undefined ? ', and nobody leads' : ''}`
   return [{ kind: 'majority', message: `the group has no majority: ${why}` }, ...silent]
 }
 

@@ -58,6 +58,7 @@ test('a program whose copies were all given up waits until it is restored, ended
     expect(down).toContainEqual({ id: 'ended', node: 'c', status: 'lost', isDurable: true })
     expect(problems.filter(({ workload }) => workload === 'ended')).toMatchObject([{ kind: 'workload' }])
     expect(await member.control.explain('ended')).toMatchObject({ status: 'lost' })
+    await expect(member.control.handOvers.papers('ended', new AbortController().signal)).rejects.toThrow(/^ended is lost: .*--in-place/)
   }
 
   // The test takes the name as a restore does, but a restore would first make sure that the leader has noted the loss.

@@ -1,6 +1,7 @@
 import { sleepUntilAborted } from '@dwcp/base'
 import { type ArrivalOptions, programOfShard } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
+import { causeOfLoss, waysOut } from '../loop/lost-state.js'
 import type { Parts } from '../loop/parts.js'
 import { checkTenants } from '../operations/check-tenants.js'
 import { digestOf, sendParts } from '../specs/modules.js'
@@ -71,6 +72,8 @@ export class HandOvers {
   /** The manifest of a workload of this node: what goes along with it. @throws `ERR_CONTROL_HAND_OVER` if it cannot leave */
   async papers(workload: string, signal: AbortSignal): ReturnType<typeof manifestOf> {
     await this.#parts.store.sync(signal)
+    const loss = causeOfLoss(this.#parts, workload)
+    if (loss !== undefined) throw handOverRefusal(`${workload} is lost: ${loss}, and ${waysOut(this.#parts, workload)}`)
     await requireAbleGroup(this.#parts, signal)
     const manifest = await manifestOf(this.#parts, workload, signal)
     requireShardSupport(this.#parts, manifest)

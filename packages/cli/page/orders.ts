@@ -75,6 +75,30 @@ export function undeclaredOrders(row: WorkloadRow): readonly Order[] {
   return [...(hosted.durable?.condition === 'failed' ? [revive] : stopOrStart(name, [row])), end]
 }
 
+/** Gives the order that gives up a lost workload, with or without a spec. */
+export function lostOrders({ hosted, name, status }: WorkloadRow): readonly Order[] {
+  if (status !== 'lost' || hosted !== undefined) return []
+  const target = { workload: name }
+  // No node lists its epoch, and a yes must not end what somebody has restored meanwhile.
+  const whyLost = async (): Promise<string> => {
+    const now = await api.call('explain', { name })
+    if (now.status !== 'lost') throw new Error(`${name} is no longer lost, so nothing was done.`)
+    return `${name}: ${now.why}`
+  }
+  const end: Order = {
+    verb: 'End',
+    subject: name,
+    destroysState: true,
+    preview: async () => [...(await api.call('end', { ...target, dryRun: true })).effects, await whyLost()],
+    async give() {
+      await whyLost()
+      await api.call('end', target)
+      return `The lost state of ${name} is given up.`
+    },
+  }
+  return [end]
+}
+
 /** Returns a spec to one of its revisions, by default to the newest that differs and has not halted. */
 export function rollbackOrder(name: string, revision?: Revision): Order {
   // The order names the revision that the user was shown.

@@ -13,7 +13,7 @@ import { progressText } from './migrations.js'
 import { MoveDialog } from './move-dialog.js'
 import { formatCores } from './node-details.js'
 import { type Order, OrderDialog } from './order-dialog.js'
-import { specOrders, stopOrStart, undeclaredOrders } from './orders.js'
+import { lostOrders, specOrders, stopOrStart, undeclaredOrders } from './orders.js'
 import { Fact, Panel, State } from './panel.js'
 import { Placement } from './placement.js'
 import { type Polled, usePolled } from './polling.js'
@@ -51,6 +51,8 @@ function OneWorkload({ view, name }: PageProps): VNode {
   // Shards stop together, so only one of a spec with count is stopped alone.
   const memberOrders = row && listed?.spec['count'] !== undefined ? stopOrStart(name, [row]) : []
   const orders = own ? specOrders(own, view.rows, history.value?.revisions) : isUndeclared ? undeclaredOrders(row) : memberOrders
+  // The fleet says only that it is lost. The control plane knows its backup and the ways out.
+  const why = row?.status === 'lost' && explained.value?.status === 'lost' ? explained.value.why : row?.why
   const canMove = isLive && hosted?.migration === undefined
   const Output = row?.kind === 'qemu' || (listed?.spec['machine'] ?? listed?.spec['image']) !== undefined ? Console : Logs
   return (
@@ -61,12 +63,12 @@ function OneWorkload({ view, name }: PageProps): VNode {
             Move…
           </button>
         )}
-        <Buttons view={view} name={name} orders={orders} onOrder={setOrder} />
+        <Buttons view={view} name={name} orders={[...orders, ...(row ? lostOrders(row) : [])]} onOrder={setOrder} />
       </Title>
       {row === undefined ? (
         <Unknown view={view} what={`No workload is named ${name}.`} />
       ) : (
-        <Why state={row.state} texts={[row.why, explained.value?.health, listed?.losses, own && leftText(own)]} />
+        <Why state={row.state} texts={[why, explained.value?.health, listed?.losses, own && leftText(own)]} />
       )}
       {row && (
         <dl class="facts">

@@ -55,6 +55,38 @@ describe.skipIf(!hasChromium)('in Chromium', { timeout: 300_000 }, () => {
     await page.keyboard.press('Escape')
   }
 
+  test('the page of a lost workload names its backup, and gives it up only while it is lost', async () => {
+    const directory = join(home, 'wiped')
+    const options = { id: 'a', dataDirectory: directory, plaintext: true, control: true, group: { members: ['a'] } } as const
+    const dwcp = async (...words: readonly string[]): Promise<void> =>
+      expect(await run(...words, '--dir', directory)).toMatchObject({ status: 0 })
+    {
+      await using node = await startNode(options)
+      await using _control = startControl(node)
+      for (const id of ['cart', 'till']) await dwcp('start', 'kv', '--id', id, '--durable')
+      await dwcp('backup', 'run', '--to', join(home, 'backups'))
+    }
+    rmSync(join(directory, 'durable'), { recursive: true })
+    await using node = await startNode(options)
+    await using _control = startControl(node)
+    await open(directory)
+    const askToEnd = async (name: string): Promise<void> => {
+      await page.goto(`${page.url().split('#')[0]}#/workloads/${name}`)
+      await see('.why', `the newest backup with ${name}`)
+      await page.getByRole('button', { name: 'End…' }).click()
+      await see('dialog:has(input:focus)', `the newest backup with ${name}`)
+    }
+    await askToEnd('cart')
+    await dwcp('backup', 'restore', '--workload', 'cart', '--in-place', '--yes')
+    await page.keyboard.type('cart\n')
+    await see('dialog', 'cart is no longer lost, so nothing was done')
+    await page.keyboard.press('Escape')
+    await askToEnd('till')
+    await page.keyboard.type('till\n')
+    await see('dialog', 'The lost state of till is given up')
+    expect(node.workloads().flatMap(({ id, state }) => (state === 'ended' ? [] : [id]))).toEqual(['cart'])
+  })
+
   test('a workload has a page, on which a deployer rolls it back, stops, starts and deletes it, and a viewer does nothing', async () => {
     const directory = join(home, 'a')
     await using node = await startNode({ id: 'a', dataDirectory: directory, plaintext: true, control: true, group: { members: ['a'] } })

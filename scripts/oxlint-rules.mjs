@@ -46,4 +46,20 @@ const noPacking = {
   }),
 }
 
-export default { meta: { name: 'dwcp' }, rules: { 'bounded-loop': boundedLoop, 'no-packing': noPacking } }
+// esbuild lowers `using` to variables of the whole function, and never resets them. So a loop that goes on after an error from such a block
+// gets that error again in each later round.
+const noCaughtUsing = {
+  create: (context) => ({
+    VariableDeclaration(node) {
+      if (!node.kind.endsWith('using')) return
+      let isTried = false
+      for (let around = node.parent; around && !around.type.includes('Function'); around = around.parent) {
+        isTried ||= around.type === 'TryStatement'
+        if (isTried && /^(For|While|DoWhile)/.test(around.type))
+          return context.report({ node, message: 'A loop that catches the errors of `using`: move this block into a function.' })
+      }
+    },
+  }),
+}
+
+export default { meta: { name: 'dwcp' }, rules: { 'bounded-loop': boundedLoop, 'no-caught-using': noCaughtUsing, 'no-packing': noPacking } }

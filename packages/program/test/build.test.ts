@@ -18,6 +18,12 @@ test('the same files give the same bytes wherever they lie, and an imported file
   expect(new Host(one).call('page')).toEqual(['a', 'a;\n    return b', false])
 })
 
+test('an error in a block with `using` is not thrown again in the next round of a loop', async () => {
+  const round = `try { using _held = null; if (at === 0) throw 'failed'; seen.push(at) } catch (error) { seen.push(error) }`
+  const module = await buildText(`export default class { run() { const seen = []; for (const at of [0, 1]) ${round}; return seen } }`)
+  expect(new Host(module).call('run')).toEqual(['failed', 1])
+})
+
 test.each([
   [
     'a module of Node',

@@ -64,7 +64,15 @@ export async function bundle(file: string, onFile: (path: string) => void): Prom
   for (const path of ofPages) hashes.push(sha256(await readSource(path)))
   const [map = '', code = ''] = outputFiles.map(({ text }) => text)
   const main = metafile.inputs['<stdin>']?.imports[0]?.path ?? ''
-  return { code, map, inputs: contents, main, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
+  return { code: withFreshUsing(code), map, inputs: contents, main, source: sha256(hashes.toSorted().join()), warnings: warningsOf(uses) }
+}
+
+/**
+ * esbuild lowers `using` to variables of the whole function, and never resets them. So a loop that has caught an error from such a block
+ * would get it again in each later round. The last argument resets them, after the others were read. No line moves.
+ */
+function withFreshUsing(code: string): string {
+  return code.replaceAll(/\b(__callDispose\d*\(_stack\d*, (_error\d*), (_hasError\d*))\)/g, '$1, $2 = $3 = void 0)')
 }
 
 const runtime: Plugin = {

@@ -1,3 +1,4 @@
+import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { DurableSettings } from '@dwcp/interface'
 import { whole } from '../log/checkpoint-copies.js'
@@ -8,6 +9,9 @@ import type { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
 import { checkModule } from '../module/module-check.js'
+import { SECRET_KEY_BYTES } from '../secret-random.js'
+import { SeededRandom } from '../seeded-random.js'
+import { decodeHostState, encodeHostState } from '../worker/host-state.js'
 
 interface RestoreOptions {
   readonly term: number
@@ -32,14 +36,15 @@ export async function restore(
   options: RestoreOptions,
 ): Promise<Instance> {
   const { isFromBackup, signal } = options
+  const reborn = rebirth(options)
   const path = await pipedPath(options.path)
   async function* parts(): AsyncGenerator<CheckpointPart> {
     const read = path === undefined ? decodeParts(bytes, runtime.limits) : partsOfFile(path, runtime.limits)
     for await (const part of whole(new MemoryDigest(runtime.hash).verify(read)))
-      yield part.kind === 'state' ? { kind: 'state', state: reborn(part.state, options) } : part
+      yield part.kind === 'state' ? { kind: 'state', state: reborn(part.state) } : part
   }
   // If this fails, the writing or the loading from the disk says why.
-  const loading = path === undefined ? undefined : loadFile(runtime, disk.id, path, options).catch(() => undefined)
+  const loading = path === undefined ? undefined : loadFile(runtime, disk.id, path, { reborn, isFromBackup }).catch(() => undefined)
   try {
     await disk.write(parts(), signal)
     const loaded = await loading
@@ -52,9 +57,26 @@ export async function restore(
   return recover(runtime, disk, [], { isFromBackup })
 }
 
-/** Makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it. */
-function reborn(state: CheckpointState, { life, settings, term }: RestoreOptions): CheckpointState {
-  return { ...state, term, asleep: undefined, profile: { ...state.profile, life, settings } }
+/**
+ * Gives the function that makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it.
+ *
+ * The original of a backup has gone on drawing random values, which must not be given out again. The new seeds are part of the first
+ * checkpoint, so every replay and every replica has them.
+ */
+function rebirth({ isFromBackup, life, settings, term }: RestoreOptions): (state: CheckpointState) => CheckpointState {
+  const seed = randomBytes(6).readUIntBE(0, 6)
+  const secret = { key: new Uint8Array(randomBytes(SECRET_KEY_BYTES)), position: 0 }
+  function reseeded({ host, profile }: CheckpointState): Uint8Array {
+    const saved = decodeHostState(host, profile.limits)
+    return encodeHostState({ ...saved, seed, random: SeededRandom.seeded(seed).state(), ...(saved.secret && { secret }) })
+  }
+  return (state) => ({
+    ...state,
+    term,
+    asleep: undefined,
+    host: isFromBackup ? reseeded(state) : state.host,
+    profile: { ...state.profile, life, settings },
+  })
 }
 
 /** @returns undefined for a class that sleeps, since that reads its pages from the image when it needs them. */
@@ -62,14 +84,14 @@ async function loadFile(
   runtime: Runtime,
   id: string,
   path: string,
-  options: RestoreOptions,
+  { isFromBackup, reborn }: { readonly isFromBackup: boolean; readonly reborn: ReturnType<typeof rebirth> },
 ): Promise<{ readonly instance: Instance; readonly state: CheckpointState } | undefined> {
-  const state = reborn(await stateOfFile(path, runtime.limits), options)
+  const state = reborn(await stateOfFile(path, runtime.limits))
   const read = (_isWhole: boolean, isPiped?: () => boolean): AsyncGenerator<CheckpointPart> =>
     whole(partsOfFile(path, runtime.limits, isPiped))
   const parts = read(true)
   const { value: first }: { value?: CheckpointPart } = await parts.next()
   await parts.return(undefined)
   if (first?.kind !== 'module' || checkModule(first.module, state.maxMemoryBytes).sleeps) return undefined
-  return { state, instance: await recover(runtime, { id, state, read, damage: undefined }, [], { isFromBackup: options.isFromBackup }) }
+  return { state, instance: await recover(runtime, { id, state, read, damage: undefined }, [], { isFromBackup }) }
 }

@@ -241,7 +241,7 @@ export class Program {
   rewind(saved: HostState, present: HostState): void {
     const { begun, finished, globals, memoryPages } = saved
     const { secret: laterSecret, ...later } = present
-    const secret = saved.secret && (laterSecret ?? saved.secret)
+    const secret = saved.secret && (laterSecret ?? this.#secret?.state())
     this.restore({ ...later, begun, finished, globals, memoryPages, ...(secret && { secret }), wakeMs: undefined, more: true })
     if (this.hasTimeOfDay) this.nowMs += present.sinceMs
     // The memory still has the tickets of requests that were answered long ago. No new request may get one of those.

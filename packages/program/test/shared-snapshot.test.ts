@@ -16,7 +16,7 @@ test('a shared snapshot is taken once, gives the same module, and serves no othe
   const options = { scripts: [String(guestFile('runtime.js'))], name: 'a.ts', code, table, maxHeapBytes: 16 << 20, maxSteps: 100_000 }
   const build = async (changes = {}): Promise<Uint8Array> => {
     const { memory, ...traits } = await snapshotIn(folder, engine, { ...options, ...changes })
-    return writeModule(engine, memory, { source: '', importsEnv: false, ...traits, migrations: [] })
+    return writeModule(engine, memory, { source: '', importsEnv: false, ...traits, migrations: [], subtle: [] })
   }
   const files = (): number[] => readdirSync(folder).map((name) => statSync(join(folder, name)).ino)
   const first = await build()

@@ -8,7 +8,7 @@ import { withDeclarations } from './declarations.js'
 import { withEnvIfUsed } from './env-use.js'
 import { withLineTable } from './line-table.js'
 import { describeMigrations } from './migration-digests.js'
-import { partsFor } from './parts.js'
+import { formerlyIgnoredIn, partsFor } from './parts.js'
 import { snapshot } from './snapshot.js'
 import { writeModule } from './write-module.js'
 
@@ -73,7 +73,8 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   signal?.throwIfAborted()
   const lined = withLineTable(withDeclarations(code, bundled), map)
   const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
-  return writeModule(engine, memory, { source, importsEnv, sleeps, migrations: await describeMigrations(code, map, migrations) })
+  const subtle = formerlyIgnoredIn(code)
+  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, migrations: await describeMigrations(code, map, migrations) })
 }
 
 function emitWarning(warning: string): void {

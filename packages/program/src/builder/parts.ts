@@ -21,3 +21,20 @@ export function partsFor(code: string): string[] {
   const parts = Object.entries(WORDS).flatMap(([name, words]) => (words.test(code) ? [name] : []))
   return parts.includes('dates') && /\btimeZone\b/.test(code) ? [...parts, 'zones'] : parts
 }
+
+/** The options of `crypto.subtle` that builds of 3.2.0 and before have ignored, each with the words that code has if it uses one. */
+const IGNORED_OPTIONS: Readonly<Record<string, readonly RegExp[]>> = {
+  'the hash of PBKDF2': [/\bderive(Bits|Key)\b/, /PBKDF2/i],
+  'the hash of HKDF': [/\bderive(Bits|Key)\b/, /HKDF/i],
+  'the default length of an HMAC key': [/\bderiveKey\b/, /HMAC/i],
+  'the tagLength of AES-GCM': [/\btagLength\b/],
+  'the length of AES-CTR': [/AES-CTR/i],
+  'the saltLength of RSA-PSS': [/\bsaltLength\b/],
+  'the label of RSA-OAEP': [/RSA-OAEP/i, /\blabel\b/],
+}
+
+/** Those that a bundle seems to use. A node warns of them at an upgrade from such a build. */
+export function formerlyIgnoredIn(code: string): string[] {
+  if (!WORDS['subtle']?.test(code)) return []
+  return Object.entries(IGNORED_OPTIONS).flatMap(([option, words]) => (words.every((word) => word.test(code)) ? [option] : []))
+}

@@ -3,6 +3,7 @@ import type { UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
 import { hasUpgradedMethod } from '../fields/upgraded-method.js'
+import { cryptoWarnings } from '../module/changed-crypto.js'
 import { moduleTraits } from '../module/class-module.js'
 import type { NextBuild } from '../shard/shard.js'
 import { NO_WAY_BACK } from '../shard/shard-upgrade.js'
@@ -75,7 +76,8 @@ async function trial(
   instance.limit = 'upgradeTimeoutMs'
   try {
     const limits = { objects, ms, objectMs: Math.min(stopTimeoutMs, upgradeTimeoutMs / 3) }
-    return await instance.thread.call('prepareUpgrade', { next, limits })
+    const report = await instance.thread.call('prepareUpgrade', { next, limits })
+    return { ...report, warnings: [...cryptoWarnings(instance.module, next.module), ...report.warnings] }
   } finally {
     // The watch counts the time of the trial until the worker has answered its question, which it has before this one.
     await instance.thread.call('stats', undefined).catch(() => undefined)

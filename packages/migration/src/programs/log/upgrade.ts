@@ -2,6 +2,7 @@ import { ByteWriter, codeOf, sleep } from '@dwcp/base'
 import { type DwcpError, systemClock, type UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
+import { cryptoWarnings } from '../module/changed-crypto.js'
 import { type MigrationPlan, planMigrations } from '../module/class-migrations.js'
 import { drainNotice, moduleTraits } from '../module/class-module.js'
 import { checkFunction } from '../module/module-check.js'
@@ -97,7 +98,8 @@ async function carry(
   const left = await former.thread.call('leave', plan.orders)
   const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
-  return { refused: left.refused, report: report && { ...report, ...plan.report }, obstacles }
+  const warnings = [...cryptoWarnings(former.module, next.module), ...(report?.warnings ?? [])]
+  return { refused: left.refused, report: report && { ...report, ...plan.report, warnings }, obstacles }
 }
 
 const allowing = (methods: readonly string[]): string => `\`static interruptible = [${methods.map((method) => `'${method}'`).join(', ')}]\``

@@ -50,6 +50,9 @@ export default class Thing {
     const noted = Object.assign(Uint8Array.of(1, 2, 3).buffer, { note: 1 })
     this.noted = [noted, noted, new Uint8Array(noted, 1)]
     delete this.gone
+    this.Class = Money
+    this.aborted = new DOMException('too late', 'AbortError')
+    this.marks = [{ $ref: 1 }, Object.assign([], { $opaque: 2 })]
     this.feed = new Feed({ keep: 3 })
     for (const event of ['dropped', undefined, { a: [1] }, data()]) this.feed.push(event)
   }
@@ -94,10 +97,14 @@ const FILLED = {
   tags: { $items: ['x'], owner: 'ann' },
   error: { name: 'Error', message: 'no', code: 7 },
   noted: [{ $value: 'AQID', note: 1 }, { $value: 'AQID', note: 1 }, 'AgM='],
+  Class: { $opaque: 'function' },
+  aborted: { $opaque: 'DOMException', name: 'AbortError', message: 'too late' },
+  marks: [{ $ref: 1 }, { $items: [], $opaque: 2 }],
   env: { $opaque: 'env' },
   header: 'Bearer [secret TOKEN]',
   feed: { next: 4, events: [null, { a: [1] }, DATA] },
 }
+const FULL = { name: 'full', fields: FILLED, dataKeys: ['$ref', '$opaque'].map((key, at) => ['fields', 'marks', at, key]) }
 
 const [shared, sleeping] = await Promise.all([buildSource(SOURCE, false), buildSource(SOURCE, true)])
 type Thing = Record<'touch' | 'fill' | 'odd' | 'chain' | 'grow', (count?: number) => void>
@@ -119,7 +126,7 @@ describe.each([
     await Promise.all([thing(node, 'full').fill(), thing(node, 'odd').odd(), thing(node, 'chain').chain(1000)])
     const lines = new Map((await exportOf(node, 'things')).map((line) => [line.name, line]))
     expect(lines.get('')).toEqual({ name: '', fields: { '#own': 1 } })
-    expect(lines.get('full')).toEqual({ name: 'full', fields: FILLED })
+    expect(lines.get('full')).toEqual(FULL)
     expect(lines.get('odd')?.fields).toEqual({
       '#own': 1,
       proxy: { a: 1 },
@@ -168,10 +175,10 @@ test('an object that the upgrade from a shared heap has not reached has the same
   await Promise.all(Array.from({ length: 2000 }, (_, at) => thing(node, `crowd-${at}`).touch()))
   await thing(node, 'full').fill()
   await node.upgrade('things', sleeping)
-  const outdated = [{ name: 'full', isOutdated: true, fields: FILLED }]
+  const outdated = [{ ...FULL, isOutdated: true }]
   expect([await exportOf(node, 'things', 'full'), await exportOf(node, 'things', 'full')]).toEqual([outdated, outdated])
   await thing(node, 'full').touch()
-  expect(await exportOf(node, 'things', 'full')).toEqual([{ name: 'full', fields: FILLED }])
+  expect(await exportOf(node, 'things', 'full')).toEqual([FULL])
 }, 120_000)
 
 test('it asks again if the owner gives a checkpoint up halfway, as for a move', async () => {

@@ -5,6 +5,7 @@ import {
   type Container,
   type Content,
   dateOf,
+  domExceptionOf,
   type Entry,
   itemBytesOf,
   type KeyType,
@@ -20,7 +21,7 @@ import {
   withFields,
 } from './values.js'
 
-type Shape = readonly [kind: string, name: string | null, keys: readonly (string | readonly [string])[], more?: { sealed?: unknown }]
+type Shape = readonly [kind: string, name: string | null, keys: readonly (string | readonly [string])[], more?: { sealed?: Value[] }]
 
 interface Node {
   readonly shape: Shape
@@ -75,7 +76,7 @@ export function carriedFields(parts: Uint8Array): Value {
   function mention(node: Node): Value {
     const [, className, , more] = node.shape
     nodes.push(node)
-    seen.push(more?.sealed ? opaque(String(className)) : { id: node, open: () => node.content() })
+    seen.push(more?.sealed ? sealedOf(String(className), more.sealed) : { id: node, open: () => node.content() })
     return seen.at(-1) ?? null
   }
 
@@ -119,6 +120,9 @@ export function carriedFields(parts: Uint8Array): Value {
   }
   return fields
 }
+
+const sealedOf = (kind: string, [message = null, name = null]: readonly Value[]): Value =>
+  kind === 'DOMException' ? domExceptionOf(name, message) : opaque(kind)
 
 function leafOf(kind: string, [first = null, second, third]: readonly Value[]): Value {
   if (kind === 'Date') return dateOf(Number(first))

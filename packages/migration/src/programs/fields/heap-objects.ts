@@ -4,11 +4,13 @@ import type { ExportedObject } from './line-writer.js'
 import {
   type Content,
   dateOf,
+  domExceptionOf,
   type Entry,
   itemBytesOf,
   type KeyType,
   mapOf,
   mapped,
+  marked,
   namedObject,
   numberOf,
   opaque,
@@ -115,6 +117,8 @@ export class HeapObjects {
         return { id, open: () => withFields({ items: this.#values(heap.keys(object)) }, [...this.#fields(object)]) }
       case 'Error':
         return { id, open: () => this.#error(object) }
+      case 'DOMException':
+        return domExceptionOf(this.#value(data), this.#value(data + VALUE_BYTES))
       default: {
         const value = this.#leaf(object, kind)
         if (value === undefined) return opaque(kind.endsWith('Function') ? 'function' : kind)
@@ -130,7 +134,7 @@ export class HeapObjects {
     const prototype = heap.prototypeOf(object)
     if (prototype === this.#feedPrototype) return feedOf(this.#fields(object))
     const hidesState = heap.isWeakKey(object) && prototype !== 0 && heap.prototypeOf(prototype) !== 0 && this.#nameOf(object) === undefined
-    return { entries: hidesState ? [['$opaque', this.#classNameOf(object)], ...this.#fields(object)] : this.#fields(object) }
+    return hidesState ? marked(['$opaque', this.#classNameOf(object)], this.#fields(object)) : { entries: this.#fields(object) }
   }
 
   #classNameOf(object: number): string {

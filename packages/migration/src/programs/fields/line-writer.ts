@@ -1,4 +1,4 @@
-import type { Container, Entry, Value } from './values.js'
+import { type Container, type Entry, MARKS, type Value } from './values.js'
 
 /** One object of an export. */
 export interface ExportedObject {
@@ -31,6 +31,8 @@ export class LineWriter {
   /** Where the line has the shared containers that are not repeated. */
   readonly #places = new Map<unknown, Path>()
   #references = 0
+  /** The paths of the line's keys that are data and look like marks, as JSON. */
+  #dataKeys: string[] = []
   /** The containers that lay too deep, and follow at the end of the line. */
   #deep: Container[] = [];
 
@@ -47,7 +49,9 @@ export class LineWriter {
         this.#places.delete(container.id)
         yield* this.#container(container, { key: at, above: { key: 'deep' } }, 2)
       }
-      this.#text += this.#deep.length > 0 ? ']}\n' : '}\n'
+      if (this.#deep.length > 0) this.#text += ']'
+      this.#text += this.#dataKeys.length > 0 ? `,"dataKeys":[${this.#dataKeys.join()}]}\n` : '}\n'
+      this.#dataKeys = []
       this.#deep = []
       if (this.#places.size > 0) this.#places.clear()
       if (this.#text.length >= PIECE_LENGTH) yield* this.#flush()
@@ -74,6 +78,7 @@ export class LineWriter {
     for (const part of isList ? content.items : content.entries) {
       const key = isEntry(part) ? this.#hide(part[0]) : count
       const value = isEntry(part) ? part[1] : part
+      if (!isList && MARKS.has(key) && !(count === 0 && content.isMarked)) this.#dataKeys.push(pathText({ key, above: path }))
       if (count++ > 0) this.#text += ','
       if (!isList) this.#text += `${JSON.stringify(key)}:`
       if (isContainer(value)) yield* this.#container(value, { key, above: path }, depth + 1)
@@ -86,10 +91,8 @@ export class LineWriter {
   }
 
   #refer(place: Path): void {
-    const keys: Path['key'][] = []
-    for (let step: Path | undefined = place; step !== undefined; step = step.above) keys.unshift(step.key)
     this.#references++
-    this.#text += `{"$ref":${JSON.stringify(keys)}}`
+    this.#text += `{"$ref":${pathText(place)}}`
   }
 
   #scalar(value: Exclude<Value, Container>): string {
@@ -114,6 +117,12 @@ export class LineWriter {
       yield text.slice(start, end)
     }
   }
+}
+
+function pathText(place: Path): string {
+  const keys: Path['key'][] = []
+  for (let step: Path | undefined = place; step !== undefined; step = step.above) keys.unshift(step.key)
+  return JSON.stringify(keys)
 }
 
 const isContainer = (value: Value): value is Container => typeof value === 'object' && value !== null

@@ -8,8 +8,17 @@ export type Entry = readonly [key: string, value: Value]
 /** `id` is the same for all places that hold one container. It may be absent if there is only one such place. */
 export interface Container {
   readonly id?: unknown
-  open(): { readonly items: Iterable<Value> } | { readonly entries: Iterable<Entry> }
+  open(): { readonly items: Iterable<Value> } | Entries
 }
+
+interface Entries {
+  readonly entries: Iterable<Entry>
+  /** Whether the first key is one of {@link MARKS}, and no data. */
+  readonly isMarked?: boolean
+}
+
+/** The keys by which an export says what JSON cannot. */
+export const MARKS: ReadonlySet<unknown> = new Set(['$items', '$object', '$opaque', '$ref', '$value'])
 
 export type KeyType = 'string' | 'number' | 'other'
 
@@ -18,9 +27,12 @@ export type Content = ReturnType<Container['open']>
 export const listOf = (items: Iterable<Value>): Container => ({ open: () => ({ items }) })
 export const fieldsOf = (entries: Iterable<Entry>): Container => ({ open: () => ({ entries }) })
 
+export const marked = (mark: Entry, fields: Iterable<Entry> = []): Content => ({ entries: [mark, ...fields], isMarked: true })
+
 /** Stands for what is no data, such as a function. */
-export const opaque = (what: string): Container => fieldsOf([['$opaque', what]])
-export const namedObject = (name: string): Container => fieldsOf([['$object', name]])
+export const opaque = (what: string, fields?: readonly Entry[]): Container => ({ open: () => marked(['$opaque', what], fields) })
+export const domExceptionOf = (name: Value, message: Value): Container => opaque('DOMException', Object.entries({ name, message }))
+export const namedObject = (name: string): Container => ({ open: () => marked(['$object', name]) })
 export const numberOf = (number: number): Value => (Number.isFinite(number) ? number : String(number))
 export const dateOf = (ms: number): Value => (Number.isNaN(ms) ? null : new Date(ms).toISOString())
 
@@ -90,12 +102,12 @@ export function sparseListOf(length: number, items: ReadonlyMap<string, Value>):
 
 /** A collection may have fields beside its items, as one of a subclass does. */
 export function withFields(collection: Content, fields: readonly Entry[]): Content {
-  return fields.length === 0 ? collection : { entries: [['$items', { open: () => collection }], ...fields] }
+  return fields.length === 0 ? collection : marked(['$items', { open: () => collection }], fields)
 }
 
 /** A date, bytes or another value that is no collection may have fields too. */
 export function valueWithFields(value: Value, fields: Iterable<Entry>): Content {
-  return { entries: [['$value', value], ...fields] }
+  return marked(['$value', value], fields)
 }
 
 /** A class and its base class may each have a private field of one name. The later one gets one more `#`. */

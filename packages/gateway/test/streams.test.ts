@@ -86,7 +86,7 @@ describe.each([
     expect(origin.responses).toHaveLength(7)
   })
 
-  test('repeats a body after a move with its key, unless it has seen a piece or the status is of another kind', async () => {
+  test('repeats a body after a move with its key, unless it has seen a piece or the head is of another body', async () => {
     const { node: a, origin, streamer, begin } = await openStage(module)
     const b = await start('b')
     const first = await begin('of the first')
@@ -109,7 +109,15 @@ describe.each([
     const refused = errorOf(streamer.length())
     ;(await origin.next()).writeHead(409).end()
     expect(await refused).toMatchObject({ ...CUT_OFF, message: expect.stringContaining('409') })
-    expect(origin.responses).toHaveLength(5)
+
+    const opened = streamer.open(origin.url)
+    ;(await origin.next()).writeHead(200, { etag: '"1"' }).write('one')
+    await opened
+    await b.migrate('streamer', a.address)
+    const mixed = errorOf(streamer.length())
+    ;(await origin.next()).writeHead(200, { etag: '"2"' }).end('two')
+    expect(await mixed).toMatchObject({ ...CUT_OFF, message: expect.stringContaining('another etag') })
+    expect(origin.responses).toHaveLength(7)
   })
 
   test('holds up a server that is faster than it reads, and is held up by a visitor who is slower', async () => {

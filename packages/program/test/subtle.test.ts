@@ -54,6 +54,7 @@ test('what a program cannot do is refused at once, and says so', () => {
     call('generateKey', { ...RS256, publicExponent: Uint8Array.of(3) }, true, ['sign']),
     call('generateKey', 'Ed448', true, ['sign']),
     call('importKey', 'jwk', modulus, RS256, true, ['verify']),
+    call('importKey', 'jwk', { ...modulus, n: Buffer.alloc(129, 127).toString('base64url') }, RS256, true, ['verify']),
     call('deriveBits', { name: 'PBKDF2', hash: 'SHA-256', salt: DATA, iterations: 750_001 }, password, 512),
   ]
   for (const refusal of refusals)
@@ -89,4 +90,25 @@ test('only a class that does more than digests gets the part', () => {
 test('the build refuses jsonwebtoken, and points to jose', async () => {
   const source = "import jwt from 'jsonwebtoken'\nexport default class { read = jwt.decode }"
   await expect(buildText(source)).rejects.toThrow(/^main\.ts:1:\d+: "jsonwebtoken" needs "node:crypto".*"jose"/)
+})
+
+test('what Node refuses in random values, forms and results is refused', async () => {
+  const web = new Host(
+    await buildText(String.raw`export default class {
+      fill(kind, length) { try { return crypto.getRandomValues(new globalThis[kind](length)).length } catch (error) { return error.name } }
+      async upload(name) {
+        const body = '--b\r\nContent-Disposition: form-data; name="f"; filename="' + name + '"\r\n\r\nx\r\n--b--'
+        return (await new Response(body, { headers: { 'content-type': 'multipart/form-data; boundary=b' } }).formData()).get('f').name
+      }
+      controller() { return new AbortController() }
+    }`),
+  )
+  expect(['Float32Array', 'BigInt64Array', 'Uint8Array'].map((kind) => web.call('fill', kind, 65_536))).toEqual([
+    'TypeMismatchError',
+    'QuotaExceededError',
+    65_536,
+  ])
+  expect(web.call('upload', 'x\\')).toBe('x\\')
+  for (const name of ['x\\"y.txt', 'x\\";y.txt', 'x\\"']) expect(() => web.call('upload', name)).toThrow('not written as %22')
+  expect(() => web.call('controller')).toThrow('only data can be sent')
 })

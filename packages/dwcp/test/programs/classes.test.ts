@@ -233,10 +233,15 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   const forbidden = await serve((request, response) => response.end(String(note(request))))
   const other = await serve((request, response) => response.end(`other ${note(request)}`))
   const keys: unknown[] = []
+  const packed = gzipSync('some tea')
   const host = await serve((request, response) => {
     const [, path, to] = request.url?.split('/') ?? []
     if (path === 'to') response.writeHead(302, { location: to === 'loop' ? '/to/loop' : `http://${to}/` }).end()
     else if (path === 'large') response.writeHead(200, { 'content-encoding': 'gzip' }).end(gzipSync(Buffer.alloc(17 << 20)))
+    else if (path === 'range')
+      response
+        .writeHead(206, { 'content-encoding': 'gzip', 'content-range': `bytes 0-${Number(to) - 1}/${packed.length}` })
+        .end(packed.subarray(0, Number(to)))
     else if (keys.push(request.headers['idempotency-key']) > 1) response.end('at last')
   })
   const stage = openStage()
@@ -251,6 +256,8 @@ test('fetch reaches only allowed hosts, also by redirects, within limits, and is
   expect(await shop.load(`http://${host}/to/${other}`, { redirect: 'manual' })).toMatchObject({ status: 302 })
   expect(seen).toEqual(['GET / undefined'])
   await expect(shop.load(`http://${host}/to/loop`)).rejects.toThrow('more than 20 redirects')
+  await expect(shop.load(`http://${host}/range/15`)).rejects.toThrow('a part of a body that is packed with gzip')
+  expect(await shop.load(`http://${host}/range/${packed.length}`)).toMatchObject({ status: 206, text: 'some tea' })
   await expect(shop.load(`http://${host}/large`)).rejects.toThrow('read whole may have 16777216 bytes')
 
   const slow = shop.load(`http://${host}/slow`, post)

@@ -88,7 +88,8 @@ const rsa: Family = {
   checked(key) {
     const { modulusLength } = rsaSizeOf(key)
     if (modulusLength > MAX_RSA_BITS) refuse(`use an RSA key of ${modulusLength} bits; the most is ${MAX_RSA_BITS}`)
-    return engineKeyOf(key) === undefined ? invalid(key) : key.bytes
+    if (engineKeyOf(key) !== undefined) return key.bytes
+    return modulusLength % 8 === 0 ? invalid(key) : refuse(`use an RSA key of ${modulusLength} bits, which are no whole bytes`)
   },
   unpack: (inner) => [inner],
   pack: ({ bytes }) => bytes,

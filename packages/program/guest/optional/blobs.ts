@@ -31,6 +31,8 @@ async function* contentOf(blob: Blob): AsyncGenerator<Uint8Array> {
   yield new Uint8Array(await blob.arrayBuffer())
 }
 
+const PARAMETER = /;\s*([\w*-]+)=(?:"([^"]*)"|([^;\s"]*))/g
+
 const quoted = (name: string): string => `"${name.replaceAll(/["\r\n]/g, encodeURIComponent)}"`
 const withCrLf = (text: string): string => text.replaceAll(/\r\n?|\n/g, '\r\n')
 const unquoted = (text: string): string => text.replaceAll(/%(22|0D|0A)/g, decodeURIComponent)
@@ -78,7 +80,9 @@ function read(bytes: Uint8Array, type: string): FormData {
 function namesIn(head: string): [name: string, file: string | undefined] {
   const line = /^content-disposition:([^\r\n]*)/im.exec(head)?.[1] ?? ''
   const parameters = new Map<string, string>()
-  for (const [, key = '', inQuotes, bare = ''] of line.matchAll(/;\s*([\w*]+)=(?:"([^"]*)"|([^;\s]*))/g))
+  // Some clients write a quote as `\"`. Browsers send a backslash as it is, so that cannot be told from the end of a name.
+  if (line.replaceAll(PARAMETER, '').includes('"')) throw new TypeError('a name in the form has a quote that is not written as %22')
+  for (const [, key = '', inQuotes, bare = ''] of line.matchAll(PARAMETER))
     parameters.set(key.toLowerCase(), inQuotes === undefined ? bare : unquoted(inQuotes))
   const name = parameters.get('name')
   if (name === undefined) throw new TypeError('a part of the form has no name')

@@ -1,5 +1,6 @@
 // The libraries that offer AbortController lack `reason`, `timeout` and `any`, so it is written here. https://dom.spec.whatwg.org/#aborting-ongoing-activities
 import { Event, EventTarget, setErrorHandler } from 'event-target-shim'
+import { tag } from '../web/idl.js'
 
 // oxlint-disable-next-line no-console -- It is the program's log.
 setErrorHandler((error: unknown) => console.error('uncaught:', error))
@@ -58,4 +59,5 @@ function abort(signal: AbortSignal, reason: unknown = new DOMException('This ope
   return signal
 }
 
+tag(AbortSignal, AbortController)
 Object.assign(globalThis, { Event, EventTarget, CustomEvent, AbortSignal, AbortController })

@@ -23,6 +23,10 @@ const READ_AHEAD_BYTES = MAX_MESSAGE_BYTES
 const READ_AHEAD_MS = 60_000
 /** What a node answers that does not have the connection. One of an older version knows no such function. */
 const LOST_CODES: readonly unknown[] = ['ERR_PROGRAM_INTERRUPTED', 'ERR_CORE_DENIED']
+/** The headers that describe the bytes of one body, and would be wrong for those of another. */
+const BODY_HEADERS = ['content-encoding', 'content-length', 'content-range', 'content-type', 'etag', 'last-modified']
+
+const headerOf = (headers: Head[2], wanted: string): string | undefined => headers.find(([name]) => name === wanted)?.[1]
 
 export const tooLargeForWhole = (): RangeError =>
   new RangeError(`a body that is read whole may have ${MAX_WHOLE_BYTES} bytes, and this one has more; read it in pieces from \`body\``)
@@ -36,8 +40,16 @@ export async function download(fields: FetchFields, body: Uint8Array, signal?: A
     const head: Head = JSON.parse(text.slice(1))
     const { 0: status, 2: headers, 4: rest } = head
     if (rest === undefined) return [head, first]
-    const length = headers.find(([name]) => name === 'content-length')?.[1]
-    const sent = { fields, body, signal, status, idempotencyKey: rest[1], ...began }
+    const length = headerOf(headers, 'content-length')
+    const sent = {
+      fields,
+      body,
+      signal,
+      status,
+      described: BODY_HEADERS.map((name) => headerOf(headers, name)),
+      idempotencyKey: rest[1],
+      ...began,
+    }
     return [head, new Download(sent, rest[0], length === undefined ? undefined : Number(length)).begin(first)]
   } catch (error) {
     if (signal?.aborted) cancelAtNode(began.name)
@@ -119,6 +131,8 @@ interface Sent {
   readonly body: Uint8Array
   readonly signal: AbortSignal | undefined
   readonly status: number
+  /** What the first response had for `BODY_HEADERS`. */
+  readonly described: readonly (string | undefined)[]
   readonly idempotencyKey: string
   /** The class's name for the request. Unlike the token, it can cancel one that has no response yet. */
   readonly name: string
@@ -197,15 +211,17 @@ class Download {
 
   /** Sends the request again. The class keeps the head that it has, so the new response must be of the same kind. */
   #repeat(): void {
-    const { fields, body, name, idempotencyKey, status } = this.#sent
+    const { fields, body, name, idempotencyKey, status, described } = this.#sent
     const hasOwnKey = fields.headers.some(([header]) => header === 'idempotency-key')
     const headers = hasOwnKey ? fields.headers : [...fields.headers, ['idempotency-key', idempotencyKey]]
     for (const reader of this.readers) reader.take()
     this.#position = 0
     this.#ask({ ...fields, headers, stream: name }, body, ([text, first]) => {
-      const { 0: now, 4: rest }: Head = JSON.parse(text.slice(1))
+      const { 0: now, 2: given, 4: rest }: Head = JSON.parse(text.slice(1))
       if (Math.floor(now / 100) !== Math.floor(status / 100))
         return this.#cancel({ error: this.#cutOff(`its repetition has the status ${now} in the place of ${status}`) })
+      const changed = BODY_HEADERS.find((header, at) => described[at] !== undefined && headerOf(given, header) !== described[at])
+      if (changed !== undefined) return this.#cancel({ error: this.#cutOff(`its repetition has another ${changed}`) })
       this.#token = rest?.[0] ?? ''
       this.#add(first, rest === undefined)
     })

@@ -54,12 +54,24 @@ export async function fetchFor(effect: FetchEffect, parts: FetchParts): Promise<
   throw failed(url, `there were more than ${MAX_REDIRECTS} redirects`)
 }
 
-function fetched({ body, headers, status, statusText, url }: Response): Fetched {
+async function fetched({ body, headers, status, statusText, url }: Response): Promise<Fetched> {
   const codings = headers.get('content-encoding')?.toLowerCase().split(',')
   const isUnpacked = body !== null && codings?.every((coding) => UNPACKED.includes(coding.trim()))
-  // These two describe the packed body, and would mislead whoever the response is passed on to.
-  const dropped = isUnpacked ? ['content-encoding', 'content-length'] : []
+  if (isUnpacked && status === 206 && !isWholeRange(headers.get('content-range'))) {
+    await body.cancel()
+    throw failed(
+      new URL(url),
+      `the response is a part of a body that is packed with ${codings?.join()}, and cannot be unpacked; ask without Range`,
+    )
+  }
+  // These describe the packed body, and would mislead whoever the response is passed on to.
+  const dropped = isUnpacked ? ['content-encoding', 'content-length', ...(status === 206 ? ['content-range'] : [])] : []
   return { status, statusText, url, headers: [...headers].filter(([name]) => !dropped.includes(name)), body }
+}
+
+function isWholeRange(range: string | null): boolean {
+  const [, last, length] = /^bytes 0-(\d+)\/(\d+)$/i.exec(range ?? '') ?? []
+  return Number(last) + 1 === Number(length)
 }
 
 /** A response does not show whether it was unpacked. Undici, which is Node's `fetch`, has known zstd since 7.11. */

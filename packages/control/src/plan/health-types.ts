@@ -16,6 +16,8 @@ export interface Release {
   /** The program and the settings that it has replaced, if those were failing while their own release was still watched. */
   readonly unfit?: string | undefined
   readonly unfitSettings?: string | undefined
+  /** @deprecated since 3.3.0 — it is never set, since no rollback passes a class with `upgraded`. */
+  readonly converted?: readonly string[] | undefined
   /** The fields that the new program has got with another type than it expects. */
   readonly mistyped?: readonly string[] | undefined
   /** Why the new program does worse. Once one workload has this, all that got the release go back. */

@@ -119,6 +119,7 @@ export type {
   ArchiveSink,
   ArchiveStore,
   ByteSource,
+  ClassMigration,
   ClassOptions,
   Clock,
   ClusterId,

@@ -26,6 +26,8 @@ const wipe = (host: Host): void => rmSync(host.fileOf('db', '.'), { recursive: t
 async function harmed(members: Members, { durable = true, isDeclared, isStopped }: Machine, harm: (host: Host) => void): Promise<Host> {
   const a = await startHost(members, 'a')
   a.define({ disks: [{ size: '1MiB' }] })
+  // Later backups build on the first, which therefore stays in any case.
+  await eventually(() => call(a, 'run', { to: join(members.home, 'backups') }))
   if (isDeclared) await eventually(() => a.control.apply([{ kind: 'workload', name: 'db', machine: 'db', durable }], { wait: true }))
   else await a.node.run({ machine: 'db' }, { id: 'db', durable })
   await (await openMonitor(a)).onDisk(0, 'write -P 5 0 4k')
@@ -65,6 +67,7 @@ test.for([
   await eventually(async () => expect(await problemsOf(a)).toMatch(/^db is lost.*--workload db .*$/))
   const [, at] = /--at ([^\s)]+)/.exec(await problemsOf(a)) ?? []
   await expect(a.node.run({ machine: 'db' }, { id: 'db' })).rejects.toThrow('no node has the disks of db any more')
+  await call(a, 'run', { to, keep: 1 })
   expect((await call(a, 'run', { to, keep: 1 })).leftOut).toContain('the workload db, which is lost')
   await a.node.operations.call('backup.restore-in-place', { workload: 'db', at })
   await eventually(async () => expect([a.node.workloads('db')[0]?.status, await problemsOf(a)]).toEqual(['running', '']))
@@ -134,7 +137,7 @@ test('a machine whose only disk is damaged holds up no backup, keeps its last on
   const members = new Members('a')
   const to = join(members.home, 'backups')
   const a = await harmed(members, {}, (host) => truncateSync(host.fileOf('db', DISK), 100))
-  const [first = ''] = readdirSync(to)
+  const [, first = ''] = readdirSync(to)
   await eventually(async () => expect(await problemsOf(a)).toContain('db has failed'))
   expect((await call(a, 'run', { to, keep: 1 })).leftOut).toContainEqual(expect.stringContaining('the workload db, which has failed'))
   expect(JSON.stringify(await call(a, 'run', { to, keep: 1, dryRun: true }))).not.toContain(first)

@@ -175,6 +175,16 @@ test('a release that cannot be rolled back halts and says so, and stays once it 
   expect(programsOf(fleet)).toEqual(['v2'])
 })
 
+test('a rollback that a node has not answered for minutes says so, and follows soon when the node is back', () => {
+  const fleet = new Fleet(1, { calls: 100, share: 0 })
+  fleet.refusal = Object.assign(new Error('a has not answered'), { code: 'ERR_CORE_NO_ANSWER' })
+  fleet.run(135_000, 50, 1)
+  expect(fleet.run(500, 50, 1).workloads.get('w-0')?.why).toContain('a has not answered')
+  fleet.refusal = undefined
+  fleet.run(11_000, 50, 1)
+  expect(programsOf(fleet)).toEqual(['v1'])
+})
+
 test('stopping the workload that has shown the failures does not lift the halt', () => {
   const fleet = new Fleet(2, { calls: 100, share: 0 })
   fleet.run(3000, 50, 1)

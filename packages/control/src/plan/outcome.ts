@@ -5,6 +5,8 @@ import type { Release } from './health-types.js'
 import type { Action, Memo } from './plan-types.js'
 
 const RETRY_MS_MAX = 300_000
+/** A bad release serves until its rollback passes, so that must follow soon when a node or a link has recovered. */
+const BACK_RETRY_MS_MAX = 10_000
 const REASON_LENGTH_MAX = 500
 const REFUSALS_KEPT = 16
 /** After these errors no node will run the program. */
@@ -59,7 +61,7 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
   const errors = {
     count: Math.min(count + 1, most),
     byNode: Object.fromEntries(refusals),
-    retryMs: nowMs + Math.min(1000 * 2 ** count, RETRY_MS_MAX),
+    retryMs: nowMs + Math.min(1000 * 2 ** count, back && isPassing(error) ? BACK_RETRY_MS_MAX : RETRY_MS_MAX),
   }
   // A move that has not happened needs no rest.
   return { ...memo, errors, ...(action === 'move' && { movedMs: undefined }) }

@@ -207,17 +207,19 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       closing.throwIfAborted()
       requireDurable(workload, 'upgrade')
       const count = countOf(workload)
-      if (count > 1 && !isLaterShard(workload)) await shards.checkLater(workload, count, bytes)
-      const first = await (await durable.programs()).upgrade(
-        workload,
-        count > 1 ? shardedModule(workload, bytes, count) : bytes,
-        isDeclared,
-      )
-      const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
-      const settings = first.isRepeated && !isLaterShard(workload) ? envOfModule(bytes)?.settings : undefined
-      if (settings !== undefined) await env.set(workload, settings)
-      const upgrade = joinReports([first.report, ...later])
-      return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first.note && { note: first.note }) }
+      return shards.inTurn(workload, async () => {
+        if (count > 1 && !isLaterShard(workload)) await shards.checkLater(workload, count, bytes)
+        const first = await (await durable.programs()).upgrade(
+          workload,
+          count > 1 ? shardedModule(workload, bytes, count) : bytes,
+          isDeclared,
+        )
+        const later = isLaterShard(workload) ? [] : await shards.upgradeLater(workload, count, bytes, isDeclared)
+        const settings = first.isRepeated && !isLaterShard(workload) ? envOfModule(bytes)?.settings : undefined
+        if (settings !== undefined) await env.set(workload, settings)
+        const upgrade = joinReports([first.report, ...later])
+        return { ...table.status(workload), ...(upgrade && { upgrade }), ...(first.note && { note: first.note }) }
+      })
     },
     async drain(options = {}) {
       checkDrainOptions(options)

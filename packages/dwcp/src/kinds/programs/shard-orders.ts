@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { messageOf } from '@dwcp/base'
+import { KeyedSerialQueue, messageOf } from '@dwcp/base'
 import { DwcpError, isDwcpError, type UpgradeReport, type WorkloadId } from '@dwcp/interface'
 import { moduleTraits } from '@dwcp/migration/host'
 import type { NodeFleet } from '../../fleet/fleet-types.js'
@@ -24,6 +24,7 @@ interface ShardOrderParts {
 /** Starts, upgrades and ends all shards of a program, one after the other. An order that fails half-way is completed by giving it again. */
 export class ShardOrders {
   readonly #parts: ShardOrderParts
+  readonly #upgrades = new KeyedSerialQueue<WorkloadId>()
 
   constructor(parts: ShardOrderParts) {
     this.#parts = parts
@@ -54,6 +55,14 @@ export class ShardOrders {
       }
     }
     return { ...first, shards: count }
+  }
+
+  /**
+   * Runs one upgrade of all shards at a time. An order goes on when its sender has gone, as a leader that has lost its lease has. If the
+   * rollback overtook it, the last shards would get the bad release afterwards, and keep it.
+   */
+  inTurn<Result>(workload: WorkloadId, upgrade: () => Promise<Result>): Promise<Result> {
+    return this.#upgrades.run(workload, upgrade)
   }
 
   /**

@@ -6,6 +6,8 @@ export interface ClassMigration {
   /** The digests of the former forms that it corrects. */
   readonly replaces: readonly string[]
   readonly hasDown: boolean
+  /** Whether its way up may run code that the digest does not cover: a library, or a method of a stored value. */
+  readonly usesOtherCode?: boolean | undefined
 }
 
 /** A number of timers, calls or effects that one method has begun. @public */

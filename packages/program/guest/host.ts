@@ -34,6 +34,7 @@ export interface Shared {
     readonly files: readonly SourceFile[]
     readonly imports: readonly unknown[]
     readonly variables: readonly (readonly [value: unknown, name: string, line: number])[]
+    readonly privateLines: readonly (readonly [first: number, last: number])[]
   }
   /** Makes a stream of pieces, each of which is read when somebody asks for it. */
   streamOf?: (pieces: AsyncIterator<Uint8Array>) => ReadableStream<Uint8Array>

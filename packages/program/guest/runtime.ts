@@ -21,7 +21,7 @@ import { dropTimer, fireTimer, setInterval, setTimeout } from './timers.js'
 import { checkFields } from './upgrade/check-fields.js'
 import { enter } from './upgrade/enter.js'
 import { leave } from './upgrade/leave.js'
-import { meet, noteTried, tryClasses } from './upgrade/origins.js'
+import { meet, meetRuntime, noteTried, tryClasses } from './upgrade/origins.js'
 import { split } from './upgrade/split.js'
 
 const REASONS = [
@@ -120,6 +120,7 @@ Object.assign(shared, {
     return tryClasses()
   },
   noteTried,
+  meetRuntime: (): void => meetRuntime(found.splice(0)),
   meet(): string {
     try {
       meet(found.splice(0))

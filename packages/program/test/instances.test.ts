@@ -51,7 +51,7 @@ describe('classes of the program', async () => {
 
   test('one that is gone is not taken for its namesake, and an export says where it has moved', () => {
     expect(() => after(first, BOTH, withoutCents)).toThrow(
-      /this.owed is an instance of Amount \(billing.ts\), .* as "Amount \(billing.ts\)"/,
+      /this.owed is an instance of Amount \(billing.ts\), .* no code uses it: .* as "Amount \(billing.ts\)"/,
     )
     expect(after(first, BOTH, told).call('run', EUROS_OF_BOTH)).toEqual([12.5, 3])
   })
@@ -88,6 +88,56 @@ describe('classes of the program', async () => {
     for (const next of [first, reordered])
       expect(() => takeOver('this.owed = new Cents(1250)', next)).toThrow('one of several classes Amount')
     expect(takeOver('this.owed = new Cents(1250)', told).call('run', 'return this.owed.euros()')).toBe(12.5)
+  })
+})
+
+describe('an object that arrives without a part of its data', async () => {
+  const FILES = {
+    'node_modules/hashed/index.js': `const hashes = new WeakMap(); let last = 0
+      export const hashOf = (key) => hashes.get(key) ?? hashes.set(key, ++last).get(key)
+      export class Table { rows = []; set(key, value) { this.rows[hashOf(key)] = [key, value]; return this } }`,
+  }
+  const build = (member: string, more = ''): Promise<Uint8Array> =>
+    buildText(
+      `import { hashOf, Table } from 'hashed'
+      class Base { ${member} }
+      class Money extends Base { constructor(cents) { super(); this.cents = cents } }
+      export class Rate { ${member} constructor() { this.percent = 1 } }
+      class Line { static migrations = { 1(f) { f.price *= 100 } } }
+      ${RUN('hashOf, Table, Money, Rate, Line').replace('{', `{ ${more}`)}`,
+      FILES,
+    )
+  const [open, closed, replacing] = await Promise.all([
+    build(''),
+    build('#count = 0; get total() { return this.#count } set items(items) { this.copy = [...items] }'),
+    build(
+      '#check() {}',
+      'static migrations = { 1(f) { f.sum = new Money(f.sum.cents); f.table = new Map(f.table.rows.flatMap((row) => [row])) } }; migrations = { 1() {} };',
+    ),
+  ])
+
+  test('is refused as a key of a collection that a library has hashed, and warned of as another key of a WeakMap', () => {
+    expect(() => after(open, 'this.table = new Table().set({}, 1)', open)).toThrow('this.table is an instance of Table that holds keys')
+    const next = after(open, 'this.table = new Table(); this.all = [{ id: 1 }, { id: 2 }, { id: 3 }]; hashOf(this.all[1])', open)
+    expect(next.report?.warnings).toEqual([expect.stringContaining('this.all[1] is a key of a top-level WeakMap')])
+  })
+
+  test('is refused if its class has gained #private members, and warned of if that is exported', () => {
+    expect(() => after(open, 'this.sum = new Money(5)', closed)).toThrow('this.sum is an instance of Money without the #private members')
+    expect(after(open, 'this.rate = new Rate()', closed).report?.warnings).toEqual([expect.stringContaining('Rate without the #private')])
+    expect(after(closed, 'this.all = [new Money(5), new Rate()]', closed).report?.warnings).toEqual([])
+  })
+
+  test('gives a field to the setter that its class has gained, and is refused if that is only a getter', () => {
+    expect(after(open, 'this.rate = new Rate(); this.rate.items = [1]', closed).call('run', 'return this.rate.copy')).toEqual([1])
+    expect(() => after(open, 'this.rate = new Rate(); this.rate.total = 2', closed)).toThrow('total of Rate is a getter without a setter')
+  })
+
+  test('may be replaced by a migration, and migrations that never run are warned of', () => {
+    const next = after(open, 'this.sum = new Money(5); this.table = new Table().set({}, 1); this.line = new Line()', replacing)
+    expect(next.call('run', 'return [this.sum.cents, [...this.table.values()]]')).toEqual([5, [1]])
+    for (const why of ['of the class were not run, since they lack the word static', 'of Line were not run'])
+      expect(next.report?.warnings).toContainEqual(expect.stringContaining(why))
   })
 })
 

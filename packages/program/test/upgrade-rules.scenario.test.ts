@@ -20,8 +20,6 @@ const BEFORE = `const load = () => api.effects().load()
   const Library = (() => { function M2(day) { this.day = day }; M2.prototype.next = function () { return this.day + 1 }; return M2 })()
   export const Day = new Library(0).constructor
   const hidden = () => new (function M3() {})()
-  export class Sum { get total() { return 1 } }
-  export class Copying { set items(items) { this.copy = [...items] } }
   export class Vault { #key = 0; constructor() { this.make() } async make() { await null; this.#key = Math.random() } key() { return this.#key } }`
 const warned = (text: string) => ({ warnings: [expect.stringContaining(text)] })
 const STOCK = `use() { this.stock-- } get() { return this.stock } stock = 0;`
@@ -100,14 +98,6 @@ const CASES: Readonly<Record<string, Case>> = {
     gives: [['a', 1]],
   },
   'a list becomes a Feed': { former: 'said = [1]', next: 'said = new Feed()', fails: 'said was an Array and is a Feed now' },
-  'a field of a nested class becomes a getter': {
-    former: `use() { this.sum = Object.defineProperty(new Sum(), 'total', { value: 2, enumerable: true }) }`,
-    fails: 'the field total of Sum is a getter without a setter',
-  },
-  'a field of a nested class becomes a setter': {
-    former: `use() { this.one = Object.defineProperty(new Copying(), 'items', { value: [1], enumerable: true }) } get() { return this.one.copy }`,
-    gives: [1],
-  },
   'a stored error keeps what is enumerable, and its stack': {
     former: `use() { this.error = Object.assign(new TypeError('a', { cause: 1 }), { code: 2 }); this.stack = this.error.stack }
       get() { return [JSON.stringify(this.error), this.error.message, this.error.cause, this.error.stack === this.stack] }`,
@@ -179,7 +169,7 @@ const CASES: Readonly<Record<string, Case>> = {
   },
   'an object of a Web API': {
     former: `use() { this.answer = new Response('a') }`,
-    fails: /this.answer is a Response, .* in the new class, remove/,
+    fails: /this.answer is a Response, .* in the new class, delete it in a migration/,
   },
   'a class that a call has made': { former: 'use() { this.day = hidden() }', fails: 'export { TheClass as "M3 (made by a call)" }' },
   'upgraded removes what cannot be carried': {

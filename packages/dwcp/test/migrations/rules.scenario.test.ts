@@ -1,20 +1,9 @@
-// What a migration may do, and what the build and the upgrade refuse. The classes run in the test kit, which has the engine of a node.
+// What the build and the upgrade refuse of migrations. The classes run in the test kit, which has the engine of a node.
 import { moduleTraits } from '@dwcp/migration'
 import { describe, expect, test } from 'vitest'
 import { testProgram } from '../../src/testing.ts'
-import { buildSource } from '../sleepers/builds.ts'
+import { build, listing, type Subject } from './subjects.ts'
 
-interface Subject {
-  run(code: string): unknown
-}
-
-const build = (members: string, before = ''): Promise<Uint8Array> =>
-  buildSource(`${before}
-  export default class Main {
-    ${members}
-    run(code) { return new Function(code).call(this) }
-  }`)
-const listing = (migrations: string): string => `static migrations = { ${migrations} };`
 const digestOf = (module: Uint8Array): string | undefined => moduleTraits(module).migrations?.[0]?.digest
 const SLEEPS = 'static sleeps = true;'
 
@@ -29,6 +18,8 @@ describe('the build', () => {
     ['1(f) { f.id = next() }', 'let last = 0\nconst next = () => ++last', /room\.ts:2:22: migration 1 uses last, which can change/],
     ['1: { up() {}, down(f) { f.rate = RATES.eur } }', 'const RATES = { eur: 1 }', 'down of migration 1 uses RATES'],
     ['1(f) { f.item = new Item() }', 'class Item { static count = 0; id = Item.count++ }', 'uses Item.count'],
+    ['1(f) { f = { ...f, cents: 1 } }', '', 'assigns to its argument'],
+    ['1({ cents }) { cents *= 100 }', '', 'assigns to its argument'],
     ['1: (f) => { f.all = this.all }', '', 'uses `this`'],
     ['1(f) { f.rate = env.RATE }', `import { env } from '@dwcp/program'`, 'migration 1 uses env'],
   ])('refuses %s', async (migrations, before, message) => {
@@ -36,7 +27,11 @@ describe('the build', () => {
   })
 
   test.each([
-    [`${listing('1(f) { f.runs++ }')} upgraded() { Main.migrations[1](this) }`, 1, 'the class has upgraded(former)'],
+    [
+      `${listing('1(f) { f.runs++ }')} upgraded(former) { Main.migrations[1](former); this.runs = former.runs }`,
+      1,
+      'the class has upgraded(former)',
+    ],
     ['static migrations = [(f) => { f.runs++ }];', 0, 'it is no numbered list'],
   ])('leaves the member to a class that has it for its own ends, and the upgrade warns: %s', async (members, runs, why) => {
     const program = await testProgram<Subject>(await build('runs = 0;'))
@@ -57,77 +52,6 @@ describe('the build', () => {
       build(listing('1(fields) { fields.cents = toCents(fields.euros) }'), helper(10)),
     ]).then((modules) => modules.map(digestOf))
     expect(digests).toEqual([digests[0], digests[0], expect.not.stringMatching(String(digests[0]))])
-  })
-})
-
-describe('a migration', async () => {
-  const [first, second] = await Promise.all([
-    build('#count = 3; get count() { return this.#count }', 'export class Item { n = 1 }'),
-    build(
-      `${listing(`1: {
-        up(f) { f['#total'] = 2 * f['#count']; delete f['#count']; f.item = new Item(); return ATTEMPTS(f) },
-        down(f) { f['#count'] = f['#total'] / 2; delete f['#total']; delete f.item },
-      }`)} #total = 0; item; added = 'new'; get total() { return this.#total }`,
-      `export class Item { n = 2 }
-      function ATTEMPTS(f) {
-        switch (f.attempt) {
-          case 'clock': f.at = new Date(); break
-          case 'random': f.id = Math.random(); break
-          case 'uuid': f.id = crypto.randomUUID(); break
-          case 'timer': try { setTimeout(() => {}, 1) } catch {} break
-          case 'fetch': fetch('http://a/').catch(() => {}); break
-          case 'promise': Promise.resolve().then(() => { f.late = true }); break
-          case 'copy': return { ...f }
-          case 'missing': f.cents = f.euros * 100; break
-          case 'friend': f.name = f.friend.added; break
-          case 'shared': f.prices.tea *= 100; break
-          case 'assigned': f.prices = { tea: f.prices.tea * 100 }
-        }
-      }`,
-    ),
-  ])
-
-  test('takes #private fields up and down, and a new object begins behind it', async () => {
-    const program = await testProgram<Subject>(first)
-    await program.main.run('this.self = this; this.list = [1]')
-    const report = await program.upgrade(second)
-    expect(report).toMatchObject({ migrated: { from: 0, to: 1 }, kept: ['self', 'list'], added: ['added'], dropped: [] })
-    expect(report.changed.toSorted()).toEqual(['#count', '#total', 'item'])
-    expect(await program.main.run('return [this.total, this.item.n, this.self === this]')).toEqual([6, 2, true])
-    expect(await program.object('new').run('return this.total')).toBe(0)
-    await program.upgrade(first)
-    expect(await program.main.run('return [this.count, this.item, this.self === this, this.list]')).toEqual([3, undefined, true, [1]])
-  })
-
-  test.each([
-    ['clock', 'it has used the clock'],
-    ['random', 'it has used randomness'],
-    ['uuid', 'it has used randomness'],
-    ['timer', 'it has used a timer'],
-    ['fetch', 'it has used fetch'],
-    ['promise', 'it has used a promise'],
-    ['copy', 'it has returned an object'],
-    ['missing', 'it has made cents NaN'],
-    ['friend', 'it has used a named object'],
-  ])('fails the upgrade with the attempt %s, and nothing changes', async (attempt, message) => {
-    const program = await testProgram<Subject>(first)
-    await program.main.run('globalThis.main = this')
-    await program.object('ann').run(`this.attempt = '${attempt}'; this.friend = main`)
-    await expect(program.upgrade(second)).rejects.toThrow(`migration 1 has failed for the object "ann": ${message}`)
-    expect(await program.object('ann').run('return this.count')).toBe(3)
-  })
-
-  test('may read data that objects share, and not change it', async () => {
-    const program = await testProgram<Subject>(first)
-    const share = (attempt: string): Promise<unknown> =>
-      Promise.all(
-        ['ann', 'bob'].map((name) => program.object(name).run(`this.attempt = '${attempt}'; this.prices = globalThis.all ??= { tea: 2 }`)),
-      )
-    await share('shared')
-    await expect(program.upgrade(second)).rejects.toThrow('data that the object "ann" and the object "bob" share')
-    await share('assigned')
-    await program.upgrade(second)
-    expect(await program.object('bob').run('return this.prices')).toEqual({ tea: 200 })
   })
 })
 
@@ -152,6 +76,17 @@ describe('objects that sleep', async () => {
     const program = await begin()
     for (const next of [one, two, two]) await program.upgrade(next)
     expect([await program.object('ann').run('return this.list'), program.logs]).toEqual([[1, 0], []])
+  })
+
+  test('run a migration with the methods that its own release had', async () => {
+    const SUM = '1(f) { f.list.push(f.line?.total()) }'
+    const withLine = (migrations: string, total: number): Promise<Uint8Array> =>
+      build(`${SLEEPS} ${listing(migrations)} list = []; line = new Line();`, `class Line { total() { return ${total} } }`)
+    const [first, ...later] = await Promise.all([withLine('', 5), withLine(SUM, 5), withLine(`${SUM}, 2() {}`, 500)])
+    const program = await testProgram<Subject>(first)
+    for (const name of ['a', 'b', 'c', 'd', 'ann']) await program.object(name).run('')
+    for (const next of later) await program.upgrade(next)
+    expect(await program.object('ann').run('return this.list')).toEqual([5])
   })
 
   test('keep a migration from being removed until all have run it', async () => {

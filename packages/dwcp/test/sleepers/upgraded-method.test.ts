@@ -2,6 +2,7 @@
 import { mkdtempSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { type Logger, silentLogger } from '@dwcp/interface'
 import { expect, onTestFinished, test } from 'vitest'
 import { type DwcpNode, hasUpgradedMethod, loadWorkload, startNode } from '../../src/index.ts'
 import { buildSource } from './builds.ts'
@@ -37,9 +38,9 @@ const [shared, sharedNext, sleeping, sleepingNext] = await Promise.all([
 ])
 const NAMES = Array.from({ length: 8 }, (_, index) => `user-${index}`)
 
-async function start(module: Uint8Array, names: readonly string[], shards = 1): Promise<DwcpNode> {
+async function start(module: Uint8Array, names: readonly string[], shards = 1, logger = silentLogger): Promise<DwcpNode> {
   const dataDirectory = mkdtempSync(join(tmpdir(), 'dwcp-upgraded-'))
-  const node = await startNode({ id: 'a', dataDirectory, plaintext: true })
+  const node = await startNode({ id: 'a', dataDirectory, plaintext: true, logger })
   onTestFinished(() => node.close().then(() => rmSync(dataDirectory, { recursive: true })))
   await node.run(module, { id: 'w', durable: true, shards })
   await Promise.all(names.map((name) => walletOf(node, name).pay(7)))
@@ -85,6 +86,20 @@ test('repeating an upgrade of sleeping objects tries only those that were left b
   expect(await readAll(node)).toEqual(NAMES.map(() => [700, '100']))
   await node.operations.call('revert', { workload: 'w' })
   expect(await readAll(node)).toEqual(NAMES.map(() => [7, undefined]))
+})
+
+test('an upgrade does not begin while another is on its way through the shards', LONG, async () => {
+  const order: unknown[] = []
+  const note: Logger['info'] = ({ workload }, message) => void (message === 'the program was upgraded' && order.push(workload))
+  const node = await start(shared, [], 3, { ...silentLogger, info: note, warn: note })
+  await Promise.all([sharedNext, shared].map((module) => node.upgrade('w', module)))
+  expect(order).toEqual(['w', 'w~1', 'w~2', 'w', 'w~1', 'w~2'])
+})
+
+test('the upgrade from a shared heap warns that the method gets the settings of a later time', LONG, async () => {
+  const node = await start(shared, ['ann'])
+  const { upgrade } = await node.fleet.upgrade('w', sleepingNext, { env: { RATE: '100' } })
+  expect(upgrade?.warnings).toEqual([expect.stringContaining('keep them until all are')])
 })
 
 test('an object that is carried late converts with the settings of that release, and then has the present ones', LONG, async () => {

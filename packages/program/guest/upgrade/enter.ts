@@ -26,9 +26,11 @@ import {
   type Shape,
   VERSION,
 } from './format.js'
+import { objectToWeakKeys } from './incomplete.js'
 import { LEAVES } from './leaves.js'
 import { hasLost, Lost, lose, refuseLost, UseOfLost } from './lost.js'
 import { isBehind, migrateUp, storedPlanOf } from './migrated-fields.js'
+import { warnOfUnrun } from './migration-list.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
@@ -80,6 +82,7 @@ export function enter(): void {
   // `upgraded` has seen these ids. Without them, `this.timer ??= setTimeout(…)` sets a timer again.
   for (const [node, key] of timerFields) if (endedTimers.has(node[key])) node[key] = undefined
   endedTimers.clear()
+  objectToWeakKeys()
   const session = { what: 'the session of a socket', remedy: 'upgrade when its client has left' }
   const schedule = { what: 'the target of a schedule', remedy: 'unschedule it before the upgrade' }
   const ofSessions = sessions?.sessions.map(({ target }) => [session, target] as const) ?? []
@@ -170,6 +173,7 @@ function readState(header: Header, tokens: any[]): State {
     const { effects } = constructing
     const object = objectNamed(name)
     if (constructing.effects > (name === home.name ? 0 : effects)) initial.set(object, dataOf(object))
+    if (left === 1) warnOfUnrun(object, 'of the class', 'they lack the word static')
     const shape = shapes[token - NODE] ?? NO_SHAPE
     const plan = (rootPlans[token - NODE] ??= migrates ? storedPlanOf(shape) : rootPlanOf(shape, object, takesOver))
     const former = takesOver ? plan.make() : object

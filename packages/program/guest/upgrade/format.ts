@@ -50,6 +50,8 @@ export interface ShapeDetails {
   readonly shadows?: readonly string[] | undefined
   /** Is absent for a built-in class, and if a program of 3.2.0 or before has written the shape. */
   readonly origin?: Origin | undefined
+  /** Whether its objects were keys of a weak collection that the top level of the program had made. */
+  readonly isWeakKey?: boolean | undefined
 }
 
 /** What was under way. The first programs did not write it, and left only when they had no calls and effects. */

@@ -26,7 +26,7 @@ import {
 } from './format.js'
 import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
 import { migrateDown, shapeOfStored } from './migrated-fields.js'
-import { isKnown } from './origins.js'
+import { isKnown, weakMapsOfProgram } from './origins.js'
 import { describeWork } from './work.js'
 
 type Key = string | symbol
@@ -45,6 +45,7 @@ interface Layout {
   readonly keys: readonly Key[]
   /** How many of its keys are enumerable. */
   readonly shown: number
+  readonly isWeakKey?: true | undefined
 }
 
 const PART_TOKENS = 8192
@@ -60,6 +61,7 @@ export function leave(): void {
   const nodes: Fields[] = []
   const layouts: Layout[] = []
   const storedLayouts = new Map<string, Layout>()
+  const mayBeWeakKeys = weakMapsOfProgram.length > 0
   let shapes = 0
   let mentioned = 0
   let listedItems = 0
@@ -150,7 +152,8 @@ export function leave(): void {
   }
 
   function layoutOf(value: Fields, family: Layouts, sealed?: unknown[]): Layout | undefined {
-    const { last } = family
+    const isWeakKey = mayBeWeakKeys && weakMapsOfProgram.some((map) => map.has(value)) ? true : undefined
+    const last = family.last?.isWeakKey === isWeakKey ? family.last : undefined
     let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
     const shown = family.kind === 'Array' || own.length === 0 ? own.length : Object.keys(value).length
@@ -163,7 +166,7 @@ export function leave(): void {
     const hidden = shown === own.length ? [] : own.filter((key) => !Object.prototype.propertyIsEnumerable.call(value, key)).map(String)
     // The engine keeps the stack of an error behind a getter.
     const unlisted = family.kind === 'Error' && !own.includes('stack') ? ['stack'] : []
-    const signature = JSON.stringify([own, hidden, sealed])
+    const signature = JSON.stringify([own, hidden, sealed, isWeakKey])
     family.last = family.layouts.get(signature)
     if (family.last !== undefined) return family.last
     const keys = [...own, ...unlisted, ...family.privateKeys].filter(
@@ -171,9 +174,10 @@ export function leave(): void {
     )
     const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
     const shadows = family.origin && own.filter((key) => key in Object(Reflect.getPrototypeOf(value))).map(String)
-    const shape: Shape = [family.kind, family.name, names, { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin }]
+    const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, isWeakKey }
+    const shape: Shape = [family.kind, family.name, names, details]
     tokens.push(SHAPE, shape)
-    family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown }
+    family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
     family.layouts.set(signature, family.last)
     return family.last
   }

@@ -1,5 +1,6 @@
 import type { Fields } from '../objects.js'
 import { privateKeysOf } from './format.js'
+import { noted } from './report.js'
 
 /** Stands where something could not be carried. A migration or `upgraded` may delete or replace it, and any other use fails the upgrade. */
 export class Lost {
@@ -12,6 +13,8 @@ export class UseOfLost extends Error {}
 interface Reason {
   readonly what: string
   readonly remedy: string
+  /** Whether the value may be right all the same, so that the report only warns of it. */
+  readonly isDoubt?: boolean
 }
 
 const reasons = new Map<unknown, Reason>()
@@ -26,6 +29,11 @@ export function lose(what: string, remedy = ''): Fields {
   const lost: Fields = Object(new Proxy(new Lost(), { get: refuse, set: refuse, has: refuse, ownKeys: refuse }))
   reasons.set(lost, { what, remedy })
   return lost
+}
+
+/** Objects to a value that was carried, if it is still stored when the migrations have run. Those may use it. */
+export function objectTo(value: object, reason: Reason): void {
+  if (reasons.get(value)?.isDoubt !== false) reasons.set(value, reason)
 }
 
 export function hasLost(): boolean {
@@ -55,10 +63,15 @@ export function refuseLost(fieldsByObject: Iterable<readonly [string | Holder, F
   }
   for (const [name, fields] of fieldsByObject) reach(fields, name)
   const found = new Map<string, string>()
+  const doubts = new Set<Reason>()
   for (const step of steps) {
     const { value } = step
     const reason = reasons.get(value)
-    if (reason !== undefined) {
+    if (reason?.isDoubt && !doubts.has(reason)) {
+      doubts.add(reason)
+      noted.warnings.add(`this${pathOf(step).keys.join('')} is ${reason.what}; ${reason.remedy}`)
+    }
+    if (reason !== undefined && !reason.isDoubt) {
       const { holder, keys } = pathOf(step)
       const [field = ''] = keys
       if (!found.has(field)) found.set(field, explain(holder, keys, reason))

@@ -4,8 +4,9 @@ import { refuseInMigration, turn } from '../calls.js'
 import { isObject, partsOf } from '../contents.js'
 import { host, RUN_JOBS, TAKE_USES } from '../host.js'
 import { type Fields, objects } from '../objects.js'
-import { UseOfLost } from './lost.js'
+import { Lost, UseOfLost } from './lost.js'
 import { migrations } from './migration-list.js'
+import { noted } from './report.js'
 
 /** Data that two objects lead to, with what it held before the migrations. */
 type SharedData = Map<object, { readonly names: readonly string[]; readonly parts: readonly unknown[] }>
@@ -16,11 +17,29 @@ const USES = ['the clock', 'randomness', 'a promise']
 /** Takes the fields of all objects, by their names, from one number to another. That leads down if `to` is the lower one. */
 export function migrate(all: ReadonlyMap<string, Fields>, from: number, to: number): void {
   const steps = stepsBetween(from, to)
-  const { reached, shared } = all.size > 1 ? survey(all) : { reached: objects.values(), shared: [] }
+  const { reached, shared }: { reached: Iterable<object>; shared: SharedData } =
+    all.size > 1 ? survey(all) : { reached: objects.values(), shared: new Map() }
   host(RUN_JOBS)
   const restores = Array.from(reached, seal)
   host(TAKE_USES)
-  for (const [name, fields] of all) for (const [label, run] of steps) runStep(run, fields, label, name)
+  // No migration may change these, so they need not be searched again for each object.
+  const fixed = new Set<object>([...objects.values(), ...shared.keys()])
+  const sharesNaN = [...shared.values()].some(({ parts }) => parts.includes(Number.NaN))
+  for (const [name, fields] of all) {
+    let before = fieldsWithNaN(fields, fixed)
+    for (const [label, run] of steps) {
+      runStep(run, fields, label, name)
+      const after = fieldsWithNaN(fields, fixed)
+      const key = [...after].find((one) => !before.has(one))
+      if (key !== undefined) {
+        const what = `has put NaN or an invalid Date into ${key}; a field that the object does not have is undefined`
+        // It may only have moved one that was there.
+        if (before.size > 0 || sharesNaN) noted.warnings.add(`${label} ${what}`)
+        else throw new Error(`${label} has failed for ${describe(name)}: it ${what}`)
+      }
+      before = after
+    }
+  }
   for (const restore of restores) restore()
   for (const [data, { names, parts }] of shared) {
     const now = partsOf(data)
@@ -70,6 +89,27 @@ function runStep(run: Migrate, fields: Fields, label: string, name: string): voi
 }
 
 const spoiledIn = (fields: Fields): string[] => Object.keys(fields).filter((key) => Number.isNaN(fields[key]))
+
+/** The fields that lead to NaN or an invalid Date. The engine is slow, so the loops here are plain. */
+function fieldsWithNaN(fields: Fields, fixed: ReadonlySet<object>): Set<string> {
+  const found = new Set<string>()
+  const seen = new Set<object>().add(fields)
+  for (const key of Object.keys(fields)) {
+    const open: unknown[][] = [[fields[key]]]
+    for (let parts = open.pop(); parts !== undefined; parts = open.pop()) {
+      if (parts.includes(Number.NaN)) found.add(key)
+      for (let i = 0; i < parts.length; i++) {
+        const part = parts[i]
+        if (typeof part !== 'object' || part === null || seen.has(part) || fixed.has(part)) continue
+        seen.add(part)
+        const prototype = Reflect.getPrototypeOf(part)
+        if (prototype === Object.prototype || prototype === Array.prototype) open.push(Object.values(part))
+        else if (prototype !== Lost.prototype && prototype !== ArrayBuffer.prototype) open.push(partsOf(part))
+      }
+    }
+  }
+  return found
+}
 
 /** Finds the named objects to which fields lead, and the data to which those of several objects lead. */
 function survey(all: ReadonlyMap<string, Fields>): { readonly reached: Set<object>; readonly shared: SharedData } {

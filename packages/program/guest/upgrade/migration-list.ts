@@ -36,11 +36,18 @@ export function addMigrations(Main: object): void {
   }
 }
 
+const isNumbered = ([key, value]: [string, unknown]): boolean => /^\d+$/.test(key) && (typeof value === 'function' || 'up' in Object(value))
+
+/** Warns if a class or an object has a numbered list in a place where none is run. */
+export function warnOfUnrun(holder: object, whose: string, why: string): void {
+  const listed: unknown = Reflect.getOwnPropertyDescriptor(holder, 'migrations')?.value
+  if (typeof listed === 'object' && listed !== null && Object.entries(listed).some(isNumbered))
+    noted.warnings.add(`the migrations ${whose} were not run, since ${why}`)
+}
+
 /** A class that was written for an earlier version may have a member of this name for its own ends, and must keep working. */
 function whyIgnored(Main: object, listed: object): string | undefined {
   if (!Array.isArray(listed) && Object.keys(listed).length === 0 && Reflect.getPrototypeOf(listed) === Object.prototype) return undefined
-  const isNumbered = ([key, value]: [string, unknown]): boolean =>
-    /^\d+$/.test(key) && (typeof value === 'function' || 'up' in Object(value))
   if (Array.isArray(listed) || !Object.entries(listed).some(isNumbered)) return `it is no numbered list; write ${FORM}`
   const hasUpgraded = 'upgraded' in Object(Reflect.get(Main, 'prototype'))
   return hasUpgraded ? 'the class has upgraded(former); remove that method to change over' : undefined

@@ -16,6 +16,8 @@ export interface Origin {
   readonly isExported: boolean
   /** Whether a `WeakMap` has data of its instances, which no upgrade can reach. */
   readonly hasWeakData?: boolean
+  /** Whether the class declares #private members. */
+  readonly hasPrivate?: boolean
 }
 
 interface Known {
@@ -35,12 +37,21 @@ const known: Known[] = []
 /** The same, for the engine's own search, which is much faster than a loop. */
 let values: readonly unknown[] = []
 const weakMaps: WeakSet<object>[] = []
+/** Those of them that the user's files and libraries have made. */
+export const weakMapsOfProgram: WeakSet<object>[] = []
+let privateLines: readonly (readonly [first: number, last: number])[] = []
 export const needingArguments: Set<unknown> = new Set()
 let sources: readonly SourceFile[] = []
 
-/** The builder calls this with all functions and weak collections of the heap. */
+/** The builder calls this with all functions and weak collections of the heap, before the top level runs. */
+export function meetRuntime(all: readonly unknown[]): void {
+  for (const one of all) if (one instanceof WeakMap || one instanceof WeakSet) weakMaps.push(Object(one))
+}
+
+/** And this, when the top level has run. */
 export function meet(all: readonly unknown[]): void {
   const { files = [], imports = [], variables = [] } = shared.declared ?? {}
+  privateLines = shared.declared?.privateLines ?? []
   delete shared.declared
   sources = files
   const met = new Set<unknown>()
@@ -57,7 +68,9 @@ export function meet(all: readonly unknown[]): void {
   }
   for (const imported of imports) for (const [key, value] of exportsOf(imported)) addInner(value, key)
   for (const [value, name, line] of variables) if (typeof value === 'function') add(value, name, sourceAt(line))
-  for (const one of all) if (one instanceof WeakMap || one instanceof WeakSet) weakMaps.push(Object(one))
+  const ofRuntime = new Set<unknown>(weakMaps)
+  for (const one of all) if ((one instanceof WeakMap || one instanceof WeakSet) && !ofRuntime.has(one)) weakMapsOfProgram.push(Object(one))
+  weakMaps.push(...weakMapsOfProgram)
   const inner = all.filter((one): one is Class => sourceOf(one) !== undefined && Object.hasOwn(Object(one), 'prototype'))
   // The methods of older libraries are such functions too, and would be namesakes of others.
   const methods = new Set<unknown>()
@@ -92,6 +105,15 @@ export function sourceOf(value: unknown): SourceFile | undefined {
   if (typeof value !== 'function' || scriptOf(value) !== 'program.js') return undefined
   return sourceAt(Reflect.get(Function.prototype, 'lineNumber', value))
 }
+
+/** Whether a class or one of its parents gives its instances #private members. */
+export function declaresPrivate(Class: unknown): boolean {
+  if (sourceOf(Class) === undefined) return false
+  const line: number = Reflect.get(Function.prototype, 'lineNumber', Class)
+  return privateLines.some(([first, last]) => first <= line && line <= last) || declaresPrivate(Reflect.getPrototypeOf(Object(Class)))
+}
+
+export const isExport = (Class: Class): boolean => exportedNameOf((one) => one.prototype === Class.prototype) !== undefined
 
 export const isKnown = (value: unknown): boolean => values.includes(value)
 
@@ -174,7 +196,8 @@ function referenceTo(one: Known, exported: string | undefined, instance?: object
   const rank = inFile.length > 0 ? `, no. ${1 + inFile.filter((other) => known.indexOf(other) < known.indexOf(one)).length}` : ''
   const label = `${name} (${inPlace.length > 0 && file !== '' ? `${place}/${file}` : place}${rank})`
   const hasWeakData = instance !== undefined && weakMaps.some((map) => map.has(instance))
-  return [exported ?? label, { name, place, file, label, onlyIn, isExported: exported !== undefined, ...(hasWeakData && { hasWeakData }) }]
+  const traits = { ...(hasWeakData && { hasWeakData }), ...(declaresPrivate(one.value) && { hasPrivate: true }) }
+  return [exported ?? label, { name, place, file, label, onlyIn, isExported: exported !== undefined, ...traits }]
 }
 
 function exportedNameOf(fits: (Class: Class) => boolean): string | undefined {

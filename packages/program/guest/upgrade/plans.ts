@@ -4,8 +4,10 @@ import { type Class, classes, type Fields } from '../objects.js'
 import { construct } from '../set-up.js'
 import { hasSetter, type Key, nameOfKey } from './fields.js'
 import { ERRORS, FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
+import { asInstance, asUnconstructed, asWeakKey } from './incomplete.js'
 import { SEALED } from './leaves.js'
 import { lose } from './lost.js'
+import { warnOfUnrun } from './migration-list.js'
 import { type Origin, remedyByExport, resolve, resolveBareName } from './origins.js'
 import { noted } from './report.js'
 import { distinctNames } from './take-over.js'
@@ -61,7 +63,12 @@ export function warnOfStrays(strays: readonly string[]): void {
     )
 }
 
-export function planOf([
+export function planOf(shape: Shape): Plan {
+  const plan = planOfClass(shape)
+  return shape[3]?.isWeakKey && !plan.isLost ? { ...plan, make: asWeakKey(plan.make) } : plan
+}
+
+function planOfClass([
   kind,
   name,
   given,
@@ -83,15 +90,22 @@ export function planOf([
   if (typeof Class !== 'function') return { ...planFor(() => loseInstance(name, origin, Class === 'several')), isLost: true }
   const { prototype } = Class
   const shown = origin?.isExported === false ? origin.name : name
+  if (Class !== classes.get('default')) warnOfUnrun(Class, `of ${shown}`, 'only those of the class that is exported as default run')
   // Only its constructor can give an object its #private members and its transient fields.
   if (given.some((key) => typeof key !== 'string') || transientOf(prototype).size > 0) {
     const sample = constructInstance(Class, shown)
     const unused = [sample]
     for (const key of keys) if (transientOf(prototype).has(key)) noted.dropped.add(`${shown}.${key}`)
-    return constructedPlan(kind, () => unused.pop() ?? constructInstance(Class, shown), sample, given)
+    return constructedPlan(
+      kind,
+      asInstance(() => unused.pop() ?? constructInstance(Class, shown), Class, shown),
+      sample,
+      given,
+    )
   }
-  const make = instanceMaker(kind, prototype)
-  const plan = planFor(make, make())
+  const makeBare = instanceMaker(kind, prototype)
+  const make = asInstance(asUnconstructed(makeBare, Class, shown, origin), Class, shown)
+  const plan = planFor(make, makeBare())
   if (origin !== undefined || !keys.includes('constructor')) return plan
   // An older program could not write the function that each value of decimal.js or big.js has in this field.
   const makeWithClass = (): Fields => Object.assign(make(), { constructor: Class })
@@ -104,7 +118,8 @@ function instanceMaker(kind: Kind, prototype: object | null): () => Fields {
 
 function loseInstance(name: string, origin: Origin | undefined, isAmbiguous: boolean): Fields {
   if (origin?.hasWeakData) return lose(`an instance of ${origin.label} with data in a WeakMap`)
-  if (origin !== undefined) return lose(`an instance of ${name}`, remedyByExport(name))
+  if (origin !== undefined)
+    return lose(`an instance of ${name}`, `its class is renamed, moved, or left out since no code uses it: ${remedyByExport(name)}`)
   if (SEALED.has(name)) return lose(`a ${name} of a program that an older DWCP has built`)
   if (isAmbiguous)
     return lose(`an instance of one of several classes ${name}`, `if all are of one class, ${remedyByExport(`former ${name}`)}`)

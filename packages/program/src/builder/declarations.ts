@@ -11,6 +11,7 @@ const PACKAGE = /^(?:.*\/)?node_modules\/((?:@[^/]+\/)?[^/]+)\/(.*)$/
 const TOP_LEVEL = /^ {2}(?:var|class|(?:async )?function\*?) $/
 const COMMON_JS_IMPORT = /^ {2}var (import_[\w$]+) = __toESM\(require_[\w$]+\(\)(?:, 1)?\);$/
 const NAME = /^[\p{ID_Continue}$]+/u
+const PRIVATE_MEMBER = /^( +) {2}(?:(?:get|set|async) |\*)*#[\p{ID_Continue}$]+(?:;| = |\()/u
 const SERVE = '$dwcp.serve('
 
 /** Adds the statement that sets `declared` of guest/host.ts. No line moves, so the line table stays right. */
@@ -39,9 +40,23 @@ export function withDeclarations(code: string, { map, inputs, main }: Bundle): s
     else if (original !== null && (/\b(class|function) $/.test(before) || text.startsWith(' = ', column + name.length)))
       file.renamed[name] = original
   })
-  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}] }`
+  const declared = `{ files: ${JSON.stringify(files)}, imports: [${imports.join()}], variables: [${[...variables.values()].join()}], privateLines: ${JSON.stringify(privateLinesOf(texts))} }`
   const at = code.lastIndexOf(SERVE)
   return `${code.slice(0, at)}$dwcp.declared = ${declared}; ${code.slice(at)}`
+}
+
+/** The first and the last line of each class whose instances have #private members. The bundler indents all code alike. */
+function privateLinesOf(texts: readonly string[]): (readonly [number, number])[] {
+  const classes = new Map<number, number>()
+  const openAt = new Map<number, number>()
+  for (const [index, text] of texts.entries()) {
+    if (text.endsWith('{') && /\bclass /.test(text)) openAt.set(text.search(/\S/), index)
+    const indent = PRIVATE_MEMBER.exec(text)?.[1]
+    const first = openAt.get(indent?.length ?? -1)
+    if (first === undefined || classes.has(first + 1)) continue
+    classes.set(first + 1, 1 + texts.findIndex((one, at) => at > first && one.startsWith(`${indent}}`)))
+  }
+  return [...classes]
 }
 
 /** Neither the version of a package nor the name of the main file is a part of it, since both change from one build to the next. */

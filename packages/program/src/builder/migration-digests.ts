@@ -19,6 +19,8 @@ const DIGEST_DIGITS = 8
 /** What is no part of the meaning of a node. */
 const LAYOUT = new Set(['start', 'end', 'loc', 'raw', 'shorthand'])
 const WAYS_OUT = new Set(['globalThis', 'eval', 'Function'])
+/** The engine calls these without their being named. */
+const CONVERSIONS = ['valueOf', 'toString', 'toJSON', 'toPrimitive', 'iterator']
 const OPERATIONS = new Set(['TemplateLiteral', 'TemplateElement', 'UnaryExpression', 'BinaryExpression', 'Identifier', 'Literal'])
 
 /** @throws `ERR_PROGRAM_BUILD` */
@@ -27,20 +29,27 @@ export async function describeMigrations(code: string, map: string, listed: read
   const syntax = await readSyntax(code, map)
   return listed.map(({ number, up, down, replaces }) => {
     if (down !== undefined) new Reading(syntax, `down of migration ${number}`).digestAt(down)
-    return { number, digest: new Reading(syntax, `migration ${number}`).digestAt(up), hasDown: down !== undefined, replaces }
+    const reading = new Reading(syntax, `migration ${number}`)
+    const digest = reading.digestAt(up)
+    return { number, digest, hasDown: down !== undefined, replaces, ...(reading.usesOtherCode && { usesOtherCode: true }) }
   })
 }
 
 /** The reading of one function. */
 class Reading {
+  /** Nothing says of which class a stored value is, so the name of any method in the bundle counts. */
+  usesOtherCode: boolean
   readonly #syntax: Syntax
   readonly #label: string
   readonly #hash = createHash('sha256')
   readonly #seen = new Set<Node>()
+  /** Whether a variable is the argument of the migration, or a part that it has taken out of that. */
+  #isArgument: (use: Node) => boolean = () => false
 
   constructor(syntax: Syntax, label: string) {
     this.#syntax = syntax
     this.#label = label
+    this.usesOtherCode = CONVERSIONS.some((name) => syntax.methods.has(name))
   }
 
   digestAt([file, line, column]: Place): string {
@@ -54,6 +63,9 @@ class Reading {
       const twice = keys.find((key: unknown, at: number) => keys.indexOf(key) !== at)
       if (twice !== undefined) throw this.#refusal(root, `is in a list that has the number ${twice} twice`)
     }
+    const [first] = root['params']
+    const names = (first?.properties?.map((one: Node) => one['value']?.left ?? one['value']) ?? [first]).map((one?: Node) => one?.['name'])
+    this.#isArgument = (use) => use.type === 'Identifier' && names.includes(use['name']) && ancestorsOf(use).includes(root)
     this.#read([root['params'], root['body']], false)
     return this.#hash.digest('hex').slice(0, DIGEST_DIGITS)
   }
@@ -64,7 +76,10 @@ class Reading {
       return void this.#hash.update(`${typeof value} ${String(value)};`)
     const node: Node = Object(value)
     if (node.type === 'ThisExpression' && !hasThis) throw this.#refusal(node, 'uses `this`; it gets the fields as its argument')
+    if ((node.type === 'AssignmentExpression' || node.type === 'UpdateExpression') && this.#isArgument(node['left'] ?? node['argument']))
+      throw this.#refusal(node, 'assigns to its argument, which changes no field; write `fields.name = …`')
     if (node.type === 'Identifier' && this.#syntax.isVariable(node)) return this.#readVariable(node)
+    if (node.type === 'Identifier' && this.#syntax.methods.has(node['name'])) this.usesOtherCode = true
     const isMember = node.type === 'FunctionExpression' || node.type === 'FunctionDeclaration' || node.type === 'ClassBody'
     this.#hash.update('(')
     for (const [key, child] of Object.entries(node)) if (!LAYOUT.has(key)) this.#read(child, hasThis || isMember)
@@ -79,6 +94,7 @@ class Reading {
     this.#hash.update(`${name};`)
     if (origin === 'runtime' ? name !== 'Feed' : WAYS_OUT.has(use['name']))
       throw this.#refusal(use, `uses ${name}, and a migration has only the stored fields`)
+    if (origin === 'library') this.usesOtherCode = true
     if (origin !== 'user') return
     const [parent] = ancestorsOf(use)
     const member = parent?.['object'] === use ? parent?.['property'].name : undefined

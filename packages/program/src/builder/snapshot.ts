@@ -119,6 +119,18 @@ export async function snapshot(
     erase(bytecode, length)
   }
 
+  /** Gives all functions and weak collections to a function of the runtime. */
+  function showHeap(to: string): string {
+    call('qjs_run_gc')
+    const found = call('qjs_get_prop_string', shared, place('found'))
+    const slot = place(new Uint8Array(8))
+    for (const [index, value] of functionsAndWeakMaps(memory(), call('qjs_get_runtime_ptr')).entries()) {
+      memory().set(value, slot)
+      call('qjs_set_prop_uint32', found, index, slot)
+    }
+    return ask(to, shared)
+  }
+
   const set = (object: number, name: string, value: number): number => call('qjs_set_prop_string', object, place(name), value)
   call('_initialize')
   // This is too large for the allocator's first segment, so it begins the one that grows.
@@ -143,16 +155,10 @@ export async function snapshot(
   call('prepare', entry, Math.floor(options.maxHeapBytes / 65_536), options.maxSteps, firstBlock)
   call('qjs_set_interrupt_handler', 1)
   call('qjs_set_promise_rejection_handler', 1)
+  showHeap('meetRuntime')
   isWatching = true
   evaluate(options.code, 'program.js')
-  call('qjs_run_gc')
-  const found = call('qjs_get_prop_string', shared, place('found'))
-  const slot = place(new Uint8Array(8))
-  for (const [index, value] of functionsAndWeakMaps(memory(), call('qjs_get_runtime_ptr')).entries()) {
-    memory().set(value, slot)
-    call('qjs_set_prop_uint32', found, index, slot)
-  }
-  const failure = ask('meet', shared)
+  const failure = showHeap('meet')
   if (failure !== '') throw refused(failure)
   const tried = await tryClasses(engine, options.code, memory(), call('qjs_get_prop_string', shared, place('tryClasses')))
   ask('noteTried', call('qjs_new_string', place(tried), tried.length))

@@ -2,9 +2,10 @@ import { ByteWriter, codeOf, sleep } from '@dwcp/base'
 import { type DwcpError, systemClock, type UpgradeReport } from '@dwcp/interface'
 import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
+import { hasUpgradedMethod } from '../fields/upgraded-method.js'
 import { cryptoWarnings } from '../module/changed-crypto.js'
 import { type MigrationPlan, planMigrations } from '../module/class-migrations.js'
-import { drainNotice, moduleTraits } from '../module/class-module.js'
+import { drainNotice, importsEnv, moduleTraits } from '../module/class-module.js'
 import { checkFunction } from '../module/module-check.js'
 import { readModule } from '../module/module-layout.js'
 import type { LeftState } from '../worker/worker-protocol.js'
@@ -42,6 +43,8 @@ export interface Successor {
 const BUSY_RETRY_MS = 5
 /** How often a class is told that the upgrade still waits. It forgets that after a second. */
 const NOTICE_EVERY_MS = 200
+const PRESENT_SETTINGS =
+  'the objects have shared a heap, so upgraded gets the settings of the time when each is carried; keep them until all are'
 const DRAIN_CLIENT = '!drain'
 /** The first byte of the answer of a class that has understood the notice: `J`. */
 const UNDERSTOOD_BYTE = 0x4a
@@ -98,7 +101,8 @@ async function carry(
   const left = await former.thread.call('leave', plan.orders)
   const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
-  const warnings = [...cryptoWarnings(former.module, next.module), ...(report?.warnings ?? [])]
+  const isLate = moduleTraits(next.module).sleeps && importsEnv(next.module) && hasUpgradedMethod(next.module)
+  const warnings = [...cryptoWarnings(former.module, next.module), ...(report?.warnings ?? []), ...(isLate ? [PRESENT_SETTINGS] : [])]
   return { refused: left.refused, report: report && { ...report, ...plan.report, warnings }, obstacles }
 }
 

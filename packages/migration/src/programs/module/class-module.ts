@@ -23,7 +23,15 @@ export interface ModuleTraits {
   readonly migrations?: readonly ClassMigration[]
 }
 
-const MigrationList = v.array(v.object({ number: v.number(), digest: v.string(), replaces: v.array(v.string()), hasDown: v.boolean() }))
+const MigrationList = v.array(
+  v.object({
+    number: v.number(),
+    digest: v.string(),
+    replaces: v.array(v.string()),
+    hasDown: v.boolean(),
+    usesOtherCode: v.optional(v.boolean()),
+  }),
+)
 const HEAD_BYTES = 8
 const CLASS_SECTION = 'dwcp.program'
 /**
@@ -120,3 +128,6 @@ function* sectionsOf(module: Uint8Array, wanted: number): Generator<ModuleReader
     if (id === wanted) yield content
   }
 }
+
+export const importsEnv = (module: Uint8Array): boolean =>
+  /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env')))

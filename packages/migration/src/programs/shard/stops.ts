@@ -1,5 +1,6 @@
 // Chooses the former versions through which an object that has slept still goes, so that it ends up as one that was awake. The newest class
-// has all migrations, so most versions are left out. But only its own code has what a version's constructor added, and its ways down.
+// has all migrations, so most versions are left out. But only its own code has what a version's constructor added, its ways down,
+// and the methods and libraries that its migrations have used.
 import type { ClassMigration, UpgradeReport } from '@dwcp/interface'
 import { migrationsOf } from '../module/class-migrations.js'
 import type { ShardState } from './shard-store.js'
@@ -34,9 +35,11 @@ export function stopsAfter(
   }
 }
 
-/** Whether the trial of a class has shown that it does nothing to the fields of an object but run its migrations. */
-export function isSkippable(module: Uint8Array, { added, dropped, notCarried = 0, tried = 0 }: UpgradeReport): boolean {
-  return migrationsOf(module).length > 0 && tried > notCarried && added.length + dropped.length === 0
+/** Whether the trial of a class has shown that it does nothing to the fields of an object but run migrations that any later class runs alike. */
+export function isSkippable(module: Uint8Array, { added, dropped, migrated, notCarried = 0, tried = 0 }: UpgradeReport): boolean {
+  const all = migrationsOf(module)
+  const fresh = all.filter(({ number, replaces }) => number > (migrated?.from ?? Number.POSITIVE_INFINITY) || replaces.length > 0)
+  return all.length > 0 && !fresh.some((one) => one.usesOtherCode) && tried > notCarried && added.length + dropped.length === 0
 }
 
 function isSame(one: ClassMigration, other: ClassMigration | undefined): boolean {

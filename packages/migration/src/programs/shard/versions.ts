@@ -1,7 +1,7 @@
 import { unsupported } from '../errors.js'
 import { type ClassEngine, engineBytesOf, writeData } from '../module/class-engine.js'
 import { lowestNumberOf, numberOf, requireMigrationsFrom } from '../module/class-migrations.js'
-import { customSection, moduleTraits } from '../module/class-module.js'
+import { importsEnv, moduleTraits } from '../module/class-module.js'
 import { compile } from '../module/engine-types.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
@@ -47,7 +47,7 @@ export function loadCode(module: Uint8Array, maxMemoryBytes: number, known: Iter
     engine: same?.engine ?? compile(engineBytes),
     engineBytes: same?.engineBytes ?? engineBytes,
     snapshot: diffOf(image.buffer, initialPages, new ArrayBuffer(0)),
-    importsEnv: /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env'))),
+    importsEnv: importsEnv(module),
   }
 }
 

@@ -1,5 +1,5 @@
 import type { Readable, Writable } from 'node:stream'
-import { asError, type ControlArguments, disposable, isRecord, onAbort, readJsonLines } from '@dwcp/base'
+import { asError, type ControlArguments, disposable, isRecord, isSystemError, onAbort, readJsonLines } from '@dwcp/base'
 import { callNameOf } from '@dwcp/gateway/client'
 import { DwcpError, isDwcpError, olderMessages } from '@dwcp/interface'
 import { cliError, versionMismatch } from '../errors.js'
@@ -49,7 +49,9 @@ export function createCaller(stream: { readonly input: Readable; readonly output
   const waiting = new Map<number, PendingCall>()
   let lastId = 0
   let failure: Error | undefined
-  const fail = (error: Error): void => {
+  const hungUp = (cause?: Error): Error => cliError('ERR_CLI_CONTROL', `${peer} hung up; what it was told may have taken effect`, cause)
+  const fail = (given: Error): void => {
+    const error = isSystemError(given, 'EPIPE', 'ECONNRESET') ? hungUp(given) : given
     failure ??= error
     for (const each of waiting.values()) each.reject(error)
   }
@@ -65,7 +67,7 @@ export function createCaller(stream: { readonly input: Readable; readonly output
       else if (isRecord(error)) each.reject(errorFrom(error))
       else each.resolve(result)
     }
-    throw cliError('ERR_CLI_CONTROL', `${peer} hung up`)
+    throw hungUp()
   }
   output.on('error', fail)
   read().catch((error: unknown) => fail(asError(error)))

@@ -9,6 +9,7 @@ import type { ControlHandler } from '@dwcp/base'
 import { controlPath, openControlSocket, readJsonLines } from '@dwcp/base'
 import fc from 'fast-check'
 import { afterEach, beforeEach, describe, expect, test, vi } from 'vitest'
+import { createCaller } from './call.js'
 import { callNode, requireNoLiveNode } from './control-socket.js'
 
 let directory: string
@@ -133,6 +134,15 @@ describe('a control socket', () => {
     await expect(call).rejects.toMatchObject({ code: 'ERR_CLI_CONTROL', message: expect.stringContaining('hung up') })
     await end
     await expect(callNode(directory)).rejects.toMatchObject({ code: 'ERR_CLI_NO_NODE' })
+  })
+
+  test('says the same if the node goes while a large call is being written', async () => {
+    const server = createServer((socket) => socket.once('readable', () => socket.destroy())).listen(join(directory, 'dying'))
+    await once(server, 'listening')
+    const socket = connect(join(directory, 'dying'))
+    const call = createCaller({ input: socket, output: socket }, 'the node').call('echo', { text: 'x'.repeat(4 << 20) })
+    await expect(call).rejects.toMatchObject({ code: 'ERR_CLI_CONTROL', message: expect.stringContaining('the node hung up') })
+    server.close()
   })
 
   test('takes a line of exactly the bound and hangs up on one byte more, before it is whole', async () => {

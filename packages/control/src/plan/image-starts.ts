@@ -47,6 +47,6 @@ export function planImageStart(workload: Declared, memo: Memo, last: Pick<Observ
   const worse = `${name} has failed after its upgrade: ${failure}`
   return {
     changes: { version: release.from, halt: worse, release: { ...release, worse } },
-    why: `it is rolled back to its former version, since ${worse}`,
+    why: `it is being rolled back to its former version, since ${worse}`,
   }
 }

@@ -304,7 +304,7 @@ class Rollout {
           ...(program === release.to ? [] : [isImageVersion(program) ? 'its former version' : program.slice(0, 19)]),
           ...(changesSettings(release) ? ['its former settings'] : []),
         ]
-        const why = `it is rolled back to ${former.join(' and ')}, since ${worse}`
+        const why = `it is being rolled back to ${former.join(' and ')}, since ${worse}`
         const isOrdered = this.#give(workload, { program, settings }, why, { halt: worse, release: { ...release, worse } })
         const { byNode = {}, count = 0 } = round.memo(workload).errors ?? {}
         if (isOrdered || count < TRIES_MAX) isUnderWay = true

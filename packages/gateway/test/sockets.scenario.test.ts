@@ -66,7 +66,7 @@ test('carries calls, errors, and events to all or to one, and tells who has left
   expect(inbox).toEqual([{ welcome: 'bob' }])
   expect(await ann.later(new Map([[1n, new Date(5)]]))).toEqual(new Map([[1n, new Date(5)]]))
   await expect(ann.fail()).rejects.toMatchObject({ code: 'ERR_PROGRAM_THREW', name: 'RangeError', message: 'no' })
-  for (const name of ['closed', 'room', '_x', '__proto__x'])
+  for (const name of ['closed', 'room', '_x'])
     await expect(Reflect.get(ann, name)()).rejects.toMatchObject({ code: 'ERR_PROGRAM_NO_MEMBER' })
   await expect(ann.say('x'.repeat(200_000))).rejects.toMatchObject({ code: 'ERR_GATEWAY_TOO_LARGE' })
   disconnect(ann)

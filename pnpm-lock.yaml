@@ -44,6 +44,9 @@ importers:
       '@valibot/to-json-schema':
         specifier: 1.8.0
         version: 1.8.0(valibot@1.5.0(typescript@6.0.3))
+      acorn:
+        specifier: 8.19.0
+        version: 8.19.0
       cli-progress:
         specifier: 3.12.0
         version: 3.12.0

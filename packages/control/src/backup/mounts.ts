@@ -1,8 +1,8 @@
 // A directory whose disk is not mounted can still be written to, on the disk underneath. So a node notes which mount each place was on.
 import { hash } from 'node:crypto'
-import { mkdir, readFile, rm, stat } from 'node:fs/promises'
+import { mkdir, rm, stat } from 'node:fs/promises'
 import { dirname, join, resolve } from 'node:path'
-import { ignoring, replaceFile } from '@dwcp/base'
+import { ignoring, readFileLimited, replaceFile } from '@dwcp/base'
 import { backupError } from '../errors.js'
 
 /**
@@ -33,7 +33,7 @@ export async function noteMount(directory: string, work: string): Promise<void> 
 
 async function mountsOf(directory: string, work: string): Promise<Readonly<Record<'former' | 'mount' | 'note', string>>> {
   const note = join(work, `mount-${hash('sha256', directory).slice(0, 16)}`)
-  const former = (await readFile(note, 'utf8').catch(ignoring('ENOENT'))) ?? ''
+  const former = String((await readFileLimited(note, { maxBytes: 4096 }).catch(ignoring('ENOENT'))) ?? '')
   return { former, mount: await mountOf(resolve(directory)), note }
 }
 

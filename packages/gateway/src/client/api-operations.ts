@@ -46,8 +46,8 @@ export interface ApiOperations {
   'env.list': { args: { workload: string }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
   /** Encrypts and stores `secrets` for a workload, which need not run yet. */
   'secret.set': { args: { workload: string; secrets: Record<string, string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
-  /** Deletes the secrets with these `names`. The result has a note for each that there is not. */
-  'secret.delete': { args: { workload: string; names: ReadonlyArray<string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string> } }
+  /** Deletes the secrets with these `names`. The result has a note for each that there is not, and in `unknown` those that there never were. */
+  'secret.delete': { args: { workload: string; names: ReadonlyArray<string>; dryRun?: boolean }; result: { names: ReadonlyArray<{ name: string; source: "setting" | "spec" | "secret"; setMs?: number }>; notes: ReadonlyArray<string>; unknown?: ReadonlyArray<string> } }
   /** Gives the last `limit` lines that a program has logged on any node, or all workloads of a spec with `count`. `since` is a duration such as `10m`, and `sinceMs` a time of day. With `follow` each line is an event `{ line }`, and each warning an event `{ warning }`, until the call is cancelled. */
   'logs.read': { args: { workload: string; object?: string; level?: "debug" | "info" | "warn" | "error"; sinceMs?: number; since?: string; limit?: number; follow?: boolean }; result: { lines: ReadonlyArray<{ timeMs: number; level: "debug" | "info" | "warn" | "error"; workload: string; object: string; node: string; text: string }>; notes: ReadonlyArray<string> } }
   /** Gives the calls, failures, latency, memory and processor time of a workload since it began to run on its node. `points` has them for each 5 s of the last 15 minutes. */

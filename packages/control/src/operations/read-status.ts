@@ -1,6 +1,6 @@
 import { type OperationCall, statusInWords, WORKLOAD_STATUSES, type WorkloadStatusName } from '@dwcp/core'
 import * as v from 'valibot'
-import { causeOfLoss, lossInWords, lostWorkloads } from '../loop/lost-state.js'
+import { causeOfLoss, hasLostCopy, lossInWords, lostWorkloads } from '../loop/lost-state.js'
 import { peersNow, planNow } from '../loop/observe.js'
 import type { Parts } from '../loop/parts.js'
 import { leftBy, specThatLeft, subjectsOf, workloadsOf } from '../loop/spec-names.js'
@@ -230,7 +230,10 @@ export class Status {
   ofWorkload(name: string): ShownReport {
     const { isStopped, ...report } = this.#reportOf(name)
     const state = isStopped ? 'stopped' : report.state
-    return { ...report, status: this.#statusOf(name, state), state }
+    const status = this.#statusOf(name, state)
+    // The planner sees a workload whose only copy is missing as one that its owner does not load.
+    const loss = status === 'lost' && hasLostCopy(this.#parts, name) ? causeOfLoss(this.#parts, name) : undefined
+    return { ...report, status, state, ...(loss !== undefined && { why: lossInWords(this.#parts, name, loss) }) }
   }
 
   #statusOf(name: string, state: ShownReport['state']): WorkloadStatusName {

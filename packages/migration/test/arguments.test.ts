@@ -24,6 +24,7 @@ const CALLS: readonly (readonly [string, string, () => unknown])[] = [
   ['createJournalOwnership', 'inquiryTimeoutMs', () => createJournalOwnership('a', wrong({ journal, transport, inquiryTimeoutMs: 0 }))],
   ['customSection', 'module', () => migration.customSection(wrong('kv'), 'name')],
   ['moduleTraits', 'module', () => migration.moduleTraits(wrong('kv'))],
+  ['planMigrations', 'next', () => migration.planMigrations(bytes, wrong('kv'))],
   ['instantiateSleepers', 'module', () => migration.instantiateSleepers(wrong('kv'), {})],
   ['laneName', 'client', () => migration.laneName(wrong(undefined), 1)],
   ['laneName', 'lane', () => migration.laneName('a', Number.NaN)],

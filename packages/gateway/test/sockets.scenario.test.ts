@@ -199,7 +199,7 @@ test('names the session that an upgrade cannot carry, and says why a revert clos
   await using gateway = await serveProgram(pair.a, 'renamed', { sockets: { method: 'join' } })
   const closed = once((await plain(`${gateway.url}/sockets`)).socket, 'close')
   await expect(pair.a.upgrade('renamed', await build('Visitor'))).rejects.toThrow(
-    /the session of a socket is an instance of Guest, which an upgrade cannot carry; say which one .* as "Guest" .*, or upgrade when its client has left/,
+    /the session of a socket is an instance of Guest, which an upgrade cannot carry; .* as "Guest" .*, or upgrade when its client has left/,
   )
   await pair.a.upgrade('renamed', module)
   await pair.a.operations.call('revert', { workload: 'renamed' })

@@ -48,7 +48,7 @@ export function meetRuntime(all: readonly unknown[]): void {
   for (const one of all) if (one instanceof WeakMap || one instanceof WeakSet) weakMaps.push(Object(one))
 }
 
-/** And this, when the top level has run. */
+/** The builder calls this with all functions and weak collections of the heap, after the top level has run. */
 export function meet(all: readonly unknown[]): void {
   const { files = [], imports = [], variables = [] } = shared.declared ?? {}
   privateLines = shared.declared?.privateLines ?? []

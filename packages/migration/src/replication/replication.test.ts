@@ -9,7 +9,7 @@ import { Replication } from './replication.js'
 /** The node "a", whose workloads have their replicas on "b". The next candidates are "c" and "d". */
 async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
   const world = { isAsleep, unsafeBytes: 0, nowMs: 0, hasGroup: true, copying: Promise.resolve() }
-  const probes = { disk: Promise.resolve(), process: Promise.resolve() }
+  const probes = { disk: Promise.resolve(), process: Promise.resolve(), network: Promise.resolve() }
   const silent = new Set<string>()
   const asked = new Set<string>()
   const proposals: string[] = []
@@ -17,7 +17,7 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     const reply = { ...id, kind, token: 1 } as never
     if (!silent.has(node)) queueMicrotask(() => all[Number(id.workload)]?.receive(node, reply))
   }
-  const fromGroup = () => (world.hasGroup ? Promise.resolve({}) : new Deferred().promise)
+  const fromGroup = () => (world.hasGroup ? probes.network.then(() => ({})) : new Deferred().promise)
   const context = {
     transport: {
       self: 'a',
@@ -81,7 +81,7 @@ test('the silent replica of a sleeper is reported as soon, and stays if it answe
   expect(keepers()).toEqual(['ac'])
 })
 
-test.each(['disk', 'process'] as const)('an owner whose %s hangs drops no replica until it answers', async (part) => {
+test.each(['disk', 'process', 'network'] as const)('an owner whose %s hangs drops no replica until it answers', async (part) => {
   const { pass, probes, proposals, silent } = await owner({ isAsleep: false })
   const answer = new Deferred()
   probes[part] = answer.promise

@@ -297,7 +297,9 @@ export class Replication {
       )
       for (const node of chosen) this.#listed.add(node)
       // A hang is known only after some seconds. An owner that dropped its replicas meanwhile could make no new ones, and none could take over.
-      if (chosen.length < this.#confirmed.length) await Promise.all([this.#options.probeDisks?.(), this.#workload.probe?.()])
+      // The same holds for an owner that can send and hears nothing, so the group must answer it first.
+      if (chosen.length < this.#confirmed.length)
+        await Promise.all([this.#options.probeDisks?.(), this.#workload.probe?.(), ownership.current(workload)])
       if (!this.#isClosed) await ownership.keep(this.#grant, [owner, ...chosen])
     } catch (error) {
       this.#proposal = 'failed'

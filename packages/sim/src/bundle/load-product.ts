@@ -58,6 +58,7 @@ const HOOKS: readonly Edit[] = [
   ['packages/dwcp/src/node/start-node.ts', 'async function', 'startNode'],
   ['packages/acp/src/wal/open-wal.ts', 'async function', 'openWal'],
   ['packages/dwcp/src/durable/keeper-options.ts', 'function', 'keeperOptions'],
+  ['packages/migration/src/engine/migrator.ts', 'function', 'createMigrator'],
 ].map(([file = '', keyword, name]) => ({
   file,
   from: `export ${keyword} ${name}(`,

@@ -96,7 +96,8 @@ export class Application {
     const security = this.#fleet.options.identities
       ? { tls: await core.openIdentity('identity'), trust: await core.openTrustStore('identity') }
       : { plaintext: 'trusted-network' }
-    const client = await core.connectClient({ nodes: this.#fleet.members.map(({ address }) => address), ...security })
+    const { members, nodes } = this.#fleet
+    const client = await core.connectClient({ nodes: (members.length > 0 ? members : nodes).map(({ address }) => address), ...security })
     return { client, samples: await inside.load<Samples>('samples') }
   }
 

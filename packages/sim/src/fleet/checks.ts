@@ -1,6 +1,7 @@
 // What a run demands of the fleet, beside the answers that each workload's ledger judges.
 import type { Caller } from './application.js'
 import { storedCount } from './machine-driver.js'
+import { whyNotAtRest } from './moves.js'
 import type { NodeHost } from './node-host.js'
 import type { Run, Scene } from './run-state.js'
 
@@ -135,7 +136,8 @@ export async function watchCopies({ fleet: { simulation }, workloads }: Run): Pr
 }
 
 /** Judges by what the nodes do, and not by the problems that they report. */
-function whyUnhealthy({ fleet, workloads }: Run): string | undefined {
+function whyUnhealthy(run: Run): string | undefined {
+  const { fleet, workloads } = run
   const down = fleet.nodes.find(({ isUp }) => !isUp)
   if (down) return `${down.name} has not started`
   for (const member of fleet.members) {
@@ -144,7 +146,9 @@ function whyUnhealthy({ fleet, workloads }: Run): string | undefined {
     if (!isWhole || newcomers.length > 0)
       return `${member.name} knows of members that cannot vote yet: ${JSON.stringify({ members, newcomers })}`
   }
-  for (const workload of workloads.values()) {
+  const unsettled = [...workloads.values()].map((one) => (one.canFailOver ? undefined : whyNotAtRest(run, one))).find(Boolean)
+  if (unsettled) return unsettled
+  for (const workload of [...workloads.values()].filter(({ canFailOver }) => canFailOver)) {
     const owners = workload.owners()
     const [{ durable, on, status } = { durable: undefined, on: undefined, status: undefined }] = owners
     const copies = Math.min(fleet.members.length, 1 + (workload.options.replicas ?? 1))

@@ -1,6 +1,7 @@
 // Draws a schedule from a seed. Each uses only some kinds of faults, so that rare combinations are not drowned by the others.
 import { SeededRandom } from '../seeded-random.js'
 import { FAULTS } from './faults.js'
+import { MOVE_PHASES } from './moves.js'
 import { OPERATIONS } from './operations.js'
 import type { FleetOptions, Schedule, Step, WorkloadKind, WorkloadOptions } from './schedule.js'
 
@@ -86,6 +87,39 @@ function replication(dice: Dice): readonly Step[] {
   return [SETTLE, ...(dice.random.chance(0.7) ? [dice.step('unreliable messages')] : []), ...Array.from({ length: 30 }, fault)]
 }
 
+/** Programs move to and fro, and most moves meet a fault in one of their phases. A program that is not durable may be lost by that. */
+function moves(dice: Dice, { members, nodes }: FleetOptions): readonly Step[] {
+  const kinds = ['cancel the move', 'cut', 'cut one way', 'isolate', 'freeze', 'full disk', 'kill', 'power cut', 'power cut in a sync']
+  const node = (): string => `n${dice.random.below(nodes)}`
+  const move = (workload: string): readonly Step[] => {
+    const target = node()
+    const [on, to] = dice.one(['owner', target], [target, 'owner'], [target, 'owner'], [node(), node()])
+    const fault = { do: dice.name(kinds), on, to, workload, strength: dice.one(0, 0, 0.2), forMs: dice.ms(100, 40_000) }
+    return [
+      {
+        do: 'begin a move',
+        workload,
+        on: 'owner',
+        to: target,
+        phase: dice.one(...MOVE_PHASES, 'transferring'),
+        afterMs: dice.ms(10, 6000),
+      },
+      ...Array.from({ length: dice.one(0, 1, 1, 1, 2) }, (_, index) => ({
+        ...fault,
+        ...(index > 0 && { do: dice.name(kinds), on: to, to: on }),
+        afterMs: dice.one(0, dice.ms(1, 30)),
+      })),
+    ]
+  }
+  return ['a', 'b', 'c'].flatMap((workload): readonly Step[] => [
+    { do: 'start', workload, as: { kind: 'program', isDurable: members === 0 && dice.random.chance(0.3), replicas: 0, pauseMs: 600 } },
+    SETTLE,
+    ...(dice.random.chance(0.5) ? [{ do: 'unreliable messages', strength: dice.one(0.5, 1) }] : []),
+    ...Array.from({ length: 4 }, () => move(workload)).flat(),
+    { ...SETTLE, afterMs: dice.ms(100, 40_000) },
+  ])
+}
+
 /** A clumsy operator has a bad day. The fleet is healthy again between any two of its events. */
 function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
   const step = (name: string, fields: Partial<Step> = {}): Step =>
@@ -119,9 +153,12 @@ function operator(dice: Dice, starts: readonly Step[]): readonly Step[] {
 interface Plan {
   /** Set if the last release does not keep the rules that it checks. */
   readonly needsToday?: boolean
+  /** With 0 it is drawn only by its name. */
   readonly weight: number
+  /** Set if its own steps start the workloads. */
+  readonly startsItself?: boolean
   /** The steps that follow the start of the workloads. */
-  readonly draw: (dice: Dice, starts: readonly Step[]) => readonly Step[]
+  readonly draw: (dice: Dice, starts: readonly Step[], fleet: FleetOptions) => readonly Step[]
   /** What it needs otherwise than it was drawn. */
   readonly fleet?: (dice: Dice) => Partial<FleetOptions>
   readonly workload?: (dice: Dice) => Partial<WorkloadOptions>
@@ -171,13 +208,19 @@ export const PLANS: Readonly<Record<string, Plan>> = {
       durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },
     }),
   },
+  moves: {
+    weight: 0,
+    startsItself: true,
+    draw: (dice, _, fleet) => moves(dice, fleet),
+    fleet: (dice) => ({ nodes: 3, identities: false, ...(dice.random.chance(0.7) && { members: 0 }) }),
+  },
 }
 
 export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOptions = {}): Schedule {
   const dice = new Dice(seed)
   const plans = Object.entries(PLANS).filter(([, { needsToday }]) => !(isMixed && needsToday))
   const drawn = dice.name(plans.flatMap(([name, { weight }]) => Array.from({ length: weight }, () => name)))
-  const { draw, fleet: fleetOf, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
+  const { draw, fleet: fleetOf, startsItself, workload: workloadOf } = PLANS[plan ?? drawn] ?? {}
   if (draw === undefined) throw new RangeError(`there is no plan "${plan}", but ${Object.keys(PLANS).join(', ')}`)
   const nodes = dice.one(3, 3, 3, 3, 4, 5)
   const names = Array.from({ length: nodes }, (_, index) => `n${index}`)
@@ -217,5 +260,9 @@ export function drawSchedule(seed: number, { isMixed = false, plan }: DrawOption
     return { do: 'start', workload, as, inBackground: true }
   })
   const upgrades = dice.random.chance(0.5) ? released.flatMap((on) => [{ do: 'upgrade a node', on }, SETTLE]) : []
-  return { about: `seed ${seed}, ${plan ?? drawn}`, fleet, steps: [SETTLE, ...starts, ...draw(dice, starts), ...upgrades] }
+  return {
+    about: `seed ${seed}, ${plan ?? drawn}`,
+    fleet,
+    steps: [SETTLE, ...(startsItself ? [] : starts), ...draw(dice, starts, fleet), ...upgrades],
+  }
 }

@@ -16,7 +16,7 @@ export interface Fault {
   readonly isDestructive?: boolean
   /** Set if the last release is known not to survive it, so that its nodes are spared. */
   readonly sparesReleased?: boolean
-  /** Set if only the plan `replication` draws it. */
+  /** Set if only the plans that name it draw it. */
   readonly isOfReplication?: boolean
 }
 

@@ -31,6 +31,8 @@ export class Fleet {
   readonly givenUp: { readonly node: NodeHost; readonly peers: readonly NodeHost[]; readonly switchOn: () => Promise<void> }[] = []
   /** The hosts on which clients run. */
   readonly applications: readonly NodeHost[]
+  /** Called when the process of a node ends, while that can still be read. */
+  onEnd: ((on: NodeHost) => void) | undefined
   readonly #parts: HostParts
   #named = 0
 
@@ -41,7 +43,8 @@ export class Fleet {
     this.options = options
     this.products = products
     this.random = simulation.random.stream('fleet')
-    this.#parts = { network: this.network, story, options, hasMachines: steps.some(({ as }) => as?.kind === 'machine') }
+    const hasMachines = steps.some(({ as }) => as?.kind === 'machine')
+    this.#parts = { network: this.network, story, options, hasMachines, onEnd: (on) => this.onEnd?.(on) }
     while (this.nodes.length < options.nodes) this.newHost().isMember = this.nodes.length <= (options.members ?? options.nodes)
     this.applications = APPLICATIONS.map((name) => new NodeHost(this.#parts, name, products.today))
   }
@@ -72,7 +75,7 @@ export class Fleet {
     if (!this.options.identities) {
       const peers = members.map(({ address, name }) => `--peer ${name}=${address}`)
       const group = `--group ${members.map(({ name }) => name).join()} ${peers.join(' ')}`
-      for (const node of nodes) this.#start(node, node.isMember ? group : `--join ${first.address}`)
+      for (const node of nodes) this.#start(node, node.isMember ? group : node === first ? '' : `--join ${first.address}`)
       return
     }
     await this.must(first, `trust init --cluster lab --group --node-id ${first.name} ${IDENTITY}`)

@@ -1,11 +1,11 @@
-import type { HostingDriver } from '@dwcp/interface'
+import type { DurableOwnership, HostingDriver } from '@dwcp/interface'
 import type { Product } from '../bundle/load-product.js'
 import { HOME } from '../system/file-table.js'
 import type { Host } from '../system/host.js'
 import type { Network } from '../system/network.js'
 import { type Inside, Process } from '../system/process.js'
 import { type Hypervisor, machineDriver } from './machine-driver.js'
-import { type KeeperParts, type MessageFault, tapMessages } from './replication-tap.js'
+import { type KeeperParts, type MessageFault, OF_KEEPERS, OF_MOVES, tapMessages } from './replication-tap.js'
 import type { FleetOptions } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -13,17 +13,27 @@ import type { Story } from './story.js'
 export interface NodeView {
   workloads(): readonly WorkloadView[]
   run(what: object, options: object): Promise<unknown>
+  migrate(workload: string, to: string, options: object): Promise<unknown>
+  request(workload: string, payload: Uint8Array, options: object): Promise<{ readonly payload: Uint8Array }>
+  readonly fleet: { setDraining(isDraining: boolean): void }
+  readonly ownership: DurableOwnership
   readonly group: {
     status(): {
       readonly role: string
       readonly leader?: string
       readonly term: number
+      readonly epoch: number
+      readonly appliedIndex: number
       readonly members: { readonly incoming: readonly string[]; readonly outgoing: readonly string[] }
       readonly newcomers: readonly string[]
     }
   }
   readonly kv: Promise<{ put(key: string, value: string): Promise<unknown>; get(key: string): Promise<unknown> }>
-  readonly operations: { call(name: string): Promise<FleetView> }
+  readonly operations: { call<Result = FleetView>(name: string, args?: object, options?: object): Promise<Result> }
+}
+
+interface Migrator {
+  arriving(): readonly unknown[]
 }
 
 /** The result of the operation `fleet`. */
@@ -59,6 +69,8 @@ export interface HostParts {
   readonly story: Story
   readonly options: FleetOptions
   readonly hasMachines: boolean
+  /** Called when the process of a node ends, while that can still be read. */
+  readonly onEnd: (on: NodeHost) => void
 }
 
 const COPIES = /\/(durable|machines)\/(?!lock)/
@@ -83,6 +95,8 @@ export class NodeHost {
   node: NodeView | undefined
   /** Present once its node has begun to keep copies. */
   keeperParts: KeeperParts | undefined
+  /** Present once its node can move workloads. */
+  moverParts: (KeeperParts & { readonly migrator: Migrator }) | undefined
   readonly messageFaults: Set<MessageFault> = new Set()
   /** Whether its copies have ever gone back to an earlier state, or were erased. */
   hasGoneBack = false
@@ -152,7 +166,7 @@ export class NodeHost {
 
   /** Starts its node, unless that runs or something keeps it down. */
   start(): void {
-    const { network, options, story, hasMachines } = this.#parts
+    const { network, options, story, hasMachines, onEnd } = this.#parts
     if (this.flags === undefined || this.process !== undefined || this.#holds > 0) return
     const { segmentBytes = 256 << 10, sleepAfterMs } = options
     let drivers: readonly HostingDriver[] = []
@@ -160,8 +174,14 @@ export class NodeHost {
       openWal: (open: (directory: string, options: object) => unknown, directory: string) => open(directory, { segmentBytes }),
       keeperOptions: (make: (...values: unknown[]) => KeeperParts, ...values: unknown[]) => {
         this.keeperParts = { ...make(...values), ...(options.pacesHealing && { pacesHealing: () => true }) }
-        tapMessages(this.keeperParts, this.messageFaults)
+        tapMessages(this.keeperParts, OF_KEEPERS, this.messageFaults)
         return this.keeperParts
+      },
+      createMigrator: (create: (parts: KeeperParts) => Migrator, parts: KeeperParts) => {
+        const migrator = create(parts)
+        if (this.moverParts === undefined) tapMessages(parts, OF_MOVES, this.messageFaults)
+        this.moverParts ??= { ...parts, migrator }
+        return migrator
       },
       startNode: async (start: (options: object) => Promise<NodeView>, given: object) => {
         // A restore tries its backup on a second node in the same process.
@@ -181,9 +201,11 @@ export class NodeHost {
         return runCommand(inside)
       },
       onEnd: () => {
+        onEnd(this)
         this.process = undefined
         this.node = undefined
         this.keeperParts = undefined
+        this.moverParts = undefined
       },
     })
     this.process = process

@@ -1,6 +1,7 @@
 // What an operator does, by the commands of `dwcp`. A new entry here is all that schedules need to draw it.
 import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
+import { beginMove } from './moves.js'
 import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
 import { loseHosts, replaceHosts, wipeHost } from './recovery.js'
@@ -73,7 +74,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   start: {
     async perform({ fleet, on, run, step }) {
       const workload = new Workload(fleet, step.workload ?? 'w', step.as ?? { kind: 'program' })
-      let next = on.isMember ? on : undefined
+      let next = on.isMember || fleet.members.length === 0 ? on : undefined
       run.workloads.set(workload.id, workload)
       await insist(run, `the start of ${workload.id}`, async () => {
         const typedOn = next ?? fleet.anyMember()
@@ -93,6 +94,8 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
   },
   'write shared state': { when: 'any time', perform: (scene) => scene.on.dwcp(`state set notes ${scene.on.name} ${valueOf(scene)}`) },
   move: { when: 'any time', perform: async ({ on, to, workload }) => workload && on.dwcp(`migrate ${workload.id} --to ${to.name}`) },
+  'begin a move': { perform: beginMove },
+  'cancel the move': { perform: async ({ workload }) => workload?.move?.cancel() },
   drain: { when: 'any time', perform: ({ on, run }) => drainFor(run, on) },
   'stop and start': {
     when: 'any time',

@@ -3,6 +3,7 @@ import { Application } from './application.js'
 import { CHECKS, settle, stayCalm, watchCopies, watchStatus } from './checks.js'
 import { FAULTS } from './faults.js'
 import { Fleet, type Products } from './fleet.js'
+import { noteEnd, watchOwners } from './moves.js'
 import { OPERATIONS } from './operations.js'
 import { RECOVERY_CHECKS, watchFounding, watchLosses } from './recovery-checks.js'
 import { type Run, type Scene, sceneOf } from './run-state.js'
@@ -45,6 +46,7 @@ export async function runSchedule(
   const run: Run = {
     fleet,
     workloads: new Map(),
+    applications: [],
     callers: [],
     faults: new Map(),
     underWay: new Map(),
@@ -52,18 +54,16 @@ export async function runSchedule(
     keys: [],
     lost: new Map(),
   }
+  fleet.onEnd = (on) => noteEnd(run, on)
   simulation.after(RUN_MS_MAX, () => simulation.fail('simulator', 'the run does not end'))
   const failure = await simulation.run(async () => {
     await fleet.form()
-    const applications = fleet.applications.map((host) => new Application(fleet, host))
-    for (const watch of [watchStatus, watchFounding, watchLosses]) void watch(run)
+    run.applications.push(...fleet.applications.map((host) => new Application(fleet, host)))
+    for (const watch of [watchStatus, watchFounding, watchLosses, watchOwners]) void watch(run)
     if (readsCopies) void watchCopies(run)
     for (const step of schedule.steps) {
       await simulation.sleep(step.afterMs)
-      const taken = take(run, step)
-      for (const workload of run.workloads.values())
-        if (!run.callers.some((caller) => caller.workload === workload)) run.callers.push(...applications.map((one) => one.call(workload)))
-      await taken
+      await take(run, step)
     }
     if (ending) return ending(run)
     await settle(run)
@@ -83,6 +83,8 @@ export async function take(run: Run, step: Step): Promise<void> {
   run.fleet.story.tell(step.do.toUpperCase())
   if (check) return check(scene)
   const done = track(run, `${step.do} has not ended`, operation?.perform(scene))
+  for (const workload of run.workloads.values())
+    if (!run.callers.some((caller) => caller.workload === workload)) run.callers.push(...run.applications.map((one) => one.call(workload)))
   if (!step.inBackground) await done
 }
 

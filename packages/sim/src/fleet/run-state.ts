@@ -1,4 +1,4 @@
-import type { Caller } from './application.js'
+import type { Application, Caller } from './application.js'
 import type { Fleet } from './fleet.js'
 import type { NodeHost } from './node-host.js'
 import type { Step } from './schedule.js'
@@ -18,6 +18,7 @@ interface Loss {
 export interface Run {
   readonly fleet: Fleet
   readonly workloads: Map<string, Workload>
+  readonly applications: Application[]
   readonly callers: Caller[]
   /** The faults that last, each with the function that ends it. */
   readonly faults: Map<string, () => void>

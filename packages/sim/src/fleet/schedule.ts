@@ -11,7 +11,7 @@ export interface Schedule {
 export interface FleetOptions {
   /** They are named `n0`, `n1` and so on. */
   readonly nodes: number
-  /** How many of them form the group. The others only join the fleet. @defaultValue all */
+  /** How many of them form the group. The others only join the fleet. With 0, which needs plaintext, there is no group. @defaultValue all */
   readonly members?: number
   /** The nodes that begin with the last release. */
   readonly released?: readonly string[]
@@ -50,6 +50,8 @@ export interface Step {
   readonly strength?: number
   /** For a fault of single files: a regular expression for their paths. */
   readonly files?: string
+  /** For `begin a move`: the phase in which the next step begins. @defaultValue the end of the move */
+  readonly phase?: string
   /** For `expect a problem`: a regular expression for its words. */
   readonly says?: string
   /** Lets the next step begin before this operation has ended. */
@@ -62,6 +64,8 @@ export interface Step {
 
 export interface WorkloadOptions {
   readonly kind: WorkloadKind
+  /** With false, it is lost with the process of its node. @defaultValue true */
+  readonly isDurable?: boolean
   /** @defaultValue 1 */
   readonly replicas?: number
   /** Whether a spec declares it. A machine has none. */

@@ -5,6 +5,9 @@ import { MACHINE_KIND } from './machine-driver.js'
 import type { NodeHost, WorkloadView } from './node-host.js'
 import type { WorkloadOptions } from './schedule.js'
 
+/** Where a host has the bundled key-value program. */
+export const KV_PATH = '/opt/dwcp/packages/migration/dist/workloads/kv.wasm'
+
 /** The release of a class whose calls all throw. */
 export const BAD_VERSION = 0
 
@@ -21,7 +24,7 @@ const sourceOf = (version: number, sleeps: boolean): string => `export default c
   }
 }`
 
-/** A durable workload, as its operator and its applications know it. Each kind is a list to which a call appends its name. */
+/** A workload, as its operator and its applications know it. Each kind is a list to which a call appends its name. */
 export class Workload {
   readonly id: string
   readonly options: WorkloadOptions
@@ -32,6 +35,12 @@ export class Workload {
   isServing = false
   /** Set while an operation on it is under way or has to be repeated, so that no other contradicts that. */
   isBusy = false
+  /** Present while a step moves it. */
+  move: { cancel(): Promise<unknown> } | undefined
+  /** Set if it is not durable, and a node has ended that held it. */
+  mayBeLost = false
+  /** Set if that node ran it. Nothing may then run under its name again. */
+  isGone = false
   /** When each answer came, and the count that it told. */
   readonly history: { readonly atMs: number; readonly count: number }[] = []
   readonly #fleet: Fleet
@@ -44,6 +53,14 @@ export class Workload {
 
   get isClass(): boolean {
     return this.options.kind === 'class' || this.options.kind === 'sleeping objects'
+  }
+
+  get isDurable(): boolean {
+    return this.options.isDurable !== false
+  }
+
+  get canFailOver(): boolean {
+    return this.isDurable && this.#fleet.options.members !== 0
   }
 
   acknowledgedAt(ms: number): number {
@@ -59,7 +76,7 @@ export class Workload {
   /** The nodes that say that they run it, the one with the newest epoch first. */
   owners(): readonly (WorkloadView & { readonly on: NodeHost })[] {
     const owners = Object.entries(this.views()).flatMap(([name, view]) =>
-      view?.state === 'running' && view.durable ? [{ ...view, on: this.#fleet.named(name) }] : [],
+      view?.state === 'running' && (view.durable || !this.isDurable) ? [{ ...view, on: this.#fleet.named(name) }] : [],
     )
     return owners.toSorted((one, other) => other.epoch - one.epoch)
   }
@@ -77,6 +94,7 @@ export class Workload {
   async start(on: NodeHost): Promise<boolean> {
     const { durable, isDeclared, kind, logBytes, replicas = 1 } = this.options
     if (isDeclared) return this.apply(on)
+    if (!this.isDurable) return (await on.dwcp(`start ${this.#program(on)} --id ${this.id}`)).code === 0
     if (kind !== 'machine' && logBytes === undefined && durable === undefined)
       return (await on.dwcp(`start ${this.#program(on)} --id ${this.id} --durable --replicas ${replicas}`)).code === 0
     // No command sets `logBytes`, or starts a kind of an application's own.
@@ -113,6 +131,6 @@ export class Workload {
     const { options, products } = this.#fleet
     const builder: Product = (options.released?.length ? products.released : undefined) ?? products.today
     if (this.isClass) return builder.buildClass(sourceOf(this.version, this.options.kind === 'sleeping objects'))
-    return builder.installed('/opt/dwcp/packages/migration/dist/workloads/kv.wasm') ?? new Uint8Array()
+    return builder.installed(KV_PATH) ?? new Uint8Array()
   }
 }

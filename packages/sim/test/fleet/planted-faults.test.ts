@@ -93,6 +93,26 @@ const PLANTS: readonly Plant[] = [
     says: /n0 warns: .*keepers/,
   },
   {
+    fault: 'a source that resumes a program whose target does not answer',
+    edits: [
+      {
+        file: 'packages/migration/src/ownership/ownership-source.ts',
+        from: "outcome = 'unknown'",
+        to: "outcome = PLANTED ? 'refused' : 'unknown'",
+      },
+    ],
+    schedule: {
+      fleet: { nodes: 2, members: 0 },
+      steps: [
+        { do: 'start', on: 'n0', as: { kind: 'program', isDurable: false, pauseMs: 1e9 }, afterMs: 2000 },
+        { do: 'begin a move', on: 'n0', to: 'n1', phase: 'transferring' },
+        { do: 'cut one way', on: 'n1', to: 'n0' },
+        { ...SETTLE, afterMs: 40_000 },
+      ],
+    },
+    says: /^w runs on n1 and n0/,
+  },
+  {
     fault: 'a --keep that deletes the last backup of a lost workload',
     edits: [{ file: 'packages/control/src/backup/take.ts', from: '(one) => !needed.has(one)', to: '(one) => PLANTED || !needed.has(one)' }],
     schedule: LOSS,

@@ -111,6 +111,8 @@ export class WorkloadSearch {
       if (!this.#seeker.isHeld || reply.epoch >= (this.#seeker.location?.epoch ?? 0)) this.#goTo(node, reply.epoch)
       return false
     }
+    // Without a group, a node may know only of an earlier move. If that counted as news, no other node would ever be asked.
+    if (reply.kind === 'moved' && !this.#isLocationLost && reply.epoch < (this.#seeker.location?.epoch ?? 0)) return false
     this.#silences = 0
     this.pauseRatio = 1
     if (reply.kind === 'moved') this.#follow(node, reply)
@@ -142,7 +144,6 @@ export class WorkloadSearch {
     if (owner === undefined) return this.askAll(this.#nodes.candidates(this.#workload))
     if (owner === from) return
     if (this.#awaitsTakeOver(owner)) return void this.#fates.set(from, undefined)
-    if (!this.#isLocationLost && epoch < (this.#seeker.location?.epoch ?? 0)) return
     this.#isLocationLost = false
     this.#round++
     this.#fates.set(from, undefined)

@@ -1,6 +1,7 @@
 import { once } from 'node:events'
 import { connect as connectTcp, type Socket } from 'node:net'
-import { type Address, type Clock, systemClock } from '@dwcp/interface'
+import type { Address } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { exchangeHellos } from '../src/connect/join-stream.ts'
 import { type ConnectOptions, connect, type Session, type TransportOptions } from '../src/index.ts'
@@ -102,23 +103,17 @@ test('a transport without "allows" or without TLS is no relay', async () => {
 })
 
 test('a ticket serves once, for a minute, while its session lasts and "allows" agrees', async () => {
-  const expiries: (() => void)[] = []
-  const clock: Clock = {
-    ...systemClock,
-    after: (delayMs, callback) => {
-      if (delayMs === 60_000) expiries.push(callback)
-      return systemClock.after(delayMs, callback)
-    },
-  }
+  const clock = new ManualClock(Date.now())
   let isAllowed = true
   const { address, transport } = await startRelay(new Network(), { clock, relay: { allows: () => isAllowed } })
   const [caller] = await Promise.all([call('caller', address), startTarget(address, true)])
-  const used = await ticketOf(caller)
   const late = await ticketOf(caller)
+  clock.jump(1)
+  const used = await ticketOf(caller)
   const denied = await ticketOf(caller)
   const orphan = await ticketOf(caller)
+  clock.jump(59_999)
   expect(await redeem(address, used)).toBe('joined')
-  expiries[1]?.()
   for (const ticket of [used, late, new Uint8Array(16)]) expect(await redeem(address, ticket)).toContain('unknown, used or expired')
   isAllowed = false
   expect(await redeem(address, denied)).toContain('does not serve "caller"')

@@ -1,5 +1,5 @@
 import { eventually } from '@dwcp/compliance'
-import { systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import fc from 'fast-check'
 import { expect, test } from 'vitest'
 import { encodeValue } from '../src/crdt/value.ts'
@@ -99,17 +99,14 @@ test('flush reports a write that the log has refused, and limits refuse at once'
   expect(() => Array.from({ length: 100 }, () => a.set('k', large))).toThrow('await flush() first')
 })
 
-const hurried = { ...systemClock, after: (delayMs: number, run: () => void) => systemClock.after(delayMs <= 2000 ? 1 : delayMs, run) }
 const write = (key: string, value: Uint8Array): StrongWrite => ({ map: 'm', key, value, rank: 0, author: 'dead', timeMs: 1, fields: [] })
 
 test('proposes nothing while a member may lack the machine', async () => {
   const refused = async (version: number, outdated: string[], reason: string) => {
     const log = Object.assign(new LazyLog(), { version })
-    const state = await testFleet('a').open('a', {
-      clock: hurried,
-      group: { log: log.member(), members: () => [], outdated: () => outdated },
-    })
-    await expect(state.map('m').set('k', 1, STRONG)).rejects.toThrow(reason)
+    const clock = new ManualClock(Date.now())
+    const state = await testFleet('a').open('a', { clock, group: { log: log.member(), members: () => [], outdated: () => outdated } })
+    await Promise.all([expect(state.map('m').set('k', 1, STRONG)).rejects.toThrow(reason), clock.advance(10_000)])
     expect(log.commands).toEqual([])
   }
   await Promise.all([refused(1, [], 'start those that are down'), refused(2, ['old'], 'upgrade old')])

@@ -1,7 +1,8 @@
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { enroll, foundCluster, installBundle, type NodeOptions, openIdentity, openTrustStore } from '@dwcp/core'
-import { type Clock, systemClock } from '@dwcp/interface'
+import { systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import type { AuditEvidence, BackupReport } from '../src/index.ts'
 import { counter } from './counter.ts'
@@ -106,21 +107,14 @@ test('the report asks each node, and what it cannot learn does not pass', LONG, 
 })
 
 test('refusals are summed up in one record for each minute', LONG, async () => {
-  const minutes: (() => void)[] = []
-  const clock: Clock = {
-    ...systemClock,
-    after(delayMs, callback) {
-      if (delayMs === 60_000) minutes.push(callback)
-      return systemClock.after(delayMs, callback)
-    },
-  }
-  const members = new Members('a')
-  const a = await members.start('a', {}, { clock })
+  const clock = new ManualClock(Date.now())
+  const a = await new Members('a').start('a', {}, { clock })
   const refuse = (nodeId: string): Promise<void> =>
     expect(a.node.operations.call('kv.put', { key: 'k' }, { principal: { nodeId, roles: [], domain: 'trusted' } })).rejects.toThrow(nodeId)
-  for (let call = 0; call < 100; call++) await refuse(call < 50 ? 'eve' : `other-${call}`)
-  expect(minutes).toHaveLength(1)
-  minutes.pop()?.()
+  for (let call = 0; call < 100; call++) {
+    await refuse(call < 50 ? 'eve' : `other-${call}`)
+    clock.jump(600)
+  }
   await refuse('late')
   await a.control.close()
   const { entries } = await (await a.node.kv).range({ prefix: 'dwcp/control/audit/records/' })

@@ -2,6 +2,7 @@ import { DwcpError, isDwcpError, type StateCodec } from '@dwcp/interface'
 import { afterEach, describe, expect, test } from 'vitest'
 import type { MigrationPhase, MigrationProgress } from '../src/index.ts'
 import { createPlainCodec, type Lab, type LabOptions, openLab } from './lab.ts'
+import { until } from './rig.ts'
 
 const labs: Lab[] = []
 async function lab(options?: LabOptions): Promise<Lab> {
@@ -20,10 +21,6 @@ async function codeOf(promise: Promise<unknown>): Promise<string> {
     return isDwcpError(error) ? error.code : `not ours: ${String(error)}`
   }
   return 'none: it resolved'
-}
-
-async function until(condition: () => boolean): Promise<void> {
-  while (!condition()) await new Promise((resolve) => setImmediate(resolve))
 }
 
 /** A codec that breaks the last byte of the nth page frame. */

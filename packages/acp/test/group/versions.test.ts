@@ -1,3 +1,4 @@
+import { eventually } from '@dwcp/compliance'
 import { expect, test } from 'vitest'
 import { Journal, read, text } from './journal.ts'
 import { TestGroup } from './test-group.ts'
@@ -14,11 +15,6 @@ class NewerJournal extends Journal {
   }
 }
 
-async function until(isSo: () => boolean): Promise<void> {
-  // This runs until the condition holds or the test times out.
-  while (!isSo()) await new Promise((resolve) => setTimeout(resolve, 5))
-}
-
 test('commands are of the highest version that all members can apply, once all have said so', async () => {
   const testGroup = new TestGroup(MEMBERS)
   const groups = await Promise.all(MEMBERS.map(async (id) => (await testGroup.join(id)).group))
@@ -31,7 +27,7 @@ test('commands are of the highest version that all members can apply, once all h
   // The third member has not reported its versions yet. The others can still use the old one.
   await one.propose(text('first'), { id: 'first', version: one.version })
   const late = c.mount('newer', new NewerJournal(3))
-  await until(() => [one, two, late].every(({ version }) => version === 2))
+  await eventually(() => expect([one, two, late].filter(({ version }) => version !== 2)).toEqual([]))
   await one.propose(text('second'), { id: 'second', version: 2 })
   expect(read((await late.read(text(''))).result)).toBe('first second')
 })
@@ -42,7 +38,7 @@ test('a member that comes back with older software than the group has agreed on 
   const logs = groups.map((group) => group.mount('newer', new NewerJournal(2)))
   const [log] = logs
   if (!log) throw new RangeError('three have joined')
-  await until(() => logs.every(({ version }) => version === 2))
+  await eventually(() => expect(logs.filter(({ version }) => version !== 2)).toEqual([]))
   const say = (id: string): Promise<unknown> => log.propose(text(id), { id, version: 2 })
   await say('before')
   await testGroup.leave('c')

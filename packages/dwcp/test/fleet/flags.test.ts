@@ -2,7 +2,6 @@ import { randomFillSync } from 'node:crypto'
 import { writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import { systemClock } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import type { FlagChanges } from '../../src/flags/flag-orders.ts'
 import type { FleetFlags } from '../../src/fleet/flag-exchange.ts'
@@ -91,6 +90,7 @@ test('a node whose stored orders are damaged starts, and learns them again', asy
   expect(nodes.warnings.join()).toContain('b: the stored flags cannot be read')
 })
 
+// The flag of state sync shows only in times, so flags.test.ts of @dwcp/sim has it.
 describe('each flag by itself changes what the nodes do', () => {
   async function pair(options: Partial<NodeOptions> = {}): Promise<readonly [DwcpNode, DwcpNode]> {
     const nodes = new TestNodes()
@@ -141,29 +141,6 @@ describe('each flag by itself changes what the nodes do', () => {
     expect(choose()).toMatchObject({ node: 'reliable' })
     await set(a, { enableV3Placement: false })
     expect(choose()).toMatchObject({ node: 'doubtful' })
-  })
-
-  test('state sync, and its way back', async () => {
-    // While the timers of rounds are held, a write can arrive only as gossip.
-    let held: (() => void)[] | undefined
-    const after = (ms: number, run: () => void) => systemClock.after(ms, () => (held && ms > 300 ? void held.push(run) : run()))
-    const [a, b] = await pair({ clock: { ...systemClock, after } })
-    const here = a.state.map('m')
-    const there = b.state.map('m')
-    here.set('before', 1)
-    await eventually(() => expect(there.get('before')).toBe(1))
-    held = []
-    await set(a, { enableV3StateSync: false })
-    here.set('meanwhile', 2)
-    await a.state.flush({ copies: 0 })
-    await call(a, 'flags', { withCounts: true })
-    expect(there.get('meanwhile')).toBeUndefined()
-    expect((await set(b, { enableV3StateSync: true })).nodes.map(({ v1 }) => v1)).toEqual([[], []])
-    const waiting = held
-    held = undefined
-    for (const run of waiting) run()
-    here.set('after', 3)
-    await eventually(() => expect([there.get('meanwhile'), there.get('after')]).toEqual([2, 3]))
   })
 
   test('consensus', async () => {

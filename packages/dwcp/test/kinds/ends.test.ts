@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { join } from 'node:path'
 import { setImmediate as nextTurn } from 'node:timers/promises'
 import { createHostingMemoryDriver, eventually, type MemoryWorkload } from '@dwcp/compliance'
-import { type Clock, systemClock } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
 import { connectClient, type DwcpNode, startNode } from '../../src/index.ts'
 import { kv, loadWorkload } from '../../src/samples.ts'
@@ -18,11 +18,7 @@ const ask = (node: DwcpNode, id: string, length: number): Promise<unknown> | und
   node.workload(id)?.request({ client: 'test', sequence: 1, payload: new Uint8Array(length) })
 
 test('a program that has trapped or was closed ends with its thread, and one that has finished is listed as ended', async () => {
-  const timers: (() => void)[] = []
-  const clock: Clock = {
-    ...systemClock,
-    after: (delayMs, then) => (delayMs === 60_000 && timers.push(then), systemClock.after(delayMs, then)),
-  }
+  const clock = new ManualClock(Date.now())
   const nodes = new TestNodes()
   let node = await nodes.start('a', { clock })
   const before = threads()
@@ -39,7 +35,7 @@ test('a program that has trapped or was closed ends with its thread, and one tha
   await ask(node, 'finished', FINISH)
   await node.workload('finished')?.finished
   await nextTurn()
-  timers.at(-1)?.()
+  clock.jump(60_000)
   await eventually(() => expect([node.workload('finished'), threads()]).toEqual([undefined, before]))
 
   await node.run(module, { id: 'durable', durable: true })

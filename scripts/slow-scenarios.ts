@@ -1,5 +1,5 @@
 /**
- * The scenarios for which the check of each commit has no time. Each takes more than 40 s beside others on a Xeon at 2.0 GHz. As slow, but
+ * The scenarios for which the check of each commit has no time. Most take more than 40 s beside others on a Xeon at 2.0 GHz. As slow, but
  * not listed, are those of 3.0.0's and 3.1.0's files, the moves of machines, and the oracles of durable machines and of gray faults.
  */
 export const SLOW_SCENARIOS: readonly string[] = [
@@ -9,9 +9,8 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/board-fleet.scenario.test.ts',
   'packages/cli/test/dashboard/workload-pages.scenario.test.ts',
   'packages/cli/test/dev.scenario.test.ts',
-  'packages/cli/test/drain.scenario.test.ts',
   'packages/cli/test/durable.scenario.test.ts',
-  'packages/cli/test/gray/failed-disk.scenario.test.ts',
+  'packages/cli/test/gray/frozen-qemu.scenario.test.ts',
   'packages/cli/test/group-join.scenario.test.ts',
   'packages/cli/test/group.scenario.test.ts',
   'packages/cli/test/limits.scenario.test.ts',
@@ -75,6 +74,10 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/federation/test/shards.scenario.test.ts',
   'packages/gateway/test/sockets.scenario.test.ts',
   'packages/migration/test/kept-copy.scenario.test.ts',
+  'packages/sim/test/fleet/failed-disk.scenario.test.ts',
+  'packages/sim/test/fleet/moves.scenario.test.ts',
   'packages/sim/test/fleet/recovery-guide.scenario.test.ts',
+  'packages/sim/test/fleet/recovery.scenario.test.ts',
+  'packages/sim/test/fleet/specs.scenario.test.ts',
   'scripts/spec-names.scenario.test.ts',
 ]

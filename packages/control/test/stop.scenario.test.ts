@@ -1,11 +1,11 @@
-// Stopping programs, and changing the copies and the labels of running ones, on real members of a group.
+// Stopping programs, and changing their labels, on real members of a group. specs.scenario.test.ts of @dwcp/sim has more.
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { buildProgram } from '@dwcp/program'
 import { expect, test } from 'vitest'
 import type { WorkloadSpec } from '../src/index.ts'
 import { COUNT, counter, TRAP } from './counter.ts'
-import { decisions, Members, stateOf, type TestMember } from './members.ts'
+import { Members, stateOf, type TestMember } from './members.ts'
 import type Ticker from './ticker.ts'
 
 const LONG = { timeout: 180_000 }
@@ -14,7 +14,6 @@ const cart = (more: Partial<WorkloadSpec> = {}): WorkloadSpec => ({ kind: 'workl
 const ask = async ({ node }: TestMember, name = 'cart'): Promise<readonly number[]> => [...(await node.request(name, COUNT)).payload]
 const order = ({ node }: TestMember, operation: string, workload = 'cart', caller = {}): Promise<unknown> =>
   node.operations.call(operation, { workload }, caller)
-const keepersOf = ({ node }: TestMember): readonly string[] => node.ownership.known('cart')?.keepers ?? []
 
 test('a stopped class fires no timer, ends the calls that wait, and goes on with all its shards', LONG, async () => {
   const a = await new Members('a').start('a')
@@ -51,45 +50,6 @@ test('a stopped class fires no timer, ends the calls that wait, and goes on with
   const { count, ticks } = await clock.read()
   expect(count).toBe(1)
   await eventually(async () => expect(await lines()).toContain(`tick ${ticks + 2}`))
-})
-
-test('a stopped program stays so through a drain, a take-over, a restart of all and another program', LONG, async () => {
-  const members = new Members('a', 'b', 'c')
-  let all: readonly TestMember[] = await members.three()
-  const owner = (): TestMember => all.find(({ node }) => node.workload('cart')) as TestMember
-  const other = (): TestMember => all.find((one) => one !== owner()) as TestMember
-  const isStoppedAndWhole = (): Promise<void> =>
-    eventually(async () => {
-      expect(owner().node.workloads()).toMatchObject([{ durable: { stoppedBy: 'order', condition: 'running' } }])
-      expect(await stateOf(other(), 'cart')).toMatch(/^stopped: .*dwcp start cart/)
-      await expect(ask(other())).rejects.toMatchObject(STOPPED)
-    })
-  await other().control.apply([cart()], { wait: true })
-  expect(await ask(other())).toEqual([1, 1])
-  await order(other(), 'stop')
-  await isStoppedAndWhole()
-
-  const drained = owner()
-  await drained.node.drain()
-  expect(keepersOf(drained)).not.toContain(drained.node.id)
-  drained.node.fleet.setDraining(false)
-  await isStoppedAndWhole()
-
-  const lost = owner()
-  all = all.filter((one) => one !== lost)
-  await lost.node.close()
-  await isStoppedAndWhole()
-
-  await Promise.all(all.map(({ node }) => node.close()))
-  all = await members.three()
-  await isStoppedAndWhole()
-
-  await other().control.apply([cart({ program: counter(2), upgradePause: '1ms' })], { wait: true })
-  expect(await stateOf(other(), 'cart')).toMatch(/^stopped: .*gets the program of its spec after its start/)
-  expect(await decisions(other(), 'cart')).not.toContain('loop upgrade')
-  expect(await order(other(), 'start')).toMatchObject({ outcome: 'started' })
-  await eventually(async () => expect(await stateOf(other(), 'cart')).toMatch(/^running/))
-  expect(await ask(other())).toEqual([2, 2])
 })
 
 test('the key and the order each lift only their own stop, for all workloads of a count', LONG, async () => {
@@ -163,41 +123,6 @@ test('a backup of a stopped program comes back stopped', LONG, async () => {
   await expect(ask(x)).rejects.toMatchObject(STOPPED)
   await order(x, 'start')
   expect(await ask(x)).toEqual([2, 1])
-})
-
-test('replicas and labels change while it answers, and no copy goes before another has come', LONG, async () => {
-  const members = new Members('a', 'b', 'c')
-  const labels = { a: { old: 'yes' }, b: { old: 'yes' }, c: { new: 'yes', lone: 'yes' }, d: { new: 'yes' } }
-  const a = await members.start('a', { labels: labels.a })
-  const all = [a]
-  for (const id of ['b', 'c', 'd'] as const) all.push(await members.start(id, { labels: labels[id] }))
-  await eventually(() => Promise.any(all.map(({ node }) => node.group.reconfigure({ addLearners: ['d'] }))))
-  await eventually(() => expect(a.node.fleet.nodes().filter(({ kinds }) => kinds)).toHaveLength(4))
-  let count = 0
-  let fewest = Number.POSITIVE_INFINITY
-  const change = async (more: Partial<WorkloadSpec>, check: (keepers: readonly string[]) => void): Promise<void> => {
-    await a.control.apply([cart(more)])
-    await eventually(async () => {
-      expect(await stateOf(a, 'cart')).toMatch(/^running/)
-      check(keepersOf(a))
-    })
-    expect(await ask(a)).toEqual([++count, 1])
-  }
-  await change({ replicas: 1, nodeLabels: { old: 'yes' } }, (keepers) => expect(keepers.toSorted()).toEqual(['a', 'b']))
-  using _watch = a.node.ownership.watchDurable(() => void (fewest = Math.min(fewest, keepersOf(a).length)))
-  await change({ replicas: 1, nodeLabels: { new: 'yes' } }, (keepers) => expect(keepers.toSorted()).toEqual(['c', 'd']))
-  // Only one node has this label, so the other copy stays where it is.
-  await change({ replicas: 1, nodeLabels: { lone: 'yes' } }, (keepers) => expect(keepers).toEqual(['c', 'd']))
-  await change({ replicas: 3 }, (keepers) => expect(keepers).toHaveLength(4))
-  await change({ replicas: 2 }, (keepers) => expect(keepers).toHaveLength(3))
-  expect(fewest).toBe(2)
-
-  // The next owner goes by the spec too, and not by the options of the start.
-  const owner = all.find(({ node }) => node.workload('cart'))
-  await owner?.node.close()
-  const left = all.find((one) => one !== owner) as TestMember
-  await eventually(() => expect(keepersOf(left).toSorted()).toEqual(all.filter((one) => one !== owner).map(({ node }) => node.id)))
-  expect(await ask(left)).toEqual([++count, 1])
 })
 
 test('a workload that was started by hand keeps its labels until its spec names others', LONG, async () => {

@@ -1,9 +1,8 @@
+// Kills at the writes of a move are in moves.scenario.test.ts of @dwcp/sim.
 import { shareOf } from '@dwcp/sim'
 import { unlessEnded } from '@dwcp/sim/process'
 import { afterEach, describe, expect, test } from 'vitest'
-import { NodeFleet, type NodeProcess, type WriteFault } from './node-fleet.ts'
-import { diedWithSource, diedWithTarget, hasMoved, hasStayed, type Seen, settled } from './settled.ts'
-import { Witness } from './witness.ts'
+import { NodeFleet, type WriteFault } from './node-fleet.ts'
 
 const open: AsyncDisposable[] = []
 afterEach(async () => {
@@ -24,49 +23,6 @@ function faults(writes: readonly string[]): readonly { readonly at: number; read
       .map((how) => ({ at: index + 1, how, name: `${how}-${write}-${index + 1}` })),
   )
 }
-
-const NEVER = Number.MAX_SAFE_INTEGER
-
-describe('a node killed at any write of its journal in a migration', () => {
-  /**
-   * The expected outcome. Both sides write two records and sync each of them: `offered` and `moved` at the source, `held` and `active`
-   * at the target.
-   */
-  const expected = (side: 'source' | 'target', at: number, how: WriteFault): ((atSource: Seen, atTarget: Seen) => boolean) => {
-    const firstIsWritten = at > 1 || how === 'after'
-    const secondIsWritten = at > 3 || (at === 3 && how === 'after')
-    if (side === 'target') return secondIsWritten ? diedWithTarget : hasStayed
-    // The offer was sent after the sync of `offered`, and the target has accepted it.
-    return firstIsWritten && at > 2 ? hasMoved : diedWithSource
-  }
-
-  for (const side of ['source', 'target'] as const) {
-    test(`as the ${side}: what follows is what its journal had said, and nothing stays in doubt`, { timeout: 240_000 }, async () => {
-      const fleet = await openFleet()
-      const nodes = { source: await fleet.start('a'), target: await fleet.start('b') }
-      const witness = new Witness(fleet, ['a', 'b'])
-      const migrate = async (workload: string, at: number, how: WriteFault): Promise<void> => {
-        await nodes.source.call('run', { workload, program: 'hash-chain', seed: at })
-        await nodes[side].call('arm', { at, how })
-        const back = at === NEVER ? undefined : restart(fleet, side === 'source' ? 'a' : 'b', nodes[side])
-        await unlessEnded(nodes.source.call('migrate', { workload, to: fleet.address('b') }))
-        if (back !== undefined) nodes[side] = await back
-      }
-
-      await migrate('undisturbed', NEVER, 'before')
-      expect(hasMoved(...(await settled(fleet, 'undisturbed', 'a', 'b')))).toBe(true)
-      const writes = await nodes[side].call('writes', undefined)
-      expect(writes).toEqual(['write', 'datasync', 'write', 'datasync'])
-      for (const { at, how, name } of shareOf(side, faults(writes), 1)) {
-        await migrate(name, at, how)
-        const seen = await settled(fleet, name, 'a', 'b')
-        expect(expected(side, at, how)(...seen), `killed ${name}: ${JSON.stringify(seen)}`).toBe(true)
-      }
-      await witness.slices()
-      await witness.epochs()
-    })
-  }
-})
 
 describe('a node killed at any write of its start', () => {
   test('starts the next time, and knows what it knew', { timeout: 240_000 }, async () => {
@@ -105,8 +61,3 @@ describe('a node killed at any write of its start', () => {
     expect((await fleet.status('b', 'away'))?.state).toBe('ended')
   })
 })
-
-async function restart(fleet: NodeFleet, id: string, former: NodeProcess): Promise<NodeProcess> {
-  await former.exited
-  return fleet.start(id)
-}

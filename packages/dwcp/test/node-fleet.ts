@@ -57,7 +57,6 @@ interface Calls {
   /** The leader of the group, as far as this node knows. */
   readonly leader: { readonly takes: undefined; readonly gives: string | undefined }
   readonly lead: { readonly takes: { readonly to: string }; readonly gives: undefined }
-  readonly endEverythingOfDeadNode: { readonly takes: { readonly node: string }; readonly gives: number }
   readonly memory: { readonly takes: undefined; readonly gives: NodeJS.MemoryUsage }
   /** Lets the process die at a write. The node must have loaded `write-faults.mjs`. */
   readonly arm: { readonly takes: { readonly at: number; readonly how: WriteFault }; readonly gives: undefined }

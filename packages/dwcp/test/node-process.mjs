@@ -85,7 +85,6 @@ const calls = {
   upgrade: async ({ workload, program }) => void (await node.upgrade(workload, await moduleOf(program))),
   leader: async () => node.group.status().leader,
   lead: async ({ to }) => node.group.transferLeadership(to),
-  endEverythingOfDeadNode: async ({ node: dead }) => node.ownership.endEverythingOfDeadNode(dead),
   async memory() {
     // V8 frees buffers on a thread of its own and Node runs finalizers on a later turn: only the next collection counts what the last found.
     for (let round = 0; round < 3; round += 1) {

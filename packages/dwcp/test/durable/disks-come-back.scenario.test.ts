@@ -6,7 +6,7 @@ import { createHostingMemoryDriver, eventually } from '@dwcp/compliance'
 import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
 import { type DwcpNode, formatAddress } from '../../src/index.ts'
-import { kv, loadWorkload } from '../../src/samples.ts'
+import { loadWorkload } from '../../src/samples.ts'
 import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { Counter } from './counter.ts'
 import { listCopies } from './file-faults.ts'
@@ -116,11 +116,10 @@ test.for(IS_WHOLE ? ['voter', 'learner'] : ['voter'])('a %s that was removed say
   expect(await removed.operations.call('status')).toMatchObject({ problems })
 })
 
-const oldCopy = (witness: string) => ({
+const OLD_COPY = {
   code: 'ERR_CORE_STORED_WORKLOAD',
-  message: expect.stringContaining(`is an old one, since ${witness} has seen a later state`),
-})
-const statusOn = (node: DwcpNode) => node.workloads().find(({ id }) => id === 'store')
+  message: expect.stringContaining('is an old one, since a client has seen a later state'),
+}
 
 test('a client that has seen later answers keeps the only copy from going on, until the workload is revived', async () => {
   const nodes = new TestNodes()
@@ -136,34 +135,12 @@ test('a client that has seen later answers keeps the only copy from going on, un
   restore()
   a = await nodes.start('a', options)
   for (let count = 0; count < 5; count++) await early.raise()
-  await expect(late.raise()).rejects.toMatchObject(oldCopy('a client'))
+  await expect(late.raise()).rejects.toMatchObject(OLD_COPY)
   await eventually(() => expect(readdirSync(join(nodes.home, 'a', 'durable')).join()).toMatch(/\.old(,|$)/))
   await a.close()
   a = await nodes.start('a', options)
-  await expect(early.raise()).rejects.toMatchObject(oldCopy('a client'))
+  await expect(early.raise()).rejects.toMatchObject(OLD_COPY)
   await a.revive('store')
   await early.raise()
   await expect(late.raise()).rejects.toThrow('it was told 2, and the workload has "1"')
-})
-
-test('the group keeps the only copy from going on from an old disk, until the workload is revived', async () => {
-  const { nodes, start, all } = await openGroup()
-  const [first] = all
-  await eventually(() => first.run(program, { id: 'store', durable: { replicas: 0 } }))
-  const restore = snapshotOfA(nodes)
-  await first.request('store', kv.put('k', Uint8Array.of(1)))
-  // The mark at the close is not waited for long, so the test waits for a later one of a restart.
-  await first.close()
-  const second = await start('a')
-  await eventually(() => expect(statusOn(second)?.durable?.condition).toBe('running'))
-  const store = await second.kv
-  const { epoch = 0 } = statusOn(second) ?? {}
-  await eventually(async () => expect(String(Buffer.from((await store.get('dwcp/durable/store'))?.value ?? []))).toContain(` ${epoch} `))
-  await second.close()
-  restore()
-  const a = await start('a')
-  await expect(a.request('store', kv.count())).rejects.toMatchObject(oldCopy('the group'))
-  expect(statusOn(a)?.durable).toEqual(expect.not.objectContaining({ waitsForKeeper: true }))
-  await a.revive('store')
-  expect(statusOn(a)?.durable?.condition).toBe('running')
 })

@@ -62,12 +62,6 @@ async function openCluster() {
 const whyClosed = (node: DwcpNode): Promise<string> => node.operations.call('whoami').then(() => '', String)
 const recover = (node: DwcpNode, ...lost: string[]): Promise<void> =>
   expect.poll(() => node.operations.call('group.recover', { lost }), WAIT).toMatchObject({ lost })
-const showsSplit = (node: DwcpNode, text: string): Promise<void> =>
-  expect
-    .poll(() => node.operations.call('fleet'), WAIT)
-    .toMatchObject({
-      problems: expect.arrayContaining([expect.objectContaining({ kind: 'split', message: expect.stringContaining(text) })]),
-    })
 
 test('the first host begins no second group when it has lost its data, and votes again', LONG, async () => {
   const { a, b, c, start, wipe } = await openCluster()
@@ -111,16 +105,4 @@ test('a member that was replaced is no longer listed, and stops when it comes ba
   await revoke('c')
   const back = await start('c')
   await expect.poll(() => whyClosed(back), WAIT).toContain('was removed from its group, and its key is revoked')
-})
-
-test('lost members that do not believe the survivor keep running, and it reports the split', LONG, async () => {
-  const { a, b, c, start, revoke } = await openCluster()
-  await Promise.all([b.close(), c.close()])
-  await recover(a, 'b', 'c')
-  await revoke('c')
-  // Each begins a group in which "a" is no member. Only "b" still gets a session.
-  const rivals = await Promise.all((['b', 'c'] as const).map((id) => start(id, { members: [id], cluster: id, recoverFromCluster: 'dwcp' })))
-  await showsSplit(a, 'b leads a second group')
-  await showsSplit(a, 'c was given up as lost, and still runs')
-  expect(await Promise.all(rivals.map(whyClosed))).toEqual(['', ''])
 })

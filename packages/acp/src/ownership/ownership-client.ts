@@ -87,8 +87,9 @@ export function ownershipClient(self: NodeId, log: LogPartition, local: LocalRec
             throw error
           },
         )
+        // A node that reports its own restart ends its session. Finding that out later would cost a waiting workload two more commands.
+        if (answer.outcome === 'old session' || (what === 'bury' && subject === self)) endSession(session)
         if (answer.outcome !== 'old session') return answer
-        endSession(session)
       }
     },
     async list() {

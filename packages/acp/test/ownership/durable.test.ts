@@ -64,6 +64,16 @@ describe.each([
   })
 })
 
+test('after a node has reported its restart, and has asked who owns a workload, a change takes one command', async () => {
+  const { group } = await new TestGroup(['a']).join('a')
+  const a = ownershipOf(group, 'a')
+  await a.endFormerRun()
+  await a.current('w')
+  const before = group.status().commitIndex
+  await a.create('w')
+  expect(group.status().commitIndex).toBe(before + 1)
+})
+
 test('a group refuses durable workloads until its last member is upgraded', async () => {
   const group = new TestGroup(['a', 'b'])
   const a = ownershipOf((await group.join('a')).group, 'a', { timeoutMs: 400 })

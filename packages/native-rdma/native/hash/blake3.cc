@@ -11,7 +11,8 @@ namespace {
 
 constexpr size_t kBlockBytes = 64;
 constexpr size_t kLeafBytes = 1024;
-constexpr size_t kLanes = 8;
+constexpr size_t kLanes = 16;
+constexpr size_t kNarrowLanes = 8;
 constexpr uint32_t kIv[8] = {0x6a09e667, 0xbb67ae85, 0x3c6ef372, 0xa54ff53a, 0x510e527f, 0x9b05688c, 0x1f83d9ab, 0x5be0cd19};
 constexpr uint32_t kStart = 1;
 constexpr uint32_t kEnd = 2;
@@ -34,10 +35,11 @@ constexpr Schedule MakeSchedule() {
 
 constexpr Schedule kSchedule = MakeSchedule();
 
-// Eight hashes are computed side by side. Compilers split this into halves if the registers are shorter.
-typedef uint32_t Lanes __attribute__((vector_size(4 * kLanes)));
+// Eight or sixteen hashes are computed side by side. Compilers split these into halves if the registers are shorter.
+typedef uint32_t Narrow __attribute__((vector_size(4 * kNarrowLanes)));
+typedef uint32_t Wide __attribute__((vector_size(4 * kLanes)));
 
-// Word is uint32_t for one hash, Lanes for eight.
+// Word is uint32_t for one hash, and one of those for many.
 template <class Word>
 __attribute__((always_inline)) inline void Mix(Word& a, Word& b, Word& c, Word& d, const Word& x, const Word& y) {
   a = a + b + x;
@@ -80,9 +82,9 @@ __attribute__((always_inline)) inline void Compress(Word* chain, const Word* wor
 }
 
 // Turns rows of eight words into columns.
-__attribute__((always_inline)) inline void Transpose(Lanes* rows) {
-  Lanes pairs[8];
-  Lanes quads[8];
+__attribute__((always_inline)) inline void Transpose(Narrow* rows) {
+  Narrow pairs[8];
+  Narrow quads[8];
   for (int i = 0; i < 8; i += 2) {
     pairs[i] = __builtin_shufflevector(rows[i], rows[i + 1], 0, 8, 1, 9, 4, 12, 5, 13);
     pairs[i + 1] = __builtin_shufflevector(rows[i], rows[i + 1], 2, 10, 3, 11, 6, 14, 7, 15);
@@ -99,38 +101,61 @@ __attribute__((always_inline)) inline void Transpose(Lanes* rows) {
   }
 }
 
-// The input of eight lanes, each with the same number of whole blocks. Leaves have a counter, and parents have 0.
+// The same for sixteen. Each step interleaves the first half of the rows with the second.
+__attribute__((always_inline)) inline void Transpose(Wide* rows) {
+#pragma GCC unroll 4
+  for (int step = 0; step < 4; ++step) {
+    Wide mixed[16];
+#pragma GCC unroll 8
+    for (int i = 0; i < 8; ++i) {
+      mixed[2 * i] = __builtin_shufflevector(rows[i], rows[i + 8], 0, 16, 1, 17, 2, 18, 3, 19, 4, 20, 5, 21, 6, 22, 7, 23);
+      mixed[2 * i + 1] = __builtin_shufflevector(rows[i], rows[i + 8], 8, 24, 9, 25, 10, 26, 11, 27, 12, 28, 13, 29, 14, 30, 15, 31);
+    }
+#pragma GCC unroll 16
+    for (int i = 0; i < 16; ++i) rows[i] = mixed[i];
+  }
+}
+
+// The input of the lanes, each with the same number of whole blocks. Leaves have a counter, and parents have 0.
 struct Batch {
   const uint8_t* inputs[kLanes];
   uint64_t counters[kLanes];
+  // How many lanes are needed. The others have an input too.
+  size_t count = 0;
   size_t blocks;
   bool is_leaf;
+  bool is_root;
 };
 
-// Writes eight chaining values to `out`, one after the other.
-__attribute__((always_inline)) inline void HashLanes(const Batch& batch, uint8_t* out) {
-  Lanes chain[8];
+// Writes the chaining values of the lanes from `first` on to their places in `out`.
+template <class Lanes>
+__attribute__((always_inline)) inline void HashLanes(const Batch& batch, size_t first, uint8_t* out) {
+  constexpr size_t kWidth = sizeof(Lanes) / sizeof(uint32_t);
+  Lanes chain[kWidth] = {};
   Lanes low;
   Lanes high;
   for (int i = 0; i < 8; ++i) chain[i] = Lanes{} + kIv[i];
-  for (size_t lane = 0; lane < kLanes; ++lane) {
-    low[lane] = static_cast<uint32_t>(batch.counters[lane]);
-    high[lane] = static_cast<uint32_t>(batch.counters[lane] >> 32);
+  for (size_t lane = 0; lane < kWidth; ++lane) {
+    low[lane] = static_cast<uint32_t>(batch.counters[first + lane]);
+    high[lane] = static_cast<uint32_t>(batch.counters[first + lane] >> 32);
   }
   for (size_t block = 0; block < batch.blocks; ++block) {
     Lanes words[16];
-    for (size_t lane = 0; lane < kLanes; ++lane) {
-      const uint8_t* from = batch.inputs[lane] + block * kBlockBytes;
-      std::memcpy(&words[lane], from, sizeof(Lanes));
-      std::memcpy(&words[lane + 8], from + sizeof(Lanes), sizeof(Lanes));
+#pragma GCC unroll 16
+    for (size_t row = 0; row < 16; ++row) {
+      std::memcpy(&words[row], batch.inputs[first + row % kWidth] + block * kBlockBytes + row / kWidth * sizeof(Lanes), sizeof(Lanes));
     }
     Transpose(words);
-    Transpose(words + 8);
-    const uint32_t flags = batch.is_leaf ? (block == 0 ? kStart : 0) | (block + 1 == batch.blocks ? kEnd : 0) : kParent;
+    if constexpr (kWidth < 16) Transpose(words + kWidth);
+    const uint32_t flags = batch.is_leaf ? (block == 0 ? kStart : 0) | (block + 1 == batch.blocks ? kEnd : 0) : kParent | (batch.is_root ? kRoot : 0);
     Compress(chain, words, low, high, Lanes{} + static_cast<uint32_t>(kBlockBytes), Lanes{} + flags);
   }
   Transpose(chain);
-  std::memcpy(out, chain, sizeof(chain));
+  for (size_t lane = 0; lane < kWidth; ++lane) std::memcpy(out + (first + lane) * kBlake3Bytes, &chain[lane], kBlake3Bytes);
+}
+
+__attribute__((always_inline)) inline void HashNarrow(const Batch& batch, uint8_t* out) {
+  for (size_t first = 0; first < batch.count; first += kNarrowLanes) HashLanes<Narrow>(batch, first, out);
 }
 
 struct Way {
@@ -138,16 +163,19 @@ struct Way {
   void (*hash)(const Batch& batch, uint8_t* out);
 };
 
-void HashPlain(const Batch& batch, uint8_t* out) { HashLanes(batch, out); }
+void HashPlain(const Batch& batch, uint8_t* out) { HashNarrow(batch, out); }
 
 constexpr Way kPlain = {"plain", HashPlain};
 
 #if defined(__x86_64__)
 
-__attribute__((target("avx2"))) void HashAvx2(const Batch& batch, uint8_t* out) { HashLanes(batch, out); }
+__attribute__((target("avx2"))) void HashAvx2(const Batch& batch, uint8_t* out) { HashNarrow(batch, out); }
 
-// This uses AVX-512 for its rotations and twice as many registers. The vectors stay 256 bits long.
-__attribute__((target("avx512f,avx512vl,avx2"))) void HashAvx512(const Batch& batch, uint8_t* out) { HashLanes(batch, out); }
+// Short vectors gain from AVX-512 too, by its rotations and twice as many registers.
+__attribute__((target("avx512f,avx512vl,avx2"))) void HashAvx512(const Batch& batch, uint8_t* out) {
+  if (batch.count > kNarrowLanes) HashLanes<Wide>(batch, 0, out);
+  else HashNarrow(batch, out);
+}
 
 Way Choose() {
   __builtin_cpu_init();
@@ -196,42 +224,43 @@ void Parent(const uint8_t* children, bool is_root, uint8_t* out) {
   std::memcpy(out, chain, sizeof(chain));
 }
 
-// Collects whole leaves, or pairs of chaining values, and hashes them eight at a time.
+// Collects whole leaves, or pairs of chaining values, and hashes them side by side.
 class Queue {
  public:
-  Queue(const Way& way, bool is_leaf) : way_(way) {
+  Queue(const Way& way, bool is_leaf, bool is_root = false) : way_(way) {
     batch_.blocks = is_leaf ? kLeafBytes / kBlockBytes : 1;
     batch_.is_leaf = is_leaf;
+    batch_.is_root = is_root;
   }
 
   void Add(const uint8_t* input, uint64_t counter, uint8_t* out) {
-    batch_.inputs[waiting_] = input;
-    batch_.counters[waiting_] = counter;
-    outs_[waiting_++] = out;
-    if (waiting_ == kLanes) Flush();
+    batch_.inputs[batch_.count] = input;
+    batch_.counters[batch_.count] = counter;
+    outs_[batch_.count++] = out;
+    if (batch_.count == kLanes) Flush();
   }
 
   void Flush() {
-    if (waiting_ == 0) return;
-    if (waiting_ == 1) {
-      batch_.is_leaf ? Leaf({batch_.inputs[0], kLeafBytes}, batch_.counters[0], false, outs_[0]) : Parent(batch_.inputs[0], false, outs_[0]);
+    if (batch_.count == 0) return;
+    if (batch_.count == 1) {
+      const uint8_t* const input = batch_.inputs[0];
+      batch_.is_leaf ? Leaf({input, kLeafBytes}, batch_.counters[0], false, outs_[0]) : Parent(input, batch_.is_root, outs_[0]);
     } else {
       uint8_t chains[kLanes * kBlake3Bytes];
-      for (size_t lane = waiting_; lane < kLanes; ++lane) {
+      for (size_t lane = batch_.count; lane < kLanes; ++lane) {
         batch_.inputs[lane] = batch_.inputs[0];
         batch_.counters[lane] = 0;
       }
       way_.hash(batch_, chains);
-      for (size_t lane = 0; lane < waiting_; ++lane) std::memcpy(outs_[lane], chains + lane * kBlake3Bytes, kBlake3Bytes);
+      for (size_t lane = 0; lane < batch_.count; ++lane) std::memcpy(outs_[lane], chains + lane * kBlake3Bytes, kBlake3Bytes);
     }
-    waiting_ = 0;
+    batch_.count = 0;
   }
 
  private:
   const Way& way_;
   Batch batch_;
   uint8_t* outs_[kLanes];
-  size_t waiting_ = 0;
 };
 
 size_t LeavesOf(size_t length) { return (length + kLeafBytes - 1) / kLeafBytes; }
@@ -336,7 +365,9 @@ void Blake3Pages(const uint8_t* const* pages, size_t count, uint8_t* digests) {
   Queue parents(Chosen(), false);
   for (size_t half = 0; half < 2 * count; ++half) parents.Add(&chains[half * kBlockBytes], 0, &halves[half * kBlake3Bytes]);
   parents.Flush();
-  for (size_t page = 0; page < count; ++page) Parent(&halves[page * kBlockBytes], true, digests + page * kBlake3Bytes);
+  Queue roots(Chosen(), false, true);
+  for (size_t page = 0; page < count; ++page) roots.Add(&halves[page * kBlockBytes], 0, digests + page * kBlake3Bytes);
+  roots.Flush();
 }
 
 void Blake3Each(const uint8_t* bytes, const uint32_t* lengths, size_t count, uint8_t* digests) {

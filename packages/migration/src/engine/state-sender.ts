@@ -84,6 +84,8 @@ export class StateSender {
   /** The bytes of the state stream that were queued, and those that the target has read. Neither counts the pipe. */
   #queuedBytes = 0
   #ackedBytes = 0
+  /** The frames that the transport may still read, each with the place in the stream at which it ends. */
+  readonly #lent: { readonly frame: Uint8Array; readonly endBytes: number }[] = []
   #zeroPages = 0
   #frames = 0
   #repeatedRounds = 0
@@ -137,6 +139,9 @@ export class StateSender {
 
   readonly onProgress = (progress: ObjectProgress): void => {
     this.#ackedBytes = progress.ackedBytes
+    // V8 would collect all garbage for about each 10 MB of frames that it has to free itself.
+    const released = this.#lent.findLastIndex(({ endBytes }) => endBytes <= (progress.releasedBytes ?? 0)) + 1
+    for (const { frame } of this.#lent.splice(0, released)) this.#parts.encoder.release?.(frame)
     this.#onAcked?.()
   }
 
@@ -217,6 +222,7 @@ export class StateSender {
   async #push(frame: Uint8Array): Promise<void> {
     const header = frameHeader(frame)
     this.#queuedBytes += header.length + frame.length
+    if (frame.length > SHORT_FRAME_BYTES) this.#lent.push({ frame, endBytes: this.#queuedBytes })
     // Each piece costs both nodes more than a copy of a short frame does.
     for (const piece of frame.length > SHORT_FRAME_BYTES ? [header, frame] : [Buffer.concat([header, frame])]) this.#queue.push(piece)
     await this.#queue.waitForRoom()

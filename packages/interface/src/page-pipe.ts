@@ -43,7 +43,7 @@ export interface PagePipe {
   send(
     region: number,
     source: PageSource,
-    options: { readonly pages: Uint32Array } | { readonly until: AbortSignal; readonly packsWell?: boolean },
+    options: ({ readonly pages: Uint32Array } | { readonly until: AbortSignal }) & { readonly packsWell?: boolean },
   ): Promise<PipedPages>
 }
 

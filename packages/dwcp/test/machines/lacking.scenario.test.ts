@@ -139,7 +139,8 @@ describe.skipIf(host.problem !== undefined).each(WAYS)('a move through $way', { 
     }
     const report = await moveChecked(a, b, {}, before('place', clear))
     expect((await b.memory()).subarray(7 * MIB, 8 * MIB).equals(Buffer.alloc(MIB))).toBe(true)
-    expect(report.reusedBytes?.memoryFromDisks).toBe(6 * MIB)
+    // The source may have read these pages before they changed.
+    expect(report.reusedBytes?.memoryFromDisks).toBeGreaterThanOrEqual(6 * MIB)
   })
 
   test('begins from an old copy whose state is not known', async () => {

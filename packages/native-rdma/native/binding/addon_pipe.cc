@@ -178,11 +178,16 @@ void ExportNamedPages(Exports& exports) {
     return Hold(env, new HeldPlaced(new PlacedPages(end_page, KeyOf(key))));
   });
   exports.Call("placedAdd", [](const HeldPlaced& placed, std::span<uint32_t> pages, Bytes names, size_t origin) {
-    placed->Add(pages, names, origin);
+    return placed->Add(pages, names, origin);
   });
   exports.Call("placedCounts", [](Napi::Env env, const HeldPlaced& placed) { return ArrayOf<Napi::Uint32Array>(env, placed->counts()); });
   exports.Call("placedClose", [](HeldPlaced* placed) { placed->reset(); });
-  exports.Call("placedSettle", [](const HeldPlaced& placed, uint64_t end_page) { placed->Settle(end_page); });
+  exports.Call("placedExpect", [](const HeldPlaced& placed, std::span<uint32_t> pages) { placed->Expect(pages); });
+  exports.Call("placedWithdraw", [](const HeldPlaced& placed, std::span<uint32_t> pages) { placed->Withdraw(pages); });
+  exports.Call("placedHoldFrom", [](const HeldPlaced& placed, uint64_t page) { placed->HoldFrom(page); });
+  exports.Call("placedTakeOwed", [](Napi::Env env, const HeldPlaced& placed, bool is_last) {
+    return ArrayOf<Napi::Uint32Array>(env, placed->TakeOwed(is_last));
+  });
   exports.Call("placedIsAwaited", [](const HeldPlaced& placed) { return placed->is_awaited(); });
 }
 

@@ -85,19 +85,61 @@ std::unique_ptr<PageSource> NamingSource(int fd, std::vector<uint32_t> numbers, 
   return std::make_unique<FromOffsets>(fd, std::move(numbers), std::move(offsets), key);
 }
 
-void PlacedPages::Add(std::span<const uint32_t> numbers, Bytes names, size_t origin) {
-  for (size_t index = 0; index < numbers.size(); ++index) {
-    if (numbers[index] >= states_.size()) continue;
-    std::copy_n(names.data + index * sizeof(PageHash), sizeof(PageHash), names_[numbers[index]].begin());
-    states_[numbers[index]] = {true, false, static_cast<uint8_t>(origin)};
+void PlacedPages::Expect(std::span<const uint32_t> numbers) {
+  for (const uint32_t number : numbers) {
+    if (number < states_.size()) states_[number].step = kExpected;
   }
+}
+
+void PlacedPages::Withdraw(std::span<const uint32_t> numbers) {
+  for (const uint32_t number : numbers) {
+    if (number < states_.size() && IsUnderWay(states_[number])) states_[number].step = states_[number].step == kLeftOut ? kOwed : kUnknown;
+  }
+}
+
+bool PlacedPages::Add(std::span<const uint32_t> numbers, Bytes names, size_t origin) {
+  for (size_t index = 0; index < numbers.size(); ++index) {
+    const uint32_t number = numbers[index];
+    if (number >= states_.size() || !IsUnderWay(states_[number])) return false;
+    PageHash name;
+    std::copy_n(names.data + index * name.size(), name.size(), name.begin());
+    State& state = states_[number];
+    state.origin = origin;
+    if (state.step == kLeftOut) Matches(number, name, kOwed);
+    else state.step = kPlaced;
+    names_[number] = name;
+  }
+  return true;
+}
+
+std::vector<uint32_t> PlacedPages::TakeOwed(bool is_last) {
+  has_begun_ = true;
+  has_ended_ = is_last;
+  is_awaited_ = false;
+  std::vector<uint32_t> owed;
+  for (size_t number = 0; number < states_.size(); ++number) {
+    if (states_[number].step != kOwed && !(is_last && states_[number].step == kLeftOut)) continue;
+    states_[number].step = kSent;
+    owed.push_back(static_cast<uint32_t>(number));
+  }
+  return owed;
+}
+
+bool PlacedPages::Matches(uint32_t number, const PageHash& name, Step otherwise) {
+  State& state = states_[number];
+  const bool is_equal = name == names_[number];
+  state.step = is_equal ? kPlaced : otherwise;
+  if (is_equal && !state.is_counted) ++counts_[state.origin];
+  state.is_counted = true;
+  return is_equal;
 }
 
 void PlacedPages::Drop(Batch& batch, size_t first) {
   std::vector<bool> is_named;
   std::vector<const uint8_t*> contents;
   for (size_t index = first; index < batch.size(); ++index) {
-    is_named.push_back(Has(batch.numbers[index]));
+    const uint32_t number = batch.numbers[index];
+    is_named.push_back(Has(number) && (states_[number].step == kPlaced || IsUnderWay(states_[number])));
     if (is_named.back()) contents.push_back(batch.ContentOf(index));
   }
   const std::vector<PageHash> names = NamesOf(contents, key_);
@@ -105,13 +147,21 @@ void PlacedPages::Drop(Batch& batch, size_t first) {
   for (size_t index = first, named = 0; index < batch.size(); ++index) {
     const uint32_t number = batch.numbers[index];
     if (is_named[index - first]) {
+      const PageHash& name = names[named++];
       State& state = states_[number];
+      if (IsUnderWay(state)) {
+        state.step = kLeftOut;
+        names_[number] = name;
+        continue;
+      }
       // A batch may have a page twice.
-      state.is_placed = names[named++] == names_[number] && state.is_placed;
-      if (state.is_placed && !state.is_counted) ++counts_[state.origin];
-      state.is_counted = true;
-      if (state.is_placed) continue;
+      if (state.step == kPlaced && Matches(number, name, kSent)) continue;
     }
+    if (!has_begun_) {
+      states_[number].step = kOwed;
+      continue;
+    }
+    if (Has(number)) states_[number].step = kSent;
     batch.numbers[kept] = number;
     batch.contents[kept++] = batch.contents[index];
   }

@@ -281,6 +281,7 @@ Outcome Gather(std::span<uint8_t> to, const uint8_t* is_due, PageSource& source)
     const RunEnd step = {never, nullptr, Clock::now() + kStepTime};
     if (Outcome claimed = source.Claim(batch, step); claimed.failed()) return claimed;
     if (batch.size() == 0 && !step.IsDue()) break;
+    if (Outcome filled = source.Fill(batch, never); filled.failed()) return filled;
     for (size_t index = 0; index < batch.size(); ++index) {
       is_ascending = is_ascending && (places.empty() || batch.numbers[index] > places.rbegin()->first);
       const size_t place = places.emplace_hint(places.end(), batch.numbers[index], places.size())->second;

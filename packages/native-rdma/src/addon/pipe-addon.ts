@@ -73,11 +73,14 @@ export interface PipeAddon {
   mayWriteProcess(pid: number, address: number): boolean
   namingSource(descriptor: number, pages: Uint32Array, offsets: Float64Array, key: Uint8Array): SourceHandle
   placedCreate(endPage: number, key: Uint8Array): Placed
-  placedAdd(placed: Placed, pages: Uint32Array, names: Uint8Array, origin: number): void
+  placedAdd(placed: Placed, pages: Uint32Array, names: Uint8Array, origin: number): boolean
   placedCounts(placed: Placed): Uint32Array
   /** Nothing may use the handle afterwards. */
   placedClose(placed: Placed): void
-  placedSettle(placed: Placed, endPage: number): void
+  placedExpect(placed: Placed, pages: Uint32Array): void
+  placedWithdraw(placed: Placed, pages: Uint32Array): void
+  placedHoldFrom(placed: Placed, page: number): void
+  placedTakeOwed(placed: Placed, isLast: boolean): Uint32Array
   placedIsAwaited(placed: Placed): boolean
   qemuReaderCreate(sectionId: number, names: Uint8Array, pages: Uint32Array, placed: Placed | undefined): Reader
   qemuReaderEnter(reader: Reader, bytes: Uint8Array, isLastSection: boolean): void

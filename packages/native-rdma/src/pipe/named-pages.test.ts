@@ -35,6 +35,16 @@ describe.skipIf(pipeBackend().kind !== 'native')('the names of pages', () => {
     expect((await namesOf(indexes)).toString('hex')).toBe(Buffer.concat(expected).toString('hex'))
   })
 
+  test('are taken once, and only for pages that the source expects', () => {
+    using placed = openPlacedPages(10, key)
+    placed.expect(Uint32Array.of(1, 2, 3, 10))
+    placed.withdraw(Uint32Array.of(2))
+    const add = (page: number) => placed.add(Uint32Array.of(page), new Uint8Array(16), 0)
+    expect([0, 1, 1, 2, 10].map(add)).toEqual([false, true, false, false, false])
+    placed.takeOwed(true)
+    expect(add(3)).toBe(false)
+  })
+
   test('refuse lengths that do not fit', async () => {
     using placed = openPlacedPages(10, key)
     expect(() => placed.add(Uint32Array.of(1), new Uint8Array(15), 0)).toThrow('names must have 16 bytes')

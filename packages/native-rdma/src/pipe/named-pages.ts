@@ -8,13 +8,26 @@ import type { NativeHandle } from '../addon/native-handle.js'
 import { MAX_DESCRIPTOR, NativeSource } from './page-ends.js'
 import { requirePipes } from './pipe.js'
 
-/** The pages that a target has put in place, by their names. It takes 17 bytes for each page. Wait for each use before the next. @public */
+/** The pages that a target may put in place, by their names. It takes 17 bytes for each page. Wait for each use before the next. @public */
 export interface PlacedPages extends Disposable {
-  /** @param origin - 0 or 1, by which `counts` tells the pages apart. */
-  add(pages: Uint32Array, names: Uint8Array, origin: number): void
-  /** Says that the target will place no further page below this one. A source gives only such pages. */
-  settle(endPage: number): void
-  /** Whether a source has come to a page that is not settled. */
+  /** Says that the target may place these pages. A source leaves them out, and keeps their names. */
+  expect(pages: Uint32Array): void
+  /** Says that the target will not place these pages after all. */
+  withdraw(pages: Uint32Array): void
+  /**
+   * @param origin - 0 or 1, by which `counts` tells the pages apart.
+   * @returns false for a page that is not expected
+   */
+  add(pages: Uint32Array, names: Uint8Array, origin: number): boolean
+  /**
+   * Returns the pages that a source has left out and that the target will not have, each once. Until the first call, a source leaves out all.
+   *
+   * @param isLast - Whether the target will place no further page.
+   */
+  takeOwed(isLast: boolean): Uint32Array
+  /** A source gives only the pages below this one until the last `takeOwed`. At first it gives none. */
+  holdFrom(page: number): void
+  /** Whether a source has come to a page that is held. */
   isAwaited(): boolean
   /** How many pages of each origin have been left out. */
   counts(): Uint32Array
@@ -54,11 +67,14 @@ export function openPlacedPages(endPage: number, key: Uint8Array): PlacedPages {
     add(pages, names, origin) {
       checkLength('names', names, countOf(pages) * NAME_BYTES)
       checkInteger('origin', origin, 0, 1)
-      addon.placedAdd(handleOf(placed), pages, names, origin)
+      return addon.placedAdd(handleOf(placed), pages, names, origin)
     },
-    settle(settledEnd) {
-      checkInteger('endPage', settledEnd, 0, 2 ** 32)
-      addon.placedSettle(handleOf(placed), settledEnd)
+    expect: (pages) => void (countOf(pages) > 0 && addon.placedExpect(handleOf(placed), pages)),
+    withdraw: (pages) => void (countOf(pages) > 0 && addon.placedWithdraw(handleOf(placed), pages)),
+    takeOwed: (isLast) => addon.placedTakeOwed(handleOf(placed), isLast),
+    holdFrom(page) {
+      checkInteger('page', page, 0, 2 ** 32)
+      addon.placedHoldFrom(handleOf(placed), page)
     },
     isAwaited: () => addon.placedIsAwaited(handleOf(placed)),
     counts: () => addon.placedCounts(handleOf(placed)),

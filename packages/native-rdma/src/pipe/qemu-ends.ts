@@ -64,17 +64,23 @@ export function qemuSource(socket: Socket, layout: QemuLayout, refusal?: Refusal
 /**
  * Does a run of a source without a pipe. It takes at most 100 ms, and ends early with `until`, or when less than 1 MiB of `to` is left.
  *
+ * @param options - `pages` are those to read, ascending, unless the source is a stream.
  * @returns the pages that it has written to `to`. They ascend, and one that has come twice has its last content.
  * @public
  */
-export async function gatherPages(source: QemuSource, to: Uint8Array, until?: AbortSignal): Promise<Uint32Array> {
+export async function gatherPages(
+  source: PageSource,
+  to: Uint8Array,
+  { pages = new Uint32Array(0), until }: { readonly pages?: Uint32Array; readonly until?: AbortSignal } = {},
+): Promise<Uint32Array> {
+  countOf(pages)
   checkBytes('to', to)
   checkInteger('the length of to', to.length, BATCH_BYTES, Number.MAX_SAFE_INTEGER)
   const addon = requirePipes()
   const { open, refusal } = ownSource(source)
   const isDue = new Uint8Array(1)
   using _interrupt = onAbort(until, () => Atomics.store(isDue, 0, 1))
-  const end = open(addon, new Uint32Array(0))
+  const end = open(addon, pages)
   try {
     return new Uint32Array((await addon.pagesGather(to, isDue, end)).buffer)
   } catch (error) {

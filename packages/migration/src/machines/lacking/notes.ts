@@ -1,6 +1,7 @@
 // What an export and its target tell each other so that less is sent. Each note is an opaque chunk: docs/wire/lacking.md.
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes, type StateChunk } from '@dwcp/interface'
+import { releaseBody } from '@dwcp/native-rdma/memory'
 import type { DiskRange } from '../stream/nbd-client.js'
 
 /** The extensions of a target. It takes notes; it has files in which pages of memory may lie; its replica's disks become the machine's. */
@@ -62,3 +63,6 @@ export function areAscending(ranges: readonly DiskRange[], sizeBytes: number): b
 /** Page numbers are little-endian, as on each host that runs machines. */
 export const bytesOf = (numbers: Uint32Array): Uint8Array => new Uint8Array(numbers.buffer, numbers.byteOffset, numbers.byteLength)
 export const numbersOf = (bytes: Uint8Array): Uint32Array => new Uint32Array(new Uint8Array(bytes).buffer)
+
+/** V8 would collect all garbage for about each 10 MB of results that it has to free itself. */
+export const releaseRun = ({ pages }: { readonly pages: Uint32Array }): void => releaseBody(new Uint8Array(pages.buffer))

@@ -2,12 +2,13 @@
 // So nothing that happens to its files afterwards matters.
 
 import { type FileHandle, open } from 'node:fs/promises'
+import { ByteWriter } from '@dwcp/base'
 import type { PageSink } from '@dwcp/interface'
 import { copyRuns, namingSource } from '@dwcp/native-rdma/pipe'
 import { HINT_BYTES } from '../hints.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
-import { bytesOf } from './notes.js'
+import { bytesOf, releaseRun } from './notes.js'
 import { rowsOf, type Shelf } from './shelves.js'
 import type { WantedPages } from './wanted-pages.js'
 
@@ -30,15 +31,14 @@ interface Finds {
 }
 
 /** The first byte of a reply. Those with names have the kind of their shelf. */
-export const REPLY = { disk: 0, baseline: 1, reached: 0xfe, end: 0xff } as const
+export const REPLY = { disk: 0, baseline: 1, lacking: 0xfd, begun: 0xfe, end: 0xff } as const
 /** So many of the wanted pages are placed at a time, each shelf's in the order of its file. */
 const WINDOW_PAGES = 1 << 13
 const MAX_SHELVES = 255
+/** One reply says of so many wanted pages whether they are lacking. */
+const TOLD_PAGES = 1 << 18
 
-/**
- * Yields the replies for the pages that it places, for as long as that is quicker than the link. It goes up through the memory as QEMU's
- * first pass does, so that the source can send the other pages behind it.
- */
+/** Yields the replies with the pages that it lacks, and then those for the pages that it places, for as long as that is quicker than the link. */
 export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Array> {
   const { key, signal, sink } = parts
   const { pages } = parts.wanted
@@ -49,6 +49,8 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
     if (file !== undefined) shelves.push({ ...shelf, file })
   }
   const finds = await find(parts, shelves)
+  for (let first = 0; first < pages.length; first += TOLD_PAGES) yield lackingOf(pages, finds, first)
+  yield Uint8Array.of(REPLY.begun)
   const budget = new LookingBudget(parts.bytesPerSecond)
   for (let first = 0; first < pages.length && budget.isLeft; first += WINDOW_PAGES) {
     const end = Math.min(first + WINDOW_PAGES, pages.length)
@@ -58,10 +60,24 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
         budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
         budget.save(run.pages.length)
         yield Buffer.concat([Uint8Array.of(REPLY[kind]), bytesOf(run.pages), run.hashes])
+        releaseRun(run)
       }
     }
-    yield Buffer.concat([Uint8Array.of(REPLY.reached), bytesOf(Uint32Array.of(pages[end - 1] ?? 0))])
   }
+}
+
+function lackingOf(wanted: Uint32Array, { shelves }: Finds, first: number): Uint8Array {
+  const to = new ByteWriter().u8(REPLY.lacking)
+  const end = Math.min(first + TOLD_PAGES, wanted.length)
+  for (let index = first, after = 0; index < end; index++) {
+    if (shelves[index] !== 0) continue
+    const page = wanted[index] ?? 0
+    while (index + 1 < end && shelves[index + 1] === 0 && wanted[index + 1] === (wanted[index] ?? 0) + 1) index++
+    to.varint(page - after)
+    after = (wanted[index] ?? 0) + 1
+    to.varint(after - page)
+  }
+  return to.finish()
 }
 
 async function find({ bytesPerSecond, signal, wanted }: PlacingParts, shelves: readonly OpenShelf[]): Promise<Finds> {

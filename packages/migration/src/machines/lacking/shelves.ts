@@ -30,18 +30,20 @@ const QCOW2_VERSION_3 = 0x514649fb_00000003n
 const OTHER_TABLES = 4 | 16
 const MAX_TABLES = 1 << 20
 
-/** Yields what a file holds, a part at a time. */
+/** Yields what a file holds, a part at a time. Each is valid until the next is taken. */
 export async function* rowsOf(file: FileHandle, { hints, kind }: Shelf, signal: AbortSignal): AsyncGenerator<Row> {
   await using known = hints && (await open(hints.path).catch(() => undefined))
   const tables = known && kind === 'disk' ? await tablesOf(file) : undefined
   if (known === undefined || (kind === 'disk' && tables === undefined)) return yield* readRows(file, signal)
   const { size } = await known.stat()
+  const rowBuffer = Buffer.allocUnsafeSlow(Math.min(ROW_PAGES * HINT_BYTES, size))
   for (let row = 0; row * ROW_PAGES * HINT_BYTES < size; row++) {
     const tableAt = tables && (8 * row < tables.length ? offsetAt(tables, row) : 0)
     if (tableAt === 0) continue
     const table = tableAt === undefined ? undefined : await readAt(file, tableAt, 2 ** CLUSTER_BITS)
+    const { bytesRead } = await known.read(rowBuffer, 0, rowBuffer.length, row * ROW_PAGES * HINT_BYTES)
     yield {
-      hints: await readAt(known, row * ROW_PAGES * HINT_BYTES, Math.min(ROW_PAGES * HINT_BYTES, size - row * ROW_PAGES * HINT_BYTES)),
+      hints: rowBuffer.subarray(0, bytesRead),
       offsetOf(index) {
         if (table === undefined) return (row * ROW_PAGES + index) * PAGE_BYTES
         const clusterAt = offsetAt(table, Math.floor(index / CLUSTER_PAGES))

@@ -66,8 +66,8 @@ export class ArrivalNotes {
       const sink = beside?.sink ?? (await parts.writer().sink())
       const digest = hash.stream()
       for await (const reply of placeMemory({ wanted, shelves, sink, key, bytesPerSecond, signal: parts.signal })) {
-        // This node takes no page meanwhile, and a source that waits for that would take no further reply.
-        if (beside === undefined && reply[0] === REPLY.reached) continue
+        // This node takes no page meanwhile, so the source must send none before the end.
+        if (beside === undefined && reply[0] === REPLY.begun) continue
         digest.update(reply)
         await this.#reply(reply)
       }
@@ -76,7 +76,7 @@ export class ArrivalNotes {
       return digest.digest()
     }
     this.#placing = place()
-    // The source sends a page only when the replies have passed it, so the two never meet. But they cannot share QEMU's stream.
+    // The source sends no page that may still be placed, so the two never meet. But they cannot share QEMU's stream.
     if (beside === undefined) await this.#placing
     else this.#placing.catch((error: unknown) => this.replies.fail(error))
   }

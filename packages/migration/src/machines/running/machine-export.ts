@@ -118,9 +118,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
       continue
     }
     attention = new AbortController()
-    await parts.pages.awaitPlacing()
-    if (control.pipe !== undefined) yield await reader.run(control.pipe, { until: attention.signal, packsWell: parts.pages.packsWell })
-    else yield* reader.placed ? reader.gather(attention.signal) : reader.section()
+    yield* parts.pages.next(reader, attention.signal)
   }
   yield* reader.flush()
   const devices = await reader.devices()

@@ -24,7 +24,6 @@ export class MemoryExport implements Disposable {
   readonly #control: ExportControl
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
-  #unconfirmed: NamedMemory | undefined
   /** Absent with a pipe, and for a target of an earlier version, whose image has all pages. */
   #image: BoundedImage | undefined
 
@@ -43,7 +42,6 @@ export class MemoryExport implements Disposable {
     if (target && main) {
       const named = new NamedMemory(target, main, await loadHash())
       this.#named = named
-      this.#unconfirmed = named
       reader.placed = named.placed
       yield* named.begin(signal)
     }
@@ -53,26 +51,26 @@ export class MemoryExport implements Disposable {
 
   /** Takes each chunk of the export on its way to the engine. */
   async *pass(chunk: StateChunk): AsyncGenerator<StateChunk> {
-    if (chunk.kind === 'round' || chunk.kind === 'stopped') yield* this.#confirm()
+    if (this.#reader && (chunk.kind === 'round' || chunk.kind === 'stopped'))
+      for await (const owed of this.#follow(this.#reader, true)) yield* this.pass(owed)
     if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
     if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
-    if (this.#named?.hasLeftOut) this.#image?.noteGap()
+    if (this.#named?.hasFound) this.#image?.noteGap()
     yield { ...chunk, isPassing: this.#image?.passes(chunk.pages) ?? false }
   }
 
-  /** Resolves when the reader may be able to go on, if it has come to a page that the target may still place. */
-  async awaitPlacing(): Promise<void> {
-    if (this.#named?.placed.isAwaited()) await this.#named.takeReplies()
+  /** Yields the next pages, if there are any. Those that are owed come first. */
+  async *next(reader: StreamReader, until: AbortSignal): AsyncGenerator<StateChunk> {
+    const { pipe } = this.#control
+    yield* this.#follow(reader, false)
+    // Until the target has begun all pages are left out, and it may take no run.
+    if (pipe !== undefined && this.#named?.hasBegun !== false) yield await reader.run(pipe, { until, packsWell: this.#packsWell })
+    else yield* reader.placed ? reader.gather(until) : reader.section()
   }
 
   /** How many bytes the target has placed by itself. */
   get placedBytes(): number {
     return (this.#named?.placedPages ?? 0) * PAGE_BYTES
-  }
-
-  /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
-  get packsWell(): boolean {
-    return this.placedBytes > 0 && (this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY) <= PACKED_BYTES_PER_SECOND
   }
 
   /** Adds what has been left out. */
@@ -103,10 +101,16 @@ export class MemoryExport implements Disposable {
     this.#named?.[Symbol.dispose]()
   }
 
-  async *#confirm(): AsyncGenerator<StateChunk> {
-    const named = this.#unconfirmed
-    this.#unconfirmed = undefined
-    if (named) yield await named.confirm()
+  /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
+  get #packsWell(): boolean {
+    return this.#named?.hasFound === true && (this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY) <= PACKED_BYTES_PER_SECOND
+  }
+
+  async *#follow(reader: StreamReader, isDue: boolean): AsyncGenerator<StateChunk> {
+    const { pipe } = this.#control
+    const send: Parameters<NamedMemory['follow']>[0] = (memory, pages) =>
+      pipe ? pipe.send(0, memory, { pages, packsWell: this.#packsWell }) : reader.read(memory, { pages })
+    if (this.#named) yield* this.#named.follow(send, isDue)
   }
 
   async #findMain({ head }: StreamReader) {

@@ -152,8 +152,15 @@ for (const [path, pass] of [
 describe.runIf(pipeBackend().kind === 'native')('with pages that the target has placed', () => {
   const key = Buffer.alloc(16, 7)
 
-  /** The target places its pages only when the reader waits for them, `step` at a time. */
-  async function gather(stream: Buffer, fillOf: (page: number) => number | undefined, { step = 604, targetKey = key } = {}) {
+  /**
+   * The target lacks the pages without a fill, and never gets to those from `givesUpAt` on. After each run it deals with `step` more. The
+   * pages from `heldFrom` on wait for its end.
+   */
+  async function gather(
+    passes: readonly (readonly (readonly [page: number, fill: number])[])[],
+    fillOf: (page: number) => number | undefined,
+    { step = 604, heldFrom = 0, givesUpAt = 600, targetKey = key, stream = streamOf(passes) } = {},
+  ) {
     const blake3 = await loadBlake3()
     const nameOf = (fill: number) =>
       blake3.digest(Buffer.concat([targetKey, blake3.digest(Buffer.alloc(PAGE_BYTES, fill))])).subarray(0, 16)
@@ -166,45 +173,67 @@ describe.runIf(pipeBackend().kind === 'native')('with pages that the target has 
     reader.placed = placed
     const fills = new Uint8Array(604)
     const sent = new Set<number>()
-    for (let runs = 0, settled = 0; !reader.isAtDevices; runs++) {
-      for (const end = settled + (placed.isAwaited() ? step : 0); settled < end; placed.settle(++settled)) {
-        const fill = settled < 600 ? fillOf(settled) : undefined
-        if (fill !== undefined) placed.add(Uint32Array.of(settled), nameOf((fills[settled] = fill)), settled % 2)
+    const owed = new Set<number>()
+    const pay = (isLast: boolean) => {
+      for (const page of placed.takeOwed(isLast)) {
+        expect(owed.has(page)).toBe(false)
+        owed.add(page)
+        fills[page] = passes[0]?.[page]?.[1] ?? 0
+      }
+    }
+    const all = Uint32Array.from({ length: 600 }, (_, page) => page)
+    // Each third page has had no content when the hints were made.
+    placed.expect(all.filter((page) => page % 3 > 0 || fillOf(page) !== undefined))
+    placed.holdFrom(heldFrom)
+    for (let runs = 0, done = 0; !reader.isAtDevices; runs++) {
+      if (runs === 2) placed.withdraw(all.filter((page) => fillOf(page) === undefined))
+      if (runs >= 2 && done < 600) {
+        for (const page of all.subarray(done, Math.min(givesUpAt, (done += step)))) {
+          const fill = fillOf(page)
+          if (fill !== undefined) expect(placed.add(Uint32Array.of(page), nameOf((fills[page] = fill)), page % 2)).toBe(true)
+        }
+        pay(done >= 600)
       }
       for await (const { pages, bytes } of reader.gather(runs % 3 === 0 ? AbortSignal.abort() : new AbortController().signal)) {
         expect([...pages]).toEqual([...new Set(pages)].sort((one, other) => one - other))
         for (const [index, page] of pages.entries()) fills[page] = bytes[(index + 1) * PAGE_BYTES - 1] ?? 0
         for (const page of pages) sent.add(page)
+        expect(runs).toBeGreaterThanOrEqual(2)
       }
     }
     expect((await reader.devices()).subarray(-7).toString()).toBe('devices')
-    return { fills, sent, counts: [...placed.counts()] }
+    return { fills, sent, owed, counts: [...placed.counts()] }
   }
 
-  test('sends exactly the pages that have differed from those, and leaves the target with the last content of each', async () => {
+  test('sends or owes the pages that the target does not have, and leaves it with the last content of each', async () => {
     const memory = fc.array(fc.nat(2), { minLength: 604, maxLength: 604 })
     const later = fc.array(fc.array(fc.tuple(fc.nat(603), fc.nat(2)), { maxLength: 500, size: 'max' }), { minLength: 1, maxLength: 3 })
+    const target = fc.record({ step: fc.integer({ min: 20, max: 700 }), heldFrom: fc.nat(600), givesUpAt: fc.constantFrom(600, 600, 250) })
     await fc.assert(
-      fc.asyncProperty(memory, memory, later, fc.integer({ min: 20, max: 700 }), async (first, target, passes, step) => {
+      fc.asyncProperty(memory, memory, later, target, async (first, disk, passes, options) => {
         const all = [[...first.entries()], ...passes]
-        target.fill(0, 600)
+        disk.fill(0, 600)
         const expected = new Uint8Array(604)
         for (const [page, fill] of all.flat()) expected[page] = fill
-        const { counts, fills, sent } = await gather(streamOf(all), (page) => target[page] || undefined, { step })
+        const { counts, fills, owed, sent } = await gather(all, (page) => disk[page] || undefined, options)
         expect(fills).toEqual(expected)
-        expect(sent).toEqual(new Set(all.flat().flatMap(([page, fill]) => (fill === target[page] ? [] : [page]))))
-        const found = [...first.keys()].filter((page) => first[page] !== 0 && first[page] === target[page])
+        const found = [...first.keys()].filter((page) => page < options.givesUpAt && first[page] !== 0 && first[page] === disk[page])
+        const changed = new Set(passes.flat().flatMap(([page, fill]) => (fill === disk[page] ? [] : [page])))
+        expect(found.filter((page) => owed.has(page) || sent.has(page))).toEqual(found.filter((page) => changed.has(page)))
         expect(counts).toEqual([0, 1].map((origin) => found.filter((page) => page % 2 === origin).length))
+        expect([...owed].filter((page) => page >= options.heldFrom)).toEqual([])
       }),
-      { numRuns: 10 },
+      { numRuns: 12 },
     )
   })
 
-  test('sends a page whose name has another key', async () => {
-    expect((await gather(streamOf([[[1, 5]]]), () => 5, { targetKey: Buffer.alloc(16) })).sent).toEqual(new Set([1]))
+  test.each([0, 600])('gives the target a page whose name has another key, with the pages from %i on held', async (heldFrom) => {
+    const pass = [[0, 5] as const, [602, 1] as const]
+    const { owed, sent } = await gather([pass], (page) => (page === 0 ? 5 : undefined), { heldFrom, targetKey: Buffer.alloc(16) })
+    expect([[...owed], [...sent]]).toEqual(heldFrom === 0 ? [[], [0, 602]] : [[0], [602]])
   })
 
   test('refuses a stream that is cut among its pages', async () => {
-    await expect(gather(streamOf([[[1, 5]]]).subarray(0, 2000), () => 5)).rejects.toThrow('ended early')
+    await expect(gather([], () => 5, { stream: streamOf([[[1, 5]]]).subarray(0, 2000) })).rejects.toThrow('ended early')
   })
 })

@@ -1,5 +1,5 @@
 import type { Socket } from 'node:net'
-import type { PagePipe, Region } from '@dwcp/interface'
+import type { PagePipe, PageSource, Region } from '@dwcp/interface'
 import { gatherPages, type PlacedPages, type QemuSource, qemuSource } from '@dwcp/native-rdma/pipe'
 import { PageBatch } from './page-batch.js'
 import { SocketReader } from './socket-reader.js'
@@ -83,14 +83,16 @@ export class StreamReader {
 
   /** Yields the next pages, if there are any. The addon reads them, so those that are left out cost this thread nothing. */
   async *gather(until: AbortSignal): AsyncGenerator<PagesChunk, void, undefined> {
+    const chunk = await this.#natively((source) => this.read(source, { until }))
+    if (chunk.pages.length > 0) yield chunk
+  }
+
+  /** Reads as many pages as a chunk takes, also from another source than the stream. */
+  async read(source: PageSource, options: Parameters<typeof gatherPages>[2]): Promise<PagesChunk> {
     const buffer = (this.#buffers[this.#gathered % GATHER.buffers] ??= Buffer.allocUnsafeSlow(GATHER.bytes))
-    const chunk = await this.#natively(async (source) => {
-      const pages = await gatherPages(source, buffer, until)
-      return { kind: 'pages', region: 0, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
-    })
-    if (chunk.pages.length === 0) return
-    this.#gathered++
-    yield chunk
+    const pages = await gatherPages(source, buffer, options)
+    if (pages.length > 0) this.#gathered++
+    return { kind: 'pages', region: 0, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
   }
 
   async #natively(read: (source: QemuSource) => Promise<PagesChunk>): Promise<PagesChunk> {

@@ -35,10 +35,6 @@ class Path {
     for (const stream of this.#streams) stream.mayBytesPerSecond *= factor
   }
 
-  slowDown(serial: number, bytesPerSecond: number): void {
-    Object.assign(this.#streams[serial] ?? {}, { mayBytesPerSecond: bytesPerSecond })
-  }
-
   join(): void {
     this.#streams.push({ serial: this.#streams.length, deliveredBytes: 0, mayBytesPerSecond: 10e6 })
   }
@@ -128,17 +124,6 @@ test('a new stream gets as large a share as the others', () => {
   path.run(3000)
   expect(path.rate.bytesPerSecond).toBeCloseTo(40e6, -6)
   expect(path.sum).toBeLessThan(1.3 * 40e6)
-})
-
-test('a stream that has delivered little gets its share back', () => {
-  const path = new Path(16, 12e6, 2e6)
-  path.run(3000)
-  for (let ms = 0; ms < 2000; ms += path.rate.tickMs) {
-    path.slowDown(0, 20_000)
-    path.run(1)
-  }
-  path.run(1000)
-  expect(path.told(0)).toBeGreaterThan(0.5 * path.told(1))
 })
 
 test('starting streams are limited as soon as the path shows its rate, not after its queue is full', () => {

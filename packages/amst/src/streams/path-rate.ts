@@ -33,12 +33,13 @@ const BASE_MS = 10_000
 const SHRUNK = 0.6
 /** Over shorter spans the clock's resolution distorts the rates. */
 const LEAST_SPAN_MS = 5
-/**
- * This part of the path's rate is shared equally, and the rest by what each stream has delivered. One that has lost packets would otherwise
- * keep a tiny share, and the receiver would wait for the chunks in its queue.
- */
-const EQUAL_SHARE = 0.5
 /** The smallest rate of a stream. With less, it could not measure its path. */
+const STREAM_LEAST_BYTES_PER_SECOND = 65_536
+/**
+ * On a slow path, the smallest rate is this share of a stream's average, and at least LEAST_BYTES_PER_SECOND: the sum must not exceed the
+ * path.
+ */
+const LEAST_SHARE = 0.5
 const LEAST_BYTES_PER_SECOND = 16_384
 
 interface Tick {
@@ -219,8 +220,8 @@ export class PathRate {
     // A new stream has not shown its rate yet, so it gets at least the average.
     const bests = [...this.#shares].map(([serial, rates]) => [serial, Math.max(...rates, rates.length < FILTER_ROUNDS ? mean : 0)] as const)
     const sum = bests.reduce((total, [, best]) => total + best, 0)
-    const shareOf = (best: number): number => EQUAL_SHARE / bests.length + ((1 - EQUAL_SHARE) * best) / Math.max(1, sum)
-    const part = (best: number): number => Math.max(LEAST_BYTES_PER_SECOND, gain * this.bytesPerSecond * shareOf(best))
+    const least = Math.max(LEAST_BYTES_PER_SECOND, Math.min(STREAM_LEAST_BYTES_PER_SECOND, LEAST_SHARE * mean))
+    const part = (best: number): number => Math.max(least, gain * this.bytesPerSecond * (best / Math.max(1, sum)))
     return new Map(bests.map(([serial, best]) => [serial, part(best)]))
   }
 }

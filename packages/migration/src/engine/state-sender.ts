@@ -84,7 +84,7 @@ export class StateSender {
   /** The bytes of the state stream that were queued, and those that the target has read. Neither counts the pipe. */
   #queuedBytes = 0
   #ackedBytes = 0
-  /** The frames that the transport may still read, each with the place in the stream at which it ends. */
+  /** The frames that the target has not acknowledged, each with the place in the stream at which it ends. */
   readonly #lent: { readonly frame: Uint8Array; readonly endBytes: number }[] = []
   #zeroPages = 0
   #frames = 0
@@ -139,9 +139,10 @@ export class StateSender {
 
   readonly onProgress = (progress: ObjectProgress): void => {
     this.#ackedBytes = progress.ackedBytes
-    // V8 would collect all garbage for about each 10 MB of frames that it has to free itself.
-    const released = this.#lent.findLastIndex(({ endBytes }) => endBytes <= (progress.releasedBytes ?? 0)) + 1
-    for (const { frame } of this.#lent.splice(0, released)) this.#parts.encoder.release?.(frame)
+    // V8 would collect all garbage for about each 10 MB of frames that it has to free itself. A transport may never release some.
+    const acked = this.#lent.findLastIndex(({ endBytes }) => endBytes <= progress.ackedBytes) + 1
+    for (const { endBytes, frame } of this.#lent.splice(0, acked))
+      if (endBytes <= (progress.releasedBytes ?? 0)) this.#parts.encoder.release?.(frame)
     this.#onAcked?.()
   }
 

@@ -4,7 +4,7 @@ import { randomBytes } from 'node:crypto'
 import { existsSync } from 'node:fs'
 import { open, readdir, stat, truncate, writeFile } from 'node:fs/promises'
 import { connect } from 'node:net'
-import { dirname, join } from 'node:path'
+import { basename, dirname, join } from 'node:path'
 import type { HostingTarget, StateChunk } from '@dwcp/interface'
 import { describe, expect, test } from 'vitest'
 import type { NodeOptions } from '../../src/index.ts'
@@ -124,6 +124,17 @@ describe.skipIf(host.problem !== undefined).each(WAYS)('a move through $way', { 
     expect(back.reusedBytes?.memoryFromBaseline).toBeGreaterThanOrEqual(6 * MIB)
     expect(back.reusedBytes?.memoryFromBaseline).toBeLessThan(7 * MIB)
     await expect.poll(() => baselineOf(a), SOON).toBeUndefined()
+  })
+
+  test('finds the page cache in the part of a disk whose hints are lost', async () => {
+    const [a, b] = await openPair(node)
+    await a.run()
+    const cut = async () => {
+      const path = join(stockOf(b), `${basename(b.directory)}.disk-0.hints`)
+      await expect.poll(async () => (await stat(path)).size, SOON).toBe((image.length / 4096) * 6)
+      await truncate(path, ((10 * MIB) / 4096) * 6)
+    }
+    expect((await moveChecked(a, b, {}, before('place', cut))).reusedBytes?.memoryFromDisks).toBe(CACHE.lengthBytes)
   })
 
   test('clears a page that the target has placed, and that the guest has cleared since', async () => {

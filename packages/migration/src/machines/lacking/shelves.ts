@@ -34,33 +34,63 @@ const MAX_TABLES = 1 << 20
 export async function* rowsOf(file: FileHandle, { hints, kind }: Shelf, signal: AbortSignal): AsyncGenerator<Row> {
   await using known = hints && (await open(hints.path).catch(() => undefined))
   const tables = known && kind === 'disk' ? await tablesOf(file) : undefined
-  if (known === undefined || (kind === 'disk' && tables === undefined)) return yield* readRows(file, signal)
-  const { size } = await known.stat()
-  const rowBuffer = Buffer.allocUnsafeSlow(Math.min(ROW_PAGES * HINT_BYTES, size))
-  for (let row = 0; row * ROW_PAGES * HINT_BYTES < size; row++) {
-    const tableAt = tables && (8 * row < tables.length ? offsetAt(tables, row) : 0)
-    if (tableAt === 0) continue
-    const table = tableAt === undefined ? undefined : await readAt(file, tableAt, 2 ** CLUSTER_BITS)
-    const { bytesRead } = await known.read(rowBuffer, 0, rowBuffer.length, row * ROW_PAGES * HINT_BYTES)
+  if (known === undefined || (kind === 'disk' && tables === undefined)) return yield* readWhole(file, signal)
+  const buffer = Buffer.allocUnsafeSlow(ROW_PAGES * HINT_BYTES)
+  const hintsIn = async (row: number): Promise<Buffer> =>
+    buffer.subarray(0, (await known.read(buffer, 0, buffer.length, row * buffer.length)).bytesRead)
+  if (tables !== undefined) return yield* rowsOfDisk(file, { tables, hintsIn }, signal)
+  for (let row = 0, { size } = await known.stat(); row * buffer.length < size; row++)
+    yield { hints: await hintsIn(row), offsetOf: (index) => (row * ROW_PAGES + index) * PAGE_BYTES }
+}
+
+/** The clusters without hints come last, since they must be read. A file of hints that was lost begins again with the next write. */
+async function* rowsOfDisk(
+  file: FileHandle,
+  { hintsIn, tables }: { readonly tables: Buffer; readonly hintsIn: (row: number) => Promise<Buffer> },
+  signal: AbortSignal,
+): AsyncGenerator<Row> {
+  const tableOf = (row: number): Promise<Buffer> => readAt(file, offsetAt(tables, row), 2 ** CLUSTER_BITS)
+  const gappedRows: number[] = []
+  for (let row = 0; 8 * row < tables.length; row++) {
+    if (offsetAt(tables, row) === 0) continue
+    const [table, hints] = await Promise.all([tableOf(row), hintsIn(row)])
+    if (!unhintedIn(table, hints).next().done) gappedRows.push(row)
     yield {
-      hints: rowBuffer.subarray(0, bytesRead),
+      hints,
       offsetOf(index) {
-        if (table === undefined) return (row * ROW_PAGES + index) * PAGE_BYTES
         const clusterAt = offsetAt(table, Math.floor(index / CLUSTER_PAGES))
         return clusterAt === 0 ? undefined : clusterAt + (index % CLUSTER_PAGES) * PAGE_BYTES
       },
     }
   }
+  for (const row of gappedRows) {
+    const firstPages = Uint32Array.from(unhintedIn(await tableOf(row), await hintsIn(row))).sort()
+    const pageAt = (index: number): number => (firstPages[Math.floor(index / CLUSTER_PAGES)] ?? 0) + (index % CLUSTER_PAGES)
+    const pages = new Uint32Array(firstPages.length * CLUSTER_PAGES).map((_, index) => pageAt(index))
+    yield* readRows(file, pages, signal)
+  }
+}
+
+/** Yields where each cluster begins in the file, in pages, that has data and no hint at all. */
+function* unhintedIn(table: Buffer, hints: Buffer): Generator<number> {
+  const length = CLUSTER_PAGES * HINT_BYTES
+  for (let cluster = 0; 8 * cluster < table.length; cluster++) {
+    const clusterAt = offsetAt(table, cluster)
+    const at = cluster * length
+    if (clusterAt !== 0 && !hints[at] && !hints.subarray(at, at + length).some(Boolean)) yield clusterAt / PAGE_BYTES
+  }
 }
 
 /** The pages of a raw or an uncompressed image lie at multiples of their length, whatever its format. */
-async function* readRows(file: FileHandle, signal: AbortSignal): AsyncGenerator<Row> {
+async function* readWhole(file: FileHandle, signal: AbortSignal): AsyncGenerator<Row> {
   const endPage = Math.floor((await file.stat()).size / PAGE_BYTES)
-  for (let first = 0; first < endPage; first += READ_PAGES) {
-    const pages = pageRange(first, Math.min(READ_PAGES, endPage - first))
-    for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, isUrgent: true, signal }))
-      yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES }
-  }
+  for (let first = 0; first < endPage; first += READ_PAGES)
+    yield* readRows(file, pageRange(first, Math.min(READ_PAGES, endPage - first)), signal)
+}
+
+async function* readRows(file: FileHandle, pages: Uint32Array, signal: AbortSignal): AsyncGenerator<Row> {
+  for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, isUrgent: true, signal }))
+    yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES }
 }
 
 /** The first level of a qcow2 image's tables (docs/interop/qcow2.rst of QEMU). Undefined unless it has the layout that the driver gives it. */

@@ -111,6 +111,19 @@ describe.runIf(host.problem === undefined && hasPipes)('a machine on a fast link
     expect([...new Set(phases)].slice(0, 3)).toEqual(['preparing', 'copying', 'stopped'])
   })
 
+  test("names the target as the cause if that node's QEMU hangs for good", async () => {
+    const [a, b] = await Promise.all([openSite('a'), openSite('b', { node: { limits: { idleTimeoutMs: 3_000 } } })])
+    await a.run()
+    b.hooks.wrap = (target) => ({
+      async sync() {
+        process.kill(await b.pid(), 'SIGSTOP')
+        await target.sync?.()
+      },
+    })
+    await expect(a.node.migrate('vm', b.node.address, { exceedDowntime: true })).rejects.toThrow('b has been unable to take vm for 3000 ms')
+    await a.expectRunning()
+  })
+
   test.each(['SIGCONT', 'SIGKILL'] as const)("runs on while its target's QEMU hangs, until that gets a %s", async (signal) => {
     const [a, b] = await running('plaintext')
     const hung = new Deferred<number>()

@@ -1,4 +1,4 @@
-import { Deferred, messageOf, Notifier, unlessAborted, untilAborted } from '@dwcp/base'
+import { Deferred, disposable, messageOf, Notifier, unlessAborted, untilAborted } from '@dwcp/base'
 import {
   type Decoder,
   type Digest,
@@ -58,6 +58,8 @@ export class IncomingMigration {
   readonly #verified = new Deferred<boolean>()
   readonly #progress = new Notifier()
   #takenFrames = 0
+  /** How many chunks and syncs wait for the driver. */
+  #driverCalls = 0
   #isOver = false
   #receiving = false
   #granted = false
@@ -122,6 +124,7 @@ export class IncomingMigration {
   async sync(frames: number): Promise<void> {
     while (this.#takenFrames < frames && !this.#isOver) await this.#progress.wait()
     try {
+      using _call = this.#callDriver()
       if (!this.#isOver) await this.#target.sync?.()
     } catch (error) {
       if (!isDwcpError(error) || error.retryable) throw error
@@ -150,6 +153,7 @@ export class IncomingMigration {
       const chunks = run ? [await pipe.receive(run, { manifest: this.#manifest, target }, signal)] : await decode(frame)
       for (const chunk of chunks) {
         if (chunk.kind === 'final') expected.push(chunk.digest)
+        using _call = this.#callDriver()
         yield chunk
       }
       // V8 would collect all garbage for each 64 MiB of these.
@@ -242,20 +246,24 @@ export class IncomingMigration {
     }
   }
 
+  #callDriver(): Disposable {
+    this.#driverCalls++
+    return disposable(() => void this.#driverCalls--)
+  }
+
   #expireWhenIdle(delayMs: number): Disposable {
-    const { clock, limits } = this.#context
+    const { clock, limits, self } = this.#context
     return clock.after(delayMs, () => {
       const leftMs = this.#lastHeardMs + limits.idleTimeoutMs - clock.monotonicMs()
       if (leftMs > 0) {
         this.#idleTimer = this.#expireWhenIdle(leftMs)
         return
       }
-      this.cancel(
-        new DwcpError(
-          'ERR_MIGRATION_IDLE',
-          `${this.from} has sent nothing of ${this.workload} for ${limits.idleTimeoutMs} ms; the incoming migration is cancelled`,
-        ),
-      )
+      const what =
+        this.#driverCalls > 0
+          ? `${self} has been unable to take ${this.workload} for ${limits.idleTimeoutMs} ms, since its disk or the process that receives it hangs`
+          : `${this.from} has sent nothing of ${this.workload} for ${limits.idleTimeoutMs} ms`
+      this.cancel(new DwcpError('ERR_MIGRATION_IDLE', `${what}; the incoming migration is cancelled`))
     })
   }
 }

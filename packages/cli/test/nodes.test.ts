@@ -1,4 +1,6 @@
+import { once } from 'node:events'
 import { mkdtemp, rm } from 'node:fs/promises'
+import { type AddressInfo, createServer } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 // The commands load it when first used, which takes seconds from source: not in the time of the first test.
@@ -161,6 +163,14 @@ test('Ctrl-C during migrate gives it up and says where the workload is', async (
   expect(stderr).toBe('dwcp: ERR_CLI_INTERRUPTED: the migration was given up; simulation keeps running where it was\n')
   expect(status).toBe(130)
   expect(lastObject(await run('request', 'simulation', '--hex', '00', '--json'))['node']).toBe('a')
+})
+
+test('a move that fails in the transport says where the workload is', async () => {
+  await start('a', 'kv')
+  const server = createServer((socket) => socket.destroy())
+  await once(server.listen(0, '127.0.0.1'), 'listening')
+  const { stderr } = await run('migrate', 'kv', '--to', `127.0.0.1:${(server.address() as AddressInfo).port}`).finally(() => server.close())
+  expect(stderr).toMatch(/^dwcp: ERR_AMST_.*; kv keeps running where it was\n/)
 })
 
 test('a node refuses orders that are not what they must be', async () => {

@@ -128,6 +128,11 @@ async function migrate(workload: string, flags: MigrateFlags, output: Output, si
     output.lines(report.isOff ? migrationLines(report).slice(0, -1) : [...roundLines(report), ...migrationLines(report)], '  ')
     output.record({ event: 'migrated', ...report })
   } catch (error) {
+    if (owner === undefined && isDwcpError(error) && error.code.startsWith('ERR_AMST_')) {
+      // The transport's words do not say what has become of the workload.
+      const now = (await statusOf({ caller }).catch(() => undefined))?.workloads.find(({ id }) => id === workload)
+      if (now?.state === 'running') error.message += `; ${workload} keeps running where it was`
+    }
     if (!isDwcpError(error, 'ERR_CLI_INTERRUPTED') || error.details['isOutcomeUnknown']) throw error
     if (owner !== undefined)
       throw cliError('ERR_CLI_INTERRUPTED', `${owner} was told to give up; dwcp fleet shows where ${workload} is`, error)

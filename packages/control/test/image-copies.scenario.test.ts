@@ -45,7 +45,9 @@ test.runIf(IS_WHOLE)('three members keep the newest images of a spec, and delete
   await eventually(async () => expect((await c.node.images.list()).has(second.digest)).toBe(true))
   members.skip(3_600_000)
   await allHave(second, third, fourth)
-  await eventually(() => expect(a.control.rollback('db', { to: 1 })).rejects.toThrow('the image of revision 1 is no longer stored'))
+  // The members note a moment later that they have deleted it.
+  await eventually(async () => expect((await a.control.history('db')).revisions[0]).toMatchObject({ number: 1, isProgramGone: true }))
+  await expect(a.control.rollback('db', { to: 1 })).rejects.toThrow('the image of revision 1 is no longer stored')
   expect(await c.control.rollback('db')).toMatchObject({ to: 3 })
 
   writeFileSync(join(members.home, 'b/kept-images', third.digest), 'damaged')

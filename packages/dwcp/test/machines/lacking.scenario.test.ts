@@ -221,7 +221,8 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
       await writing
       expect(await whole(to)).toEqual([from.node.id])
       expect(report.reusedBytes?.disksFromReplica).toBeGreaterThanOrEqual(image.length)
-      expect(report.rounds[0]?.rawBytes).toBeLessThan(CACHE.lengthBytes)
+      const { memoryFromBaseline = 0, memoryFromDisks = 0 } = report.reusedBytes ?? {}
+      expect(memoryFromBaseline + memoryFromDisks).toBeGreaterThanOrEqual(CACHE.lengthBytes)
       // The former owner gets no copy.
       expect(passedBytes() - bytes - report.wireBytes).toBeLessThan(image.length / 2)
       await to.onDisk('write -P 9 50M 64k')

@@ -1073,6 +1073,9 @@ importers:
       tinyqueue:
         specifier: 3.0.0
         version: 3.0.0
+      valibot:
+        specifier: 1.5.0
+        version: 1.5.0(typescript@6.0.3)
     devDependencies:
       '@types/node':
         specifier: 'catalog:'

@@ -67,6 +67,7 @@ const HOOKS: readonly Edit[] = [
 
 /** Bundles the sources of a checkout. That takes some seconds, so the result is kept until one of them changes. */
 export async function loadProduct({ root = THIS_CHECKOUT, edits = [], isShared = true }: ProductOptions = {}): Promise<Product> {
+  if (!existsSync(join(root, 'packages', 'program', 'dist'))) throw new RangeError(`${root} is no built checkout of DWCP`)
   const file = join(CACHE, `${keyOf(root, edits, isShared, OWN_GLOBALS)}.js`)
   const stampOf = (inputs: readonly string[]): string => keyOf(inputs.map((path) => statSync(path, { throwIfNoEntry: false })?.mtimeMs))
   const kept: { inputs: string[]; stamp: string } | undefined = existsSync(`${file}on`)

@@ -93,7 +93,7 @@ function moves(dice: Dice, { members, nodes }: FleetOptions): readonly Step[] {
   const node = (): string => `n${dice.random.below(nodes)}`
   const move = (workload: string): readonly Step[] => {
     const target = node()
-    const [on, to] = dice.one(['owner', target], [target, 'owner'], [target, 'owner'], [node(), node()])
+    const [on, to] = dice.one(['owner', target], [target, 'owner'], [target, 'owner'], [node(), 'bystander'])
     const fault = { do: dice.name(kinds), on, to, workload, strength: dice.one(0, 0, 0.2), forMs: dice.ms(100, 40_000) }
     return [
       {

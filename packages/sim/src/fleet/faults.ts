@@ -157,8 +157,10 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   rot: {
     isDestructive: true,
-    begin({ fleet, on, step: { files = '/(consensus|durable)/(?!lock)' } }) {
-      fleet.story.tell(`a bit flips in ${on.host.disk.rot(new RegExp(files)) ?? 'no file'}`)
+    begin({ fleet, on, step: { files } }) {
+      const file = on.host.disk.rot(new RegExp(files ?? '/(consensus|durable)/(?!lock)'))
+      if (file === undefined && files !== undefined) throw fleet.simulation.fail('schedule', `no file of ${on.name} matches ${files}`)
+      fleet.story.tell(`a bit flips in ${file ?? 'no file'}`)
       return () => undefined
     },
   },

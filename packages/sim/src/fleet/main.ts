@@ -1,13 +1,20 @@
 // The command `npm run simulate`.
 import { randomInt } from 'node:crypto'
-import { readFileSync } from 'node:fs'
+import { readFileSync, writeSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { inspect, parseArgs } from 'node:util'
 import { editsOf, loadProduct } from '../bundle/load-product.js'
 import { drawSchedule, PLANS } from './draw-schedule.js'
-import { type RunReport, runSchedule } from './run-schedule.js'
+import { readSchedule } from './read-schedule.js'
+import { type RunReport, runSchedule, STEP_NAMES } from './run-schedule.js'
 import { printSchedule, type Schedule } from './schedule.js'
 import { shrinkSchedule } from './shrink-schedule.js'
+import { watchForLoops } from './watchdog.js'
+
+/** No event of a simulated thread takes nearly so long. */
+const STUCK_SECONDS = 30
+/** The exit code of a mistake in the command or in its files. A run that fails gives 1. */
+const MISTAKE = 2
 
 const HELP = `Usage: npm run simulate -- [SEED] [options]
 
@@ -23,38 +30,62 @@ Runs whole nodes in virtual time. Without SEED it draws one. A failure prints it
   --trace           print each message, write and sync too
   --checkout DIR    simulate another built checkout
   --patch FILE      apply a diff to the bundle, such as that of "git show -R COMMIT"
-  --released DIR    let some nodes run this built checkout of an earlier release`
+  --released DIR    let some nodes run this built checkout of an earlier release
+
+The steps of a schedule:
+${Object.entries(STEP_NAMES)
+  .map(([kind, names]) => `  ${kind}: ${names.join(', ')}`)
+  .join('\n')}`
+
+function refuse(error: unknown): never {
+  if (!(error instanceof RangeError) && Object(error).code === undefined) throw error
+  writeSync(process.stderr.fd, `${Object(error).message}\n`)
+  process.exit(MISTAKE)
+}
 
 const text = { type: 'string' } as const
 const flag = { type: 'boolean' } as const
-const { positionals, values } = parseArgs({
-  allowPositionals: true,
-  options: {
-    ...{ seeds: text, seconds: text, plan: text, schedule: text, checkout: text, patch: text, released: text },
-    ...{ print: flag, shrink: flag, story: flag, trace: flag, help: flag },
-  },
-})
+const OPTIONS = {
+  ...{ seeds: text, seconds: text, plan: text, schedule: text, checkout: text, patch: text, released: text },
+  ...{ print: flag, shrink: flag, story: flag, trace: flag, help: flag },
+}
+const { positionals, values } = await Promise.resolve()
+  .then(() => parseArgs({ allowPositionals: true, options: OPTIONS }))
+  .catch(refuse)
 
 const print = (line: string): void => void process.stdout.write(`${line}\n`)
+const note = (line: string): void => void process.stderr.write(`${line}\n`)
 /** npm runs a script in the repository's root, and says where the user is. */
 const pathOf = (given: string): string => resolve(process.env['INIT_CWD'] ?? '', given)
 const processorSeconds = (): number => (process.cpuUsage().user + process.cpuUsage().system) / 1e6
 
-function countOf(name: string, given: string | undefined, fallback: number): number {
-  if (given !== undefined && !/^\d+$/.test(given)) throw new RangeError(`${name} must be a whole number, not "${given}"`)
-  return given === undefined ? fallback : Number(given)
+function countOf(name: string, given: string | undefined, fallback: number, least = 1): number {
+  if (given === undefined) return fallback
+  if (!/^\d{1,15}$/.test(given) || Number(given) < least)
+    throw new RangeError(`${name} must be a whole number from ${least} on, of at most 15 digits, not "${given}"`)
+  return Number(given)
 }
 
-function scheduleOf(seed: number): Schedule {
-  if (values.schedule !== undefined) return JSON.parse(readFileSync(pathOf(values.schedule), 'utf8'))
-  return drawSchedule(seed, { plan: values.plan, isMixed: values.released !== undefined })
+function commandOf(seed: number): string {
+  const words = (['plan', 'schedule', 'checkout', 'patch', 'released'] as const).flatMap((name) =>
+    values[name] === undefined ? [] : [`--${name} ${/^[\w./-]+$/.test(values[name]) ? values[name] : JSON.stringify(values[name])}`],
+  )
+  return ['npm run simulate --', seed, ...words].join(' ')
 }
 
 async function simulate(): Promise<number> {
-  const first = countOf('SEED', positionals[0], randomInt(2 ** 24))
+  if (values.help) return (print(HELP), 0)
+  if (positionals.length > 1) throw new RangeError(`give one seed, not ${positionals.join(' ')}. Options must follow "npm run simulate --"`)
+  if (values.plan !== undefined && values.schedule !== undefined) throw new RangeError('give --plan or --schedule, not both')
+  const first = countOf('SEED', positionals[0], randomInt(2 ** 24), 0)
   const seeds = countOf('--seeds', values.seeds, values.seconds === undefined ? 1 : Number.POSITIVE_INFINITY)
   const endMs = performance.now() + 1000 * countOf('--seconds', values.seconds, Number.POSITIVE_INFINITY)
-  if (values.help || values.print) return (print(values.help ? HELP : printSchedule(scheduleOf(first)).trimEnd()), 0)
+  const given = values.schedule === undefined ? undefined : readSchedule(values.schedule, readFileSync(pathOf(values.schedule), 'utf8'))
+  const scheduleOf = (seed: number): Schedule => given ?? drawSchedule(seed, { plan: values.plan, isMixed: values.released !== undefined })
+  if (scheduleOf(first).fleet.released?.length && values.released === undefined && !values.print)
+    throw new RangeError('the schedule has nodes of an earlier release: give its checkout with --released')
+  if (values.print) return (print(printSchedule(scheduleOf(first)).trimEnd()), 0)
+  if (positionals.length === 0) note(`the seed is ${first}`)
   const edits = values.patch === undefined ? [] : editsOf(readFileSync(pathOf(values.patch), 'utf8'))
   if (values.patch !== undefined && edits.length === 0) throw new RangeError(`${values.patch} changes no source of a package`)
   const products = {
@@ -66,6 +97,10 @@ async function simulate(): Promise<number> {
   const failed: number[] = []
   const startSeconds = processorSeconds()
   let seed = first
+  watchForLoops(STUCK_SECONDS, (stack) => {
+    print(`seed ${seed}: FAILED: one event has taken ${STUCK_SECONDS} processor s, and is here:\n${stack}\n${commandOf(seed)} --story`)
+    process.exit(1)
+  })
   for (; seed < first + seeds && (seed === first || performance.now() < endMs); seed++) {
     const schedule = scheduleOf(seed)
     const beforeSeconds = processorSeconds()
@@ -80,9 +115,13 @@ async function simulate(): Promise<number> {
     if (failure === undefined) continue
     failed.push(seed)
     const noise = seed
-    const fails = async (smaller: Schedule): Promise<boolean> =>
-      (await runSchedule(smaller, { products, seed: noise })).failure?.check === failure.check
+    const fails = async (smaller: Schedule): Promise<boolean> => {
+      const isAlike = (await runSchedule(smaller, { products, seed: noise })).failure?.check === failure.check
+      note(`with ${smaller.steps.length} steps it ${isAlike ? 'still fails' : 'does not fail in that way'}`)
+      return isAlike
+    }
     if (values.shrink) print(printSchedule(await shrinkSchedule(schedule, fails)))
+    else print(`${commandOf(seed)} --shrink`)
   }
   const each = ((processorSeconds() - startSeconds) / (seed - first)).toFixed(1)
   if (seeds > 1)
@@ -98,4 +137,6 @@ function summaryOf(seed: number, { about = '' }: Schedule, report: RunReport, se
   return `${values.schedule === undefined ? about : `seed ${seed}`} (${figures}): ${failure ? `FAILED: ${failure.message.split('\n')[0]}` : 'passed'}`
 }
 
-process.exitCode = await simulate()
+// Whoever has closed the pipe, as `head` does, wants no more.
+process.stdout.on('error', () => process.exit(1))
+process.exitCode = await simulate().catch(refuse)

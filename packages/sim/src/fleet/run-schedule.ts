@@ -32,6 +32,13 @@ export interface RunReport {
   readonly answers: number
 }
 
+/** What a step can do. */
+export const STEP_NAMES: Readonly<Record<string, readonly string[]>> = {
+  faults: Object.keys(FAULTS),
+  operations: Object.keys(OPERATIONS),
+  checks: Object.keys({ ...CHECKS, ...RECOVERY_CHECKS }),
+}
+
 /** No schedule takes so long, unless the simulator waits for something without a limit. */
 const RUN_MS_MAX = 1_800_000
 

@@ -4,6 +4,8 @@ import type { NodeHost } from './node-host.js'
 import type { Step } from './schedule.js'
 import type { Workload } from './workload.js'
 
+export const ROLES = ['first', 'leader', 'owner', 'replica', 'bystander'] as const
+
 interface Loss {
   /** The time of the backup that the command has named. */
   readonly backupTime: string | undefined
@@ -60,10 +62,14 @@ export function sceneOf(run: Run, step: Step): Scene {
     replica: (node) => node !== owner?.on && keeps(node),
     bystander: (node) => node.isMember && !keeps(node),
     leader: (node) => node.isMember && node.peek(({ group }) => group.status().role) === 'leader',
+  } satisfies Record<(typeof ROLES)[number], (node: NodeHost) => boolean>
+  const isNamed = (name: string | undefined): ((node: NodeHost) => boolean) => {
+    const named = name === undefined ? undefined : fleet.named(name)
+    return (node) => node === named
   }
   // A role that nobody has at the moment falls to any node.
   const cast = (role: string | undefined, nodes: readonly NodeHost[]): NodeHost =>
-    fleet.random.pick(nodes.filter(roles[role ?? ''] ?? (({ name }) => name === role))) ?? fleet.random.pick(nodes) ?? fleet.first
+    fleet.random.pick(nodes.filter(roles[role ?? ''] ?? isNamed(role))) ?? fleet.random.pick(nodes) ?? fleet.first
   const on = cast(step.on, fleet.nodes)
   const to = cast(
     step.to,

@@ -32,17 +32,18 @@ export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'
 export interface Step {
   /** The name of a fault, an operation or a check. */
   readonly do: string
-  /** The pause before it. */
+  /** The pause before it, from the end of the step before. A fault's step ends at once. */
   readonly afterMs?: number
   /**
    * The name of a node, or a role at that moment: the `first` host, the `leader` of the group, or for the workload its `owner`,
    * a `replica`, or a `bystander` without a copy. Roles keep a schedule meaningful when the product places things differently.
+   * One that nobody has falls to any node.
    * @defaultValue any node
    */
   readonly on?: string
   /** A second node, named as `on` is. @defaultValue any other */
   readonly to?: string
-  /** @defaultValue the first one */
+  /** @defaultValue the first one, and for `start` the name `w` */
   readonly workload?: string
   /** How long a fault lasts. @defaultValue until the next `settle` */
   readonly forMs?: number

@@ -1,3 +1,4 @@
+import { mistakesOf } from './read-schedule.js'
 import type { Schedule, Step } from './schedule.js'
 
 /**
@@ -9,7 +10,7 @@ import type { Schedule, Step } from './schedule.js'
 export async function shrinkSchedule(first: Schedule, fails: (schedule: Schedule) => Promise<boolean>): Promise<Schedule> {
   let best = first
   const attempt = async (smaller: Schedule): Promise<boolean> => {
-    const isSmaller = JSON.stringify(smaller) !== JSON.stringify(best) && (await fails(smaller))
+    const isSmaller = JSON.stringify(smaller) !== JSON.stringify(best) && mistakesOf(smaller).length === 0 && (await fails(smaller))
     if (isSmaller) best = smaller
     return isSmaller
   }

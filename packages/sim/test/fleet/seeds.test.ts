@@ -4,8 +4,8 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { loadProduct } from '../../src/bundle/load-product.ts'
 import { drawSchedule, PLANS } from '../../src/fleet/draw-schedule.ts'
-import { printSchedule, type Schedule } from '../../src/fleet/schedule.ts'
-import { shrinkSchedule } from '../../src/fleet/shrink-schedule.ts'
+import { readSchedule } from '../../src/fleet/read-schedule.ts'
+import type { Schedule } from '../../src/fleet/schedule.ts'
 import { IS_WHOLE } from '../../src/index.ts'
 import { passes, RUN_MS, today } from './products.ts'
 
@@ -24,7 +24,7 @@ test.each(runs)('whole nodes lose no answer, heal and tell the truth with the se
 
 /** Each has once shown a fault. Unlike a seed, it means the same when the product or the drawing of schedules changes. */
 const folder = new URL('schedules/', import.meta.url)
-const kept: Schedule[] = readdirSync(folder).map((name) => JSON.parse(readFileSync(new URL(name, folder), 'utf8')))
+const kept = readdirSync(folder).map((name) => readSchedule(name, readFileSync(new URL(name, folder), 'utf8')))
 const due = kept.filter(({ isLong }) => IS_WHOLE || !isLong)
 
 test.each(due.map((schedule) => [schedule.about, schedule] as const))('%s', { timeout: RUN_MS }, async (_, schedule) => {
@@ -61,12 +61,9 @@ test.runIf(IS_WHOLE)('the trace is the same if no two threads share any code', {
     expect((await passes(schedule, { products })).digest).toBe((await passes(schedule)).digest)
 })
 
-test('a printed schedule reads back as it was, and shrinks to the steps that matter, at their times', async () => {
-  const schedule = drawSchedule(3, { plan: 'storm' })
-  expect(JSON.parse(printSchedule(schedule))).toEqual(schedule)
-  const at = schedule.steps.findLastIndex((step) => step.forMs !== undefined)
-  const needed = schedule.steps[at]
-  const { steps } = await shrinkSchedule(schedule, async (smaller) => smaller.steps.some((step) => step.forMs === needed?.forMs))
-  const afterMs = schedule.steps.slice(0, at + 1).reduce((sum, step) => sum + (step.afterMs ?? 0), 0)
-  expect(steps.filter((step) => step.do !== 'settle')).toEqual([{ ...needed, afterMs }])
+test.each([
+  [{ do: 'kill', on: 'n7' }, 'the fleet has no node n7'],
+  [{ do: 'rot', on: 'n0', files: 'consensos' }, 'no file of n0 matches consensos'],
+])('a step that would miss fails the run: %j', { timeout: RUN_MS }, async (step, message) => {
+  await expect(passes({ fleet: { nodes: 1 }, steps: [step] })).rejects.toThrow(message)
 })

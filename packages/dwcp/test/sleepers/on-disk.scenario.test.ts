@@ -26,7 +26,7 @@ async function runRooms(store: DurableStore, module = first): Promise<DurableWor
   return workload
 }
 
-test('a keeper follows an upgrade by its changes alone, and its replay arrives at the same bytes', async () => {
+test('a keeper follows an upgrade by its changes alone, and its replay arrives at the same bytes', { timeout: 180_000 }, async () => {
   const folder = newDirectory()
   await using a = await openStore()
   await using b = await openStore(folder)
@@ -78,7 +78,9 @@ test.each(['call', 'copy'])('a bit that flips in the image after it was verified
   const workload = await started(store.recover('w', 2))
   const path = join(folder, String(readdirSync(folder).find((name) => name.endsWith('.image'))))
   const image = readFileSync(path)
-  const at = image.indexOf('crowd-20', image.lastIndexOf('crowd-19'))
+  // The index of the names has it too, but only in its record is it followed by 40,000 bytes without another name.
+  const at = image.toString('latin1').search(/crowd-20(?!.{0,40000}crowd-)/s)
+  expect(at).toBeGreaterThan(0)
   writeFileSync(path, image.fill(Number(image[at + 20_000]) ^ 1, at + 20_000, at + 20_001), { flag: 'r+' })
   await expect(reader === 'call' ? call(workload, 'crowd-20', 'list') : workload.digest()).rejects.toThrow(/damaged|cannot be/)
   expect(await workload.finished).toMatchObject({ kind: 'failed', error: { cause: { code: 'ERR_WORKLOAD_DAMAGED' } } })

@@ -13,6 +13,7 @@ import { Deferred } from '@dwcp/base'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { readLineage, writeLineage } from '../src/machines/disks/lineage.ts'
 import { createQemuDriver } from '../src/machines/driver/qemu-driver.ts'
+import { writeHints } from '../src/machines/hints.ts'
 import { inspectHost } from '../src/machines/host.ts'
 import { MachineFiles } from '../src/machines/machine-files.ts'
 import { MachineSite } from '../src/machines/machine-site.ts'
@@ -40,6 +41,7 @@ async function openOwner(keys: object = {}) {
   onTestFinished(async () => {
     await machine.close()
     for (const copy of copies.values()) await copy.close()
+    await writeHints()
     await rm(root, { recursive: true })
   })
   await once(socket, 'connect')

@@ -7,6 +7,7 @@ import { createRequestClient } from '../../engine/request-client.js'
 import type { CopyStore, Keeping } from '../../replication/keeping.js'
 import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
+import { writeHints } from '../hints.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { Arrival } from '../off/arrival.js'
@@ -132,6 +133,8 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     async [Symbol.asyncDispose]() {
       requests[Symbol.dispose]()
       await Promise.all([...copies.values()].map((copy) => copy.close()))
+      // They would otherwise be lost with the process, or be written to the directory of a node that has closed.
+      await writeHints()
     },
   }
 }

@@ -125,7 +125,7 @@ test.skipIf(!HAS_RESTIC)('in a restic repository, keep waits for another job and
   // The job ends only when the backup has found it in its way, and pauses.
   const after = members.clock.after
   const pause = vi.spyOn(members.clock, 'after').mockImplementation((delayMs, callback) => {
-    if (new Error().stack?.includes('whenUnlocked')) job.stdin.end('data')
+    if (new Error().stack?.includes('whenUnlocked') && job.stdin.writable) job.stdin.end('data')
     return after(delayMs, callback)
   })
   const [second] = await Promise.all([backup(a, 'run'), once(job, 'exit')])

@@ -10,10 +10,11 @@ import { Members, stateOf, type TestMember } from './members.ts'
 const LONG = { timeout: 300_000 }
 const CHECKED = { upgradePause: '0s', health: { method: 'isWell', grace: '0s', timeout: '1min' } }
 
+/** Only version 3 has `upgraded`, since no rollback passes that method. */
 function build({ home }: Members, version: number): Promise<Uint8Array> {
   const source = `import { env } from '@dwcp/program'
     export default class {
-      upgraded() { if (env.DB !== 'db${version}' && env.DB !== 'bad') throw new Error('these settings are for another version') }
+      ${version === 3 ? "upgraded() { if (env.DB !== 'db3') throw new Error('these settings are for another version') }" : ''}
       read() { return '${version} ' + env.DB }
       query() { if (env.DB === 'bad') throw new Error('no database') }
       isWell() { return env.DB !== 'bad' }
@@ -31,6 +32,7 @@ test('bad settings go back with or without a new program, in all shards, and a r
   const a = await members.start('a')
   const one = await build(members, 1)
   const two = await build(members, 2)
+  const three = await build(members, 3)
   const apply = (program: Uint8Array, DB: string) => a.control.apply(specOf(program, DB, { ...CHECKED, shards: 2 }), { wait: true })
   const read = async (): Promise<unknown[]> => [
     ...new Set(await Promise.all(' a b c d e f'.split(' ').map((key) => call(a, 'app', 'read', key)))),
@@ -39,13 +41,13 @@ test('bad settings go back with or without a new program, in all shards, and a r
   await read()
   await expect(apply(two, 'bad')).rejects.toThrow('the release was rolled back')
   expect(await read()).toEqual(['1 db1'])
-  await apply(two, 'db2')
-  await expect(apply(two, 'bad')).rejects.toThrow('the release was rolled back')
-  expect(await read()).toEqual(['2 db2'])
+  await apply(three, 'db3')
+  await expect(apply(three, 'bad')).rejects.toThrow('the release was rolled back')
+  expect(await read()).toEqual(['3 db3'])
   expect((await a.control.history('app')).revisions.map(({ halt }) => halt !== undefined)).toEqual([false, true, false, true])
   expect(await a.control.rollback('app', { wait: true })).toMatchObject({ to: 3 })
-  await apply(two, 'other')
-  expect(await read()).toEqual(['2 other'])
+  await apply(three, 'other')
+  expect(await read()).toEqual(['3 other'])
 })
 
 test('settings with which calls fail reach one workload, and stay rolled back through a move', LONG, async () => {

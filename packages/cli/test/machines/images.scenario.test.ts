@@ -177,7 +177,7 @@ describe.skipIf(!canBoot)('an image', () => {
     await expect(a.run({ image, volumes: ['other:/data'] }, { id: 'app' })).rejects.toThrow('where data is mounted')
     await expect(a.run({ image: Buffer.from('no image') }, { id: 'bad' })).rejects.toMatchObject({ code: 'ERR_MACHINE_IMAGE' })
     await expect(a.run({ machine: 'image:memory=256MiB,cpus=1,disk=8GiB' }, { id: 'bad' })).rejects.toThrow('with that image')
-    expect(readdirSync(join(folder, 'a/machines'))).toHaveLength(1)
+    expect(readdirSync(join(folder, 'a/machines')).filter((name) => name !== '.stock')).toHaveLength(1)
   })
 
   test('counts as uploaded only when all of it has its digest', async () => {

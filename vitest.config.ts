@@ -58,6 +58,7 @@ export default defineConfig({
         test: {
           ...shared,
           name: 'scenarios',
+          testTimeout: 180_000,
           include: [`{packages/*/test,benchmarks/suites,scripts}/${SCENARIOS}`],
           exclude: [...configDefaults.exclude, ...ALONE, ...LEFT_OUT],
         },

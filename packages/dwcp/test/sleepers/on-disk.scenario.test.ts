@@ -26,7 +26,7 @@ async function runRooms(store: DurableStore, module = first): Promise<DurableWor
   return workload
 }
 
-test('a keeper follows an upgrade by its changes alone, and its replay arrives at the same bytes', { timeout: 180_000 }, async () => {
+test('a keeper follows an upgrade by its changes alone, and its replay arrives at the same bytes', async () => {
   const folder = newDirectory()
   await using a = await openStore()
   await using b = await openStore(folder)

@@ -40,7 +40,7 @@ test('the store keeps its keys across a switch, and a lock passes on when its ho
   await group.member('d').group.reconfigure({ protocol: 'pbft' })
   await c.put('key', 'two')
   expect(await b.get('key')).toMatchObject({ version: 2 })
-  const lock = await d.lock('report', { ttlMs: 500 })
+  const lock = await d.lock('report', { ttlMs: 3000 })
   const waiting = c.lock('report', { ttlMs: 5000 })
   await group.leave('d')
   expect((await waiting).token).toBeGreaterThan(lock.token)

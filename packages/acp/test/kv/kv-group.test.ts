@@ -51,8 +51,8 @@ test('a lock passes from member to member, and at the latest when its holder has
   const { testGroup, stores } = await threesome()
   const leader = (await testGroup.leader()).group.id
   const [holder = '', next = ''] = MEMBERS.filter((id) => id !== leader)
-  const lock = await storeOf(stores, holder).lock('report', { ttlMs: 500 })
-  const waiting = storeOf(stores, next).lock('report', { ttlMs: 500 })
+  const lock = await storeOf(stores, holder).lock('report', { ttlMs: 3000 })
+  const waiting = storeOf(stores, next).lock('report', { ttlMs: 3000 })
   await testGroup.leave(holder)
   const other = await waiting
   expect(other.token).toBeGreaterThan(lock.token)

@@ -36,6 +36,10 @@ const callLab = async (nodeId: string, tls: TlsCredentials): Promise<void> =>
     await connect(lab.first.federation.address ?? '', { nodeId, tls, trust: paris.first.federation.border?.trust ?? expect.unreachable() })
   ).close()
 
+/** A handshake that a busy host has let time out is no answer, and is repeated. A call that is accepted gives undefined. */
+const refusalOf = (call: () => Promise<void>): Promise<unknown> =>
+  eventually(() => call().catch((error) => (error.code === 'ERR_AMST_HANDSHAKE' ? Promise.reject(error) : error.code)))
+
 test('two clusters link once each has applied the card of the other, which admits nothing', async () => {
   expect(await lab.members[1]?.federation.card()).toMatchObject({ kind: 'peer', name: 'lab', nodes: { a: expect.any(String) } })
   await clusters.apply(lab, paris)
@@ -124,7 +128,7 @@ test('the authority of one peer cannot speak for another, nor for a node that it
     ['lab', 'b'],
     ['rome', 'b'],
   ] as const)
-    await expect(callAs(cluster, node)).rejects.toMatchObject({ code: 'ERR_AMST_UNTRUSTED' })
+    expect(await refusalOf(() => callAs(cluster, node))).toBe('ERR_AMST_UNTRUSTED')
   await lab.first.control.delete('rome', { kind: 'peer' })
 })
 
@@ -143,7 +147,7 @@ test('rotations and revocations are passed on, and are remembered through a rest
 
   await clusters.restart(lab, 'a')
   await eventually(() => expect(linked()).toEqual(['paris.a']))
-  await expect(callLab('paris.b', revoked)).rejects.toMatchObject({ code: 'ERR_AMST_UNTRUSTED' })
+  expect(await refusalOf(() => callLab('paris.b', revoked))).toBe('ERR_AMST_UNTRUSTED')
 })
 
 test('deleting a card ends its sessions', async () => {

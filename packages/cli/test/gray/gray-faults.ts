@@ -1,7 +1,7 @@
 // The gray faults, and how one of them is injected, judged and lifted.
 import { closeSync, openSync, readdirSync, readFileSync, rmSync, statSync, truncateSync, writeSync } from 'node:fs'
 import { join } from 'node:path'
-import type { SeededRandom } from '@dwcp/sim'
+import { IS_WHOLE, type SeededRandom } from '@dwcp/sim'
 import { attempt, HOSTS, type HostName } from '../machines/three-hosts.ts'
 import type { Switch } from './faulty-host.ts'
 import { Finding, type GrayCluster, type Role } from './gray-cluster.ts'
@@ -33,8 +33,11 @@ const ANYONE: readonly Role[] = ['owner', 'keeper', 'leader']
 const COPIES: readonly Role[] = ['owner', 'keeper']
 /** As in faults.c. */
 const FREEZE_SIGNAL = 40
-/** The longest that a client may wait after a disk has begun to hang. */
-const HANG_WAIT_MS = 20_000
+/**
+ * The longest that a client may wait after a disk has begun to hang. Only the long form has the host to itself, so only it can judge that.
+ * The simulator's failed-disk.scenario.test.ts holds the same limit in virtual time.
+ */
+const HANG_WAIT_MS = IS_WHOLE ? 20_000 : Number.POSITIVE_INFINITY
 const OUTCOME_MS = 60_000
 const HEAL_MS = 90_000
 /** A node whose sync has failed may refuse its disk until it is restarted, as the manual says. It gets this long to do without that. */

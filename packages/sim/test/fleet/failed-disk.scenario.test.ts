@@ -32,6 +32,19 @@ inGroup('a node whose disk hangs stops leading and gets nothing new, and what ha
 })
 
 test.each([
+  ['program', 'a'],
+  ['program', 'b'],
+  ['machine', 'a'],
+  ['machine', 'b'],
+] as const)('a %s answers again within 20 s after the syncs of "%s" have begun to hang', (kind, on) =>
+  withTrio({ kind }, async (trio) => {
+    trio.fault('hung syncs', on)
+    await trio.isSilent(2000)
+    await trio.answers(18_000)
+  }),
+)
+
+test.each([
   ['program', 'hung syncs'],
   ['machine', 'hung syncs'],
   ['machine', 'hung guest'],

@@ -1,14 +1,6 @@
 import type { Group } from '@dwcp/acp'
 import { unlessAborted, withoutUndefined } from '@dwcp/base'
-import {
-  type BootOrder,
-  DwcpError,
-  decodeEnding,
-  type HostingDriver,
-  type NodeId,
-  type WorkloadId,
-  type WorkloadSpec,
-} from '@dwcp/interface'
+import { type BootOrder, decodeEnding, type HostingDriver, type NodeId, type WorkloadId, type WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import {
   type DiskRecord,
@@ -26,10 +18,11 @@ import { NEWS_WAIT_MS } from '../../limits.js'
 import type { PeerDomains } from '../../links/peer-domains.js'
 import { membersOf } from '../../membership/group-members.js'
 import { backupInWords, type Rulebook } from '../../rulebook.js'
-import { nameTaken } from '../../workloads/free-name.js'
 import type { Problem } from '../../workloads/health-types.js'
+import { type BootFacts, chooseBoot, chooseHome, chooseNewest } from './boot-choice.js'
+import { type DiskCase, disksError, errorOf, remediesOf } from './boot-refusals.js'
 import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
-import { copiesInWords, differenceOf, faultOf, isEqualCopy, isOfLastRun, type KnownDisks, usableOf } from './off-copies.js'
+import { differenceOf, faultOf, isEqualCopy, isOfLastRun, type KnownDisks, usableOf } from './off-copies.js'
 
 interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
   readonly domains: PeerDomains
@@ -121,7 +114,7 @@ export class FleetDisks {
       const message =
         keepers.length > 0
           ? `${workload} is off, and short of copies: it has ${keepers.length} of ${wanted}, on ${keepers.join(', ')}. Start the node that had another, or start the machine, which makes new ones`
-          : `${workload} is off, and no node that answers has its newest disks. ${this.#remedies(workload, known)}`
+          : `${workload} is off, and no node that answers has its newest disks. ${remediesOf(this.#caseOf(workload, known))}`
       return [{ kind: 'workload', node: keepers[0] ?? known.all[0]?.node ?? this.#self, workload, message }]
     })
     return [...told, ...bad, ...short]
@@ -168,7 +161,9 @@ export class FleetDisks {
 
   /** Finds the newest disks of a workload that is off. @throws `ERR_CORE_DISKS` if their node is silent */
   async findOff(workload: WorkloadId): Promise<NodeDisks | undefined> {
-    const home = this.#choose(workload, await this.survey(workload), this.#self)
+    const survey = await this.survey(workload)
+    const home = chooseNewest(this.#factsOf({ workload }, survey), this.#self)
+    if (home !== undefined && 'why' in home) throw errorOf(home, this.#caseOf(workload, survey))
     return home?.isOff ? home : undefined
   }
 
@@ -186,9 +181,12 @@ export class FleetDisks {
     if (use === 'blank') return survey.newest.find(({ isIncomplete, node }) => isIncomplete && survey.answered.has(node))?.node
     // The name of a workload that is on is refused by the node that gets the start.
     if (survey.newest.some(({ isOff, node }) => !isOff && survey.answered.has(node))) return undefined
-    const home = this.#homeIn(survey, launch, named ?? this.#self)
-    if (home !== undefined && named !== undefined && named !== home) throw elsewhere(workload, home, named)
-    return home
+    const home = chooseHome(this.#factsOf(launch, survey), named ?? this.#self)
+    if ('why' in home) throw errorOf(home, this.#caseOf(workload, survey))
+    const { node } = home
+    if (node !== undefined && named !== undefined && named !== node)
+      throw errorOf({ why: 'elsewhere', node, named }, this.#caseOf(workload, survey))
+    return node
   }
 
   /**
@@ -224,49 +222,15 @@ export class FleetDisks {
 
   async #bootOrder(launch: Launch): Promise<BootOrder> {
     const { needs, workload } = launch
-    const { group, ownership, view } = this.#parts
+    const { group, ownership } = this.#parts
     const use = useDisksOf(launch)
     if (use === undefined) await this.local.verifyTouched(workload)
     // Only the group knows for sure that the machine has not run since this copy was left.
     if (group !== undefined && (await this.local.read(workload))?.finalEpoch !== undefined) await ownership.current(workload)
     const survey = await this.survey(workload)
-    const { all, answered, grant, newest } = survey
-    const running = newest.find(({ isOff, node }) => !isOff && answered.has(node))?.node
-    const owner = running ?? (grant?.ended === undefined && grant?.owner !== this.#self ? grant?.owner : undefined)
-    if (owner !== undefined && group !== undefined && !answered.has(owner) && !view.isAlive(owner))
-      throw nameTaken(workload, `it may still run on ${owner}; start that node, or if it is dead for good: dwcp cluster bury ${owner}`)
-    if (owner !== undefined) throw nameTaken(workload, `it is on ${owner}; end it there`)
-    const home = use === undefined ? this.#homeIn(survey, launch, this.#self) : undefined
-    if (home !== undefined && home !== this.#self) throw elsewhere(workload, home, this.#self)
-    const hasOwn = all.some(({ node, sizeBytes }) => node === this.#self && sizeBytes > 0)
-    const isIncomplete = newest.some((one) => one.node === this.#self && one.isIncomplete)
-    if (use === 'blank' && hasOwn && !isIncomplete)
-      throw refusal(
-        workload,
-        `${this.#self} has disks of ${workload}: start it on a node without any, or delete them first (dwcp delete-disks ${workload} --on ${this.#self})`,
-      )
-    if (use === 'force' && !hasOwn) throw refusal(workload, `${this.#self} has no disks of ${workload} that could be forced`)
-    const usable = usableOf(survey)
-    const [best] = usable
-    const isEqual = usable.some((one) => one.node === this.#self && !newest.includes(one))
-    // An operator who has changed the owner's disks on purpose says so by forcing them.
-    const isChanged = newest.some((one) => one.node === this.#self && faultOf(one, survey) !== undefined)
-    // With the owner's disks at hand, forcing an old copy is a way to go back. Without them, it is a mistake about which copy is the best.
-    if (use === 'force' && best !== undefined && !newest.includes(best) && !isEqual && !isChanged)
-      throw refusal(
-        workload,
-        `the disks of ${workload} on ${this.#self} lack writes that the copy on ${best.node} has: start it without --force-disks, and it boots there`,
-        best.node,
-      )
-    const isNewest = newest.length === 1 && newest[0]?.node === this.#self
-    const replaces =
-      use === undefined || (isNewest && use === 'force') ? [] : [...new Set(all.flatMap((one) => [one.identity, ...one.replaces]))]
-    return {
-      note: noteText({ needs, isStopped: false }),
-      replaces,
-      isForced: use === 'force' || (use === undefined && isEqual),
-      isBlank: use === 'blank',
-    }
+    const choice = chooseBoot(this.#factsOf(launch, survey), this.#self, use)
+    if ('why' in choice) throw errorOf(choice, this.#caseOf(workload, survey))
+    return { ...choice, note: noteText({ needs, isStopped: false }) }
   }
 
   /**
@@ -286,7 +250,7 @@ export class FleetDisks {
     const home = await this.findOff(workload)
     const needs = this.local.needsOf(workload)
     if (home === undefined || needs === undefined || this.local.moving.has(workload)) return move(false)
-    if (home.node !== this.#self) throw refusal(workload, `${workload} is off, and its newest disks are on ${home.node}`, home.node)
+    if (home.node !== this.#self) throw disksError(workload, `${workload} is off, and its newest disks are on ${home.node}`, home.node)
     this.local.moving.add(workload)
     try {
       await open({ workload, needs, fields: {}, isOff: true })
@@ -304,65 +268,16 @@ export class FleetDisks {
     }
   }
 
-  #homeIn(survey: DiskSurvey, { hasDisks, workload }: Launch, preferred: NodeId): NodeId | undefined {
-    const { ownership, rules, view } = this.#parts
-    const usable = usableOf(survey)
-    if (usable[0] !== undefined && !survey.newest.includes(usable[0]))
-      return (usable.find(({ node }) => node === preferred) ?? usable[0]).node
-    const home = this.#choose(workload, survey, preferred)
-    const fault = home && faultOf(home, survey)
-    if (home !== undefined && fault !== undefined) {
-      const advice = `Put the file back, restore a backup, or start it there with --force-disks; ${copiesInWords(survey, home.node)}`
-      throw refusal(workload, `the disks of ${workload} on ${home.node} are bad: ${fault}. ${advice}`, home.node)
-    }
-    if (home !== undefined) return home.node
-    const last = ownership.known(workload)?.owner
-    if (last !== undefined && hasDisks && !survey.answered.has(last)) {
-      // A node of an earlier version says nothing of its disks.
-      if (view.isAlive(last) && !view.supports(last, 'disks')) return last
-      throw refusal(
-        workload,
-        `${workload} was last on ${last}, which may have its newest disks and does not answer. ${this.#remedies(workload, survey)}`,
-      )
-    }
-    const others = survey.all.filter(({ sizeBytes }) => sizeBytes > 0).map(({ node }) => node)
-    if (others.length === 0 && hasDisks && rules.hadDisks(workload)) {
-      const backup = backupInWords(workload, rules.lastBackupOf(workload))
-      throw refusal(workload, `no node has the disks of ${workload} any more: restore a backup, or start it with --blank-disks; ${backup}`)
-    }
-    if (others.length === 0) return undefined
-    throw refusal(
-      workload,
-      `no node has the newest disks of ${workload}; those on ${others.join(', ')} are a copy, or may be. ${this.#remedies(workload, survey)}`,
-    )
+  #factsOf({ hasDisks = false, workload }: Pick<Launch, 'hasDisks' | 'workload'>, known: KnownDisks): BootFacts {
+    const { group, rules, view } = this.#parts
+    const isOlder = (node: NodeId): boolean => view.isAlive(node) && !view.supports(node, 'disks')
+    return { ...known, isInGroup: group !== undefined, hasDisks, hadDisks: rules.hadDisks(workload), isOlder }
   }
 
-  #choose(workload: WorkloadId, survey: DiskSurvey, preferred: NodeId): NodeDisks | undefined {
-    const { answered, newest } = survey
-    const home = newest.length === 1 ? newest[0] : newest.find(({ node }) => node === preferred)
-    if (home === undefined && newest.length > 1) {
-      const nodes = newest.map(({ node }) => node).join(' and ')
-      throw refusal(workload, `${nodes} each have disks of their own under the name ${workload}: name the node, or delete the wrong disks`)
-    }
-    if (home === undefined || answered.has(home.node)) return home
-    const what = home.isOff ? 'does not answer' : 'does not answer, and it may still run there'
-    throw refusal(
-      workload,
-      `the newest disks of ${workload} are on ${home.node}, which ${what}: start that node. ${this.#remedies(workload, survey)}`,
-      home.node,
-    )
-  }
-
-  /** Says what can be done without the owner's disks, and advises nothing that loses writes while a copy has them all. */
-  #remedies(workload: WorkloadId, known: KnownDisks): string {
-    const [equal] = usableOf(known)
-    if (equal !== undefined) return `The copy on ${equal.node} has all its writes, and a start boots that`
-    const { ended, keepers = [], owner } = known.grant ?? {}
-    const replica = ended === undefined ? keepers.find((node) => node !== owner && known.answers(node)) : undefined
-    if (replica !== undefined)
-      return `It fails over to its replica on ${replica} when the group has a majority. If that is lost for good, "dwcp cluster recover" resumes it`
-    const left = `${copiesInWords(known)}; ${backupInWords(workload, this.#parts.rules.lastBackupOf(workload))}`
-    return `As it is, ${left}. If no node with all writes comes back, restore a backup, or start it with --force-disks on the node with the newest old copy, or with --blank-disks`
+  #caseOf(workload: WorkloadId, known: KnownDisks): DiskCase {
+    const { group, rules, view } = this.#parts
+    const isDeadMember = (node: NodeId): boolean => group !== undefined && !known.answers(node) && !view.isAlive(node)
+    return { workload, known, backup: backupInWords(workload, rules.lastBackupOf(workload)), isDeadMember }
   }
 
   /** The machines that have disks, were durable in their last run, and are off. */
@@ -396,13 +311,4 @@ function useDisksOf({ fields }: Launch): v.InferOutput<typeof UseDisks> {
   const { useDisks } = fields
   if (v.is(UseDisks, useDisks)) return useDisks
   throw new RangeError('useDisks must be "blank" or "force"')
-}
-
-function elsewhere(workload: WorkloadId, home: NodeId, named: NodeId): DwcpError {
-  const advice = `start it there, or move it first (dwcp migrate ${workload} --to ${named})`
-  return refusal(workload, `the newest disks of ${workload} are on ${home}: ${advice}`, home)
-}
-
-function refusal(workload: WorkloadId, message: string, node?: NodeId): DwcpError {
-  return new DwcpError('ERR_CORE_DISKS', message, { details: { workload, ...withoutUndefined({ node }) } })
 }

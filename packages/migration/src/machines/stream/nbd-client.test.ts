@@ -1,11 +1,14 @@
 import { execFileSync, spawn, spawnSync } from 'node:child_process'
 import { once } from 'node:events'
 import { mkdtempSync, rmSync } from 'node:fs'
+import { open as openFile } from 'node:fs/promises'
 import { connect, type Socket } from 'node:net'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { copyRuns, fileSource, nbdSink, pipeBackend } from '@dwcp/native-rdma/pipe'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import { NbdClient } from './nbd-client.ts'
+import { diskRefusal, NbdClient } from './nbd-client.ts'
+import { reusedBuffers } from './socket-reader.ts'
 
 const DISK_BYTES = 8 * 2 ** 40
 const CLUSTER_BYTES = 64 << 10
@@ -14,22 +17,49 @@ const WRITTEN = [0, ...[1, 64].flatMap((steps) => [-CLUSTER_BYTES, CLUSTER_BYTES
   DISK_BYTES - CLUSTER_BYTES,
 )
 
-test.skipIf(spawnSync('qemu-nbd', ['--version']).status !== 0)('finds all data of a thin disk of 8 TiB with few round trips', async () => {
+const hasNoServer = spawnSync('qemu-nbd', ['--version']).status !== 0
+
+/** @param named - Gives the name under which the server opens the image. */
+async function serve(named = (image: string) => image): Promise<() => Promise<Socket>> {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-nbd-'))
   const image = join(folder, 'disk.qcow2')
   const path = join(folder, 'nbd.sock')
   execFileSync('qemu-img', ['create', '-q', '-f', 'qcow2', image, String(DISK_BYTES)])
-  const server = spawn('qemu-nbd', ['--socket', path, '--export-name', 'disk', '--cache', 'unsafe', image], { stdio: 'ignore' })
+  const words = ['--socket', path, '--export-name', 'disk', '--cache', 'unsafe', '--shared', '2', named(image)]
+  const server = spawn('qemu-nbd', words, { stdio: 'ignore' })
   onTestFinished(() => {
     server.kill('SIGKILL')
     rmSync(folder, { recursive: true })
   })
   const open = async (): Promise<Socket> => {
-    const socket = connect(path)
+    const socket: Socket = connect({ path, onread: reusedBuffers(() => socket) })
     await once(socket, 'connect')
-    return socket
+    return socket.pause()
   }
-  using client = await NbdClient.open(await vi.waitFor(open, { timeout: 20_000 }), 'disk')
+  return () => vi.waitFor(open, { timeout: 20_000 })
+}
+
+test.skipIf(hasNoServer || pipeBackend().kind !== 'native').for([
+  ['a failed disk', 5, 'error', true],
+  ['a full disk', 28, 'no space', false],
+] as const)('tells %s apart, also through a pipe', async ([, errno, said, isInputOutputError]) => {
+  const open = await serve((filename) => {
+    const file = { driver: 'blkdebug', 'inject-error': [{ event: 'write_aio', errno }], image: { driver: 'file', filename } }
+    return `json:${JSON.stringify({ driver: 'qcow2', file })}`
+  })
+  const refusal = { code: 'ERR_MACHINE_DISKS', message: expect.stringContaining(said), details: { isInputOutputError } }
+  const bytes = Buffer.alloc(4096, 7)
+  using client = await NbdClient.open(await open(), 'disk')
+  await expect(client.write([{ offsetBytes: 0, lengthBytes: 4096, bytes }])).rejects.toMatchObject(refusal)
+  const sockets = await NbdClient.openForPipe(open, 'disk', 1)
+  await using file = await openFile(process.execPath)
+  const runs = copyRuns(fileSource(file.fd, 0), nbdSink(sockets, 4096, diskRefusal), { pages: Uint32Array.of(0) })
+  await expect(runs.next()).rejects.toMatchObject(refusal)
+})
+
+test.skipIf(hasNoServer)('finds all data of a thin disk of 8 TiB with few round trips', async () => {
+  const open = await serve()
+  using client = await NbdClient.open(await open(), 'disk')
   await client.write(WRITTEN.map((offsetBytes) => ({ offsetBytes, lengthBytes: 4096, bytes: Buffer.alloc(4096, 7) })))
 
   for (const isInMemory of [false, true]) {

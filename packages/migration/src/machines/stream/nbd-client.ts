@@ -211,11 +211,10 @@ export class NbdClient implements Disposable {
 }
 
 /** The protocol has the error numbers of Linux. */
-function diskError(number: number): Error {
-  const [code, reason = `error ${number}`] = getSystemErrorMap().get(-number) ?? []
-  return new DwcpError('ERR_MACHINE_DISKS', diskRefusal(reason).message, { details: { isInputOutputError: code === 'EIO' } })
-}
+const diskError = (number: number): Error => diskRefusal(getSystemErrorMap().get(-number)?.[1] ?? `error ${number}`)
 
+/** @param reason - The text of an error number, as libuv or a pipe's C library has it. */
 export function diskRefusal(reason: string): Error {
-  return new DwcpError('ERR_MACHINE_DISKS', `QEMU could not read or write the disk: ${reason.toLowerCase()}`)
+  const details = { isInputOutputError: /\bi(nput)?\/o(utput)? error/i.test(reason) }
+  return new DwcpError('ERR_MACHINE_DISKS', `QEMU could not read or write the disk: ${reason.toLowerCase()}`, { details })
 }

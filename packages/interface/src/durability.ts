@@ -64,6 +64,8 @@ export interface StoredWorkload {
   readonly isRunning?: boolean
   /** Why it is known to be damaged. */
   readonly damage?: string
+  /** When its owner has last found all its bytes right, if only the owner can. */
+  readonly verifiedMs?: number | undefined
 }
 
 /** One check of a copy, as {@link ReplicaStore.verify} gets it. */

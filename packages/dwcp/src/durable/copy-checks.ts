@@ -108,10 +108,11 @@ export class CopyChecks {
     return [...names].filter((id) => only === undefined || id === only).sort()
   }
 
-  #describe({ content, damage, id }: StoredWorkload): CopyStatus {
+  #describe({ content, damage, id, verifiedMs: comparedMs }: StoredWorkload): CopyStatus {
     const { clock, ownership, self } = this.#parts
     const { keepers, loaded } = this.#life
-    const { difference, lasting, verifiedMs, writtenMs } = this.#known.get(id) ?? {}
+    const { difference, lasting, verifiedMs: checkedMs, writtenMs } = this.#known.get(id) ?? {}
+    const verifiedMs = Math.max(checkedMs ?? 0, comparedMs ?? 0) || undefined
     const grant = ownership.known(id)
     const isListed = grant?.ended === undefined && grant?.keepers?.includes(self) === true
     const fault = damage ?? lasting?.fault

@@ -84,7 +84,11 @@ describe.skipIf(host.problem !== undefined)('a bad copy of a machine', { timeout
     const writing = (async () => {
       for (let count = 0; isWriting; count++) await a.onDisk(`write -P ${count % 80} ${(9 << 20) - 4096 * (count % 3)} 8k`)
     })()
-    for (let round = 0; round < 4; round++) expect(await findings(a.node)).toEqual([])
+    for (let round = 0; round < 4; round++) {
+      const beforeMs = Date.now()
+      expect(await findings(a.node)).toEqual([])
+      expect((await listCopies(a.node)).copies.map(({ verifiedMs = 0 }) => verifiedMs >= beforeMs)).toEqual([true, true, true])
+    }
     await FILE_FAULTS.changed(...(await placeIn(keptDisk(named('b')))))
     expect(await findings(a.node)).toEqual(['vm on b: bad'])
     isWriting = false

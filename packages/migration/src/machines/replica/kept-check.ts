@@ -18,7 +18,8 @@ interface KeptParts {
 export class KeptCheck {
   /** The token of the last catch-up. Only the owner knows it, so nobody else can read the copy or have it replaced. */
   token: string | undefined
-  #verifiedMs: number | undefined
+  /** When the owner has last found this copy equal to its own. */
+  verifiedMs: number | undefined
   readonly #parts: KeptParts
 
   constructor(parts: KeptParts) {
@@ -28,7 +29,7 @@ export class KeptCheck {
   /** Call this when a catch-up begins. */
   begin(token: string): void {
     this.token = token
-    this.#verifiedMs = undefined
+    this.verifiedMs = undefined
   }
 
   async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
@@ -42,17 +43,17 @@ export class KeptCheck {
       if (isLost) await open()?.settle()
       return { fault: found?.fault, watch: current, isJournalLost: isLost }
     })
-    const known = { verifiedMs: this.#verifiedMs, writtenMs: watch.writtenMs }
-    if (isJournalLost) return { ...known, fault: 'its journal or its record was gone or cut', isRepaired: true }
+    const { writtenMs } = watch
+    if (isJournalLost) return { writtenMs, fault: 'its journal or its record was gone or cut', isRepaired: true }
     const tables = fault === undefined && depth === 'bytes' && isOrdered && open() === undefined ? await watch.checkTables(true) : undefined
-    return { ...known, fault: token === this.token ? (fault ?? tables) : undefined }
+    return { writtenMs, fault: token === this.token ? (fault ?? tables) : undefined }
   }
 
   async answer(token: string, question: Exclude<CheckQuestion, { readonly step: 'exists' }>): Promise<CheckAnswer> {
     const { inTurn, markDamaged, open } = this.#parts
     if (token !== this.token) throw protocolError('this copy has not caught up with that owner')
     if (question.step === 'end') {
-      if (question.fault === undefined) this.#verifiedMs = Date.now()
+      if (question.fault === undefined) this.verifiedMs = Date.now()
       else await markDamaged(question.fault)
       return {}
     }

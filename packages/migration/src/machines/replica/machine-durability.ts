@@ -139,9 +139,9 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
   }
 }
 
-function describe({ record }: MachineCopy): StoredWorkload | undefined {
+function describe({ check: { verifiedMs }, record }: MachineCopy): StoredWorkload | undefined {
   if (record === undefined) return undefined
   const { damage, id, mark = '', position, settings } = record
   const content = position && { life: '', checkpointIndex: 0, checkpointDigest: mark, ends: [position] }
-  return { id, content, settings, program: undefined, outlivesNode: true, ...(damage !== undefined && { damage }) }
+  return { id, content, settings, program: undefined, outlivesNode: true, verifiedMs, ...(damage !== undefined && { damage }) }
 }

@@ -9,6 +9,7 @@ import { wholeNumber } from '../units.js'
 export interface ImageFlags {
   readonly image?: string
   readonly port?: readonly string[]
+  readonly allow?: readonly string[]
   readonly memory?: string
   readonly cpus?: number
   readonly cpu?: string
@@ -23,6 +24,11 @@ export function addImageFlags(command: Command): Command {
   return command
     .option('--image <path[:tag]>', 'run a container image as a virtual machine: an OCI layout, or the tar file of "docker save"')
     .repeated('--port <[[host:]port:]port>', 'publish a port of the image; can be repeated (default: those that it exposes, on 127.0.0.1)')
+    .repeated(
+      '--allow <host:port>',
+      'let it call these hosts, such as example.com:443, within the --allow-fetch of its node; can be repeated (default: none)',
+      (text) => text.split(',').map((host) => host.trim()),
+    )
     .option('--memory <size>', 'the memory of the image’s machine (default: 256MiB)')
     .parsed('--cpus <count>', 'its processors (default: 1)', wholeNumber(1, 255))
     .option('--cpu <model>', 'its processor, such as x86-64-v3 or host (default: its own, or the best that its hosts share)')
@@ -33,9 +39,10 @@ export function addImageFlags(command: Command): Command {
 
 /** Opens the image of `--image`. Without that flag it is undefined, and `words` may only name a program. @throws `ERR_CLI_USAGE` */
 export async function readImageFlags(flags: ImageFlags, words: readonly string[]): Promise<OpenedImage | undefined> {
-  const { cpu, cpus, disk, image, memory, port = [], volume = [], restart } = flags
+  const { allow = [], cpu, cpus, disk, image, memory, port = [], volume = [], restart } = flags
   const options = withoutUndefined({
     ports: port.length > 0 ? port : undefined,
+    allow: allow.length > 0 ? allow : undefined,
     volumes: volume.length > 0 ? volume : undefined,
     memory,
     cpus,
@@ -44,7 +51,8 @@ export async function readImageFlags(flags: ImageFlags, words: readonly string[]
     restart,
   })
   if (image === undefined) {
-    if (Object.keys(options).length > 0) throw usageError('--port, --volume, --memory, --cpus, --cpu, --disk and --restart are for --image')
+    if (Object.keys(options).length > 0)
+      throw usageError('--port, --allow, --volume, --memory, --cpus, --cpu, --disk and --restart are for --image')
     if (words.length > 1) throw usageError(`too many arguments: name one program, not ${words.length}`)
     return undefined
   }

@@ -373,6 +373,8 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
     if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
     if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
+    if (spec.allow !== undefined) requireFeature(parts, 'image-calls', `${spec.name}: "allow"`)
+    if (spec.volumes?.some((text) => text.endsWith(':delete'))) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }

@@ -188,6 +188,7 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     machine: v.optional(Name),
     image: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file or the folder of an image'))),
     ports: v.optional(v.pipe(v.array(Port, must('a list such as [5432]')), v.maxLength(256, 'is too long'))),
+    allow: listOf(Option, '"example.com:443"'),
     command: listOf(Argument, 'redis-server, --appendonly, "yes"'),
     volumes: listOf(Option, '"data:/data"'),
     restart: v.optional(Option),

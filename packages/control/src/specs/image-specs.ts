@@ -6,7 +6,7 @@ import type { WorkloadSpec } from './spec.js'
 type Keys = Partial<Readonly<Record<keyof WorkloadSpec, unknown>>>
 
 /** The keys that a machine takes only when it starts. */
-const MACHINE_KEYS = ['ports', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart'] as const
+const MACHINE_KEYS = ['ports', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart', 'allow'] as const
 const PREFIX = 'image:'
 
 /** The version of a machine that no spec has started. */

@@ -18,9 +18,11 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly image?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
   /** The published ports of an image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
   readonly ports?: readonly string[] | undefined
+  /** The hosts that an image may call, such as `example.com:443`, within the `allowFetch` of its node. @defaultValue none */
+  readonly allow?: readonly string[] | undefined
   /** Takes the place of the `Cmd` of an image. */
   readonly command?: readonly string[] | undefined
-  /** The disks that outlive each version of an image, as `NAME:PATH[:SIZE]`. @defaultValue one for each `VOLUME` of the image */
+  /** The disks that outlive each version of an image, as `NAME:PATH[:SIZE]` or `NAME:delete`. @defaultValue one for each `VOLUME` */
   readonly volumes?: readonly string[] | undefined
   /** When the command of an image is started again, as with `--restart`. @defaultValue 'no' */
   readonly restart?: string | undefined

@@ -73,6 +73,8 @@ const FEATURES = [
   'settings-of-sleepers',
   // It runs classes with numbered migrations, and keeps their copies.
   'migrations',
+  // It knows the `allow` of an image, and deletes volumes.
+  'image-calls',
 ] as const
 
 /** Something that a node understands from some version on. */

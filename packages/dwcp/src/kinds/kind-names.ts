@@ -12,11 +12,20 @@ export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>
 const LATER_OPTIONS = ['restart', 'cpu', 'volumes']
 const LATER_IN_NAME = /^image:.*,(?!(?:cpus|disk|port)=)/
 
-/** Whether these fields of a spec need a node with the feature `image-options`. */
-export const hasLaterOptions = (fields: Readonly<Record<string, unknown>> = {}): boolean =>
+const hasLaterOptions = (fields: Readonly<Record<string, unknown>>): boolean =>
   fields['isImage'] === true
     ? LATER_OPTIONS.some((name) => (fields[name] ?? 'no') !== 'no')
     : typeof fields['machine'] === 'string' && LATER_IN_NAME.test(fields['machine'])
+
+/** What came after 3.2.0: calls to other hosts, and the deletion of a volume, which leaves a free disk. */
+function hasCallsOrDeletions({ allow, isImage, machine, volumes }: Readonly<Record<string, unknown>>): boolean {
+  if (isImage !== true) return typeof machine === 'string' && /^image:.*,(allow=|free(,|$))/.test(machine)
+  return (Array.isArray(allow) && allow.length > 0) || (Array.isArray(volumes) && volumes.some((text) => /^[^:]*:delete$/.test(text)))
+}
+
+/** What a node has to announce that gets the image which these fields of a spec start. */
+export const featureOfOptions = (fields: Readonly<Record<string, unknown>> = {}): 'image-calls' | 'image-options' | undefined =>
+  hasCallsOrDeletions(fields) ? 'image-calls' : hasLaterOptions(fields) ? 'image-options' : undefined
 
 /** Messages name no kind for a program, so that they are the same as those of nodes that know no other. */
 export const kindOnWire = (kind: string): string | undefined => (kind === PROGRAM_KIND ? undefined : kind)

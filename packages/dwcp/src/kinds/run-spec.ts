@@ -32,6 +32,8 @@ export interface ImageSpec extends Pick<MachineSpec, 'useDisks'>, Pick<ImageUpgr
   readonly image: Uint8Array | WorkloadImage
   /** The published ports, such as `6379`, `16379:6379` or `0.0.0.0:80:80`. @defaultValue those that the image exposes, on loopback */
   readonly ports?: readonly string[]
+  /** The hosts that it may call, such as `example.com:443`. They must be within the `allowFetch` of its node. @defaultValue none */
+  readonly allow?: readonly string[]
   /** Takes the place of the image's `Cmd`. Its `Entrypoint` stays. */
   readonly command?: readonly string[]
   /** @defaultValue '256MiB' */
@@ -45,7 +47,10 @@ export interface ImageSpec extends Pick<MachineSpec, 'useDisks'>, Pick<ImageUpgr
   readonly cpu?: string
   /** The size of its disk, which takes only the room that is used. @defaultValue '8GiB' */
   readonly disk?: string
-  /** Disks that outlive the image, each as `NAME:PATH` or `NAME:PATH:SIZE`. Those that it has stay. @defaultValue the image's `VOLUME` */
+  /**
+   * Disks that outlive the image, each as `NAME:PATH` or `NAME:PATH:SIZE`. One that it has stays, unless this says `NAME:delete`.
+   * @defaultValue the image's `VOLUME`
+   */
   readonly volumes?: readonly string[]
   /** Lets a machine without volumes take another image, which then begins without its files. @defaultValue false */
   readonly replacesImage?: boolean

@@ -171,7 +171,7 @@ export function openFleet(
   const starter = new Starter(options.id, { ...shared, launches, names, statuses })
   const mover = new Mover(options.id, { ...shared, starter, targets, reputation })
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
-  const { doors } = own(
+  const { doors, problems: guestProblems } = own(
     openGuestNetworks({
       ...context,
       drivers: kinds.drivers,
@@ -182,6 +182,7 @@ export function openFleet(
   )
   own(context.warnings.add(watchRefusals(network)))
   own(context.warnings.add(() => doorProblems(doors())))
+  own(context.warnings.add(() => guestProblems().map((problem) => ({ kind: 'network', ...problem }))))
 
   return {
     doors,

@@ -8,7 +8,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
-import { featureOfDurable, hasLaterOptions, isOfImage, kindInWords } from '../kinds/kind-names.js'
+import { featureOfDurable, featureOfOptions, isOfImage, kindInWords } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
@@ -93,10 +93,15 @@ export class Scheduler {
     const { domain, kind } = room.needsOf(workload)
     const feature = featureOfDurable(kind)
     if (feature !== undefined && !view.supports(node, feature)) return `its version has no durable ${kindInWords(kind ?? '')}s`
-    if (hasLaterOptions(table.find(workload)?.fields) && !view.supports(node, 'image-options')) return LACKS_OPTIONS
+    if (this.#lacksOptions(node, table.find(workload)?.fields)) return LACKS_OPTIONS
     if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
       return 'it is not in the trusted domain'
     return rules.whyNotOn(workload, node)
+  }
+
+  #lacksOptions(node: NodeId, fields: Launch['fields'] | undefined): boolean {
+    const feature = featureOfOptions(fields)
+    return feature !== undefined && !this.#parts.view.supports(node, feature)
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the group's rules keep the workload off the node. */
@@ -115,7 +120,7 @@ export class Scheduler {
     const { view } = this.#parts
     if (!isOfImage(fields) || !view.isAlive(node)) return
     if (!view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
-    if (hasLaterOptions(fields) && !view.supports(node, 'image-options')) throw noRoom(workload, { [node]: LACKS_OPTIONS })
+    if (this.#lacksOptions(node, fields)) throw noRoom(workload, { [node]: LACKS_OPTIONS })
   }
 
   /** @throws `ERR_CORE_NO_ROOM` if the node is known to have a version that cannot run a durable workload of that kind. */

@@ -6,7 +6,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env'],
   'run-durable': ['env'],
   'run-machine': ['durable', 'useDisks'],
-  'run-image': ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health'],
+  'run-image': ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health', 'allow'],
   'upgrade': ['dryRun', 'env'],
   'end': ['dryRun'],
   'revert': ['dryRun'],

@@ -7,6 +7,7 @@ import { bytesOf, isEachOnce, MAX_TOTAL_BYTES, type MachineDefinition, readDefin
 import { machineError } from './errors.js'
 import { ROOTS, splitVolumes, volumesText } from './image-volumes.js'
 import { PORT_FORMS, parsePort } from './network/addresses.js'
+import { Allow } from './network/call-limits.js'
 import { isBaseProcessor, modelOf, PROCESSOR_FORM } from './processor-models.js'
 
 const PREFIX = 'image:'
@@ -46,16 +47,18 @@ const Options = v.object({
     ),
     [],
   ),
+  allow: Allow,
 })
 
 export const isImageName = (name: unknown): name is string => typeof name === 'string' && name.startsWith(PREFIX)
 
-/** The name of the definition with these `memory`, `cpu`, `cpus`, `disk` and `ports`. @throws `ERR_MACHINE_DEFINITION` */
+/** The name of the definition with the options of an image, but for its volumes. @throws `ERR_MACHINE_DEFINITION` */
 export function imageName(options: object): string {
-  const { cpu, cpus, disk, memory, ports, restart } = checked(options)
+  const { allow, cpu, cpus, disk, memory, ports, restart } = checked(options)
   const pairs = [`memory=${memory}`, `cpus=${cpus}`, `disk=${disk}`, ...ports.map((port) => `port=${port}`)]
   if (restart !== 'no') pairs.push(`restart=${restart}`)
   if (cpu !== undefined && !isBaseProcessor(cpu)) pairs.push(`cpu=${cpu.replaceAll(',', ':')}`)
+  pairs.push(...allow.map((entry) => `allow=${entry}`))
   return PREFIX + pairs.join(',').replaceAll(/\s/g, '')
 }
 
@@ -75,7 +78,7 @@ export function imageDefinition(folder: string, name: string): MachineDefinition
   if (name.length > MAX_NAME_LENGTH)
     throw machineError(
       'ERR_MACHINE_DEFINITION',
-      `the options of an image may have ${MAX_NAME_LENGTH} characters together, so name fewer ports or volumes`,
+      `the options of an image may have ${MAX_NAME_LENGTH} characters together, so name fewer ports, hosts or volumes`,
     )
   const { rest, volumes } = splitVolumes(name.slice(PREFIX.length))
   const pairs = rest.split(',')
@@ -86,6 +89,7 @@ export function imageDefinition(folder: string, name: string): MachineDefinition
     cpus: Number(all('cpus')[0]),
     disk: all('disk')[0],
     ports: all('port'),
+    allow: all('allow'),
     restart: restartOf(name),
   })
   // A later version may say more, which must not be dropped.
@@ -107,6 +111,7 @@ export function imageDefinition(folder: string, name: string): MachineDefinition
     accelerator: 'auto',
     disks,
     ports: options.ports,
+    ...(options.allow.length > 0 && { allow: options.allow }),
     args: ['-nodefaults', '-device', 'virtio-rng-pci'],
   }
 }

@@ -19,14 +19,15 @@ const CORRUPTED_MULTIPLE_BYTES = 256 << 10
 /** What a node has for machines: its definitions, its QEMU, and a directory for each machine. */
 export class MachineSite {
   readonly directory: string
-  readonly network: MachineSwitch = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [])
+  readonly network: MachineSwitch
   readonly baselines: BaselineFiles
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
   #offer: Promise<HostTraits> | undefined
 
-  constructor(definitions: string, directory: string, baselineSpaceBytes?: number) {
+  constructor(definitions: string, directory: string, baselineSpaceBytes?: number, allow: readonly string[] = []) {
+    this.network = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [], allow)
     this.#definitions = resolve(definitions)
     this.directory = resolve(directory)
     this.baselines = new BaselineFiles(this.directory, baselineSpaceBytes)

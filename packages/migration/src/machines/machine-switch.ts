@@ -1,11 +1,13 @@
 import { setTimeout as sleep } from 'node:timers/promises'
 import { disposable } from '@dwcp/base'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts, WorkloadId } from '@dwcp/interface'
+import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
-import { isImageName } from './image-definition.js'
+import { imageName, isImageName } from './image-definition.js'
 import type { MachineRecord } from './machine-files.js'
 import { CABLE_SOCKET } from './network/addresses.js'
 import { Cable } from './network/cable.js'
+import { refusedCalls } from './network/call-limits.js'
 import { FleetSwitch } from './network/fleet-switch.js'
 import { LocalGuest } from './network/local-guest.js'
 import type { QemuProcess } from './qemu-process.js'
@@ -18,16 +20,27 @@ const POLL_MS = 10
 export class MachineSwitch {
   readonly #guests = new Map<WorkloadId, LocalGuest>()
   readonly #readPorts: (definition: string) => Promise<readonly string[]>
+  readonly #limit: readonly string[]
   #fleet: FleetSwitch | undefined
 
-  /** @param readPorts - Reads the ports of this node's definition of a name. */
-  constructor(readPorts: (definition: string) => Promise<readonly string[]>) {
+  /**
+   * @param readPorts - Reads the ports of this node's definition of a name.
+   * @param limit - The most that a definition may allow which travels with its machine.
+   */
+  constructor(readPorts: (definition: string) => Promise<readonly string[]>, limit: readonly string[]) {
+    this.#limit = limit
     this.#readPorts = readPorts
   }
 
   open(site: GuestNetworkSite): GuestNetwork {
     this.#fleet = new FleetSwitch(site, this.#guests, this.#readPorts)
     return this.#fleet
+  }
+
+  /** @throws `ERR_MACHINE_HOST` if this node would refuse a call that the definition allows */
+  requireCalls(id: WorkloadId, definition: MachineDefinition): void {
+    const refused = refusedCalls(definition, this.#limit)
+    if (refused.length > 0) throw machineError('ERR_MACHINE_HOST', refusalOf(id, refused))
   }
 
   /** Says whether a guest accepts connections on a port. */
@@ -59,7 +72,11 @@ export class MachineSwitch {
         this.#fleet?.follow(guest)
       },
     })
-    const guest: LocalGuest = new LocalGuest({ id, cable, pid: qemu.pid, ports: portsOf(record), allow: definition.allow ?? [] })
+    // After a failover, or a restart of the node with a lower limit, the machine runs without those calls rather than not at all.
+    const refused = refusedCalls(definition, this.#limit)
+    const allow = (definition.allow ?? []).filter((entry) => !refused.includes(entry))
+    const problem = refused.length > 0 ? refusalOf(id, refused) : undefined
+    const guest: LocalGuest = new LocalGuest({ id, cable, pid: qemu.pid, ports: portsOf(record), allow, problem })
     this.#guests.set(id, guest)
     return cable
   }
@@ -95,5 +112,12 @@ export class MachineSwitch {
 
 /** What the fleet is told of a machine with "ports". */
 export function portsOf({ definition, run }: MachineRecord): GuestPorts {
-  return { run, definition: definition.name, ports: definition.ports ?? [] }
+  const { name, ports = [] } = definition
+  // An older node publishes no port for a name with an option that it does not know.
+  return { run, definition: isImageName(name) ? imageName({ ports }) : name, ports }
+}
+
+function refusalOf(id: WorkloadId, refused: readonly string[]): string {
+  const more = refused.length > 1 ? ` and ${refused.length - 1} more` : ''
+  return `${id} calls ${refused[0]}${more}, which the node's --allow-fetch lacks: add that there, or choose another node`
 }

@@ -14,13 +14,19 @@ export type Relay = LibvirtRelay
 export async function openMachineDriver(
   definitions: string,
   { baselineStoreBytes, dataDirectory }: { readonly dataDirectory: string; readonly baselineStoreBytes?: number },
-  { secretsOf }: MachineHooks,
+  { allow, secretsOf }: MachineHooks & Pick<QemuDriverOptions, 'allow'>,
 ): Promise<HostingDriver> {
   requireLinux('virtual machines')
   if (statSync(definitions, { throwIfNoEntry: false })?.isDirectory() !== true)
     throw new RangeError(`machines is ${definitions}, which is no folder: give the one that has definitions such as db.json`)
   const { createQemuDriver } = await import('@dwcp/migration/qemu')
-  return createQemuDriver({ definitions, directory: join(dataDirectory, 'machines'), secretsOf, baselineSpaceBytes: baselineStoreBytes })
+  return createQemuDriver({
+    definitions,
+    directory: join(dataDirectory, 'machines'),
+    allow,
+    secretsOf,
+    baselineSpaceBytes: baselineStoreBytes,
+  })
 }
 
 export async function openRelay(options: LibvirtRelayOptions): Promise<Relay> {

@@ -32,7 +32,7 @@ export function doorProblems(doors: readonly DoorStatus[]): readonly ReportedPro
 }
 
 /** Joins the networks of the drivers that have one to the fleet. Only trusted nodes take part in them. */
-export function openGuestNetworks(parts: NetworkParts): Omit<GuestNetwork, 'refresh'> {
+export function openGuestNetworks(parts: NetworkParts): Omit<Required<GuestNetwork>, 'refresh'> {
   const { clock, destinationOf, domains, drivers, epochOf, logger, network, rights, view } = parts
   const { transport } = network
   const asked = new Set<string>()
@@ -80,6 +80,7 @@ export function openGuestNetworks(parts: NetworkParts): Omit<GuestNetwork, 'refr
   })
   return {
     doors: () => networks.flatMap((each) => each.doors()),
+    problems: () => networks.flatMap((each) => each.problems?.() ?? []),
     ...disposable(() => {
       for (const each of networks) each[Symbol.dispose]()
     }),

@@ -4,16 +4,17 @@ import type { WasmDriverOptions } from '@dwcp/migration'
 import type { Own } from '../../owned.js'
 import { type KindOptions, Kinds } from '../kinds.js'
 import { type MachineHooks, openMachineDriver } from '../machines/driver.js'
+import { hostsAndPorts } from '../programs/calls/allowed-hosts.js'
 import { createProgramDriver } from '../programs/driver.js'
 
 const KIND_NAME = /^[a-z][a-z0-9-]{0,23}$/
 
 export async function openKinds(
-  options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string },
+  options: KindOptions & { readonly id: NodeId; readonly dataDirectory: string; readonly allowFetch?: readonly string[] },
   { secretsOf, ...defaults }: WasmDriverOptions & MachineHooks,
   own: Own,
 ): Promise<Kinds> {
-  const { id, drivers = [], machines } = options
+  const { id, allowFetch = [], drivers = [], machines } = options
   if (machines !== undefined) checkString('machines', machines)
   if (options.wasm) checkObject('wasm', options.wasm)
   checkArray('drivers', drivers)
@@ -21,7 +22,7 @@ export async function openKinds(
   const programs = own(createProgramDriver({ ...defaults, ...options.wasm }))
   return new Kinds(id, [
     programs,
-    ...(machines === undefined ? [] : [await openMachineDriver(machines, options, { secretsOf })]),
+    ...(machines === undefined ? [] : [await openMachineDriver(machines, options, { secretsOf, allow: hostsAndPorts(allowFetch) })]),
     ...drivers,
   ])
 }

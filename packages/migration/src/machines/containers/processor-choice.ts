@@ -17,10 +17,10 @@ export async function chooseProcessor(site: MachineSite, { cpu, hosts, id }: Wor
 }
 
 /** Whether a new machine is made as 3.1.0 makes one: a node of that version may get it, and its spec asks for nothing that came later. */
-export function isForOlderHost({ cpu, hosts, label, replacesImage, restart = 'no', volumes = [] }: WorkloadSpec): boolean {
-  const hasVolumes = Array.isArray(volumes) && volumes.length > 0
+export function isForOlderHost({ allow, cpu, hosts, label, replacesImage, restart = 'no', volumes }: WorkloadSpec): boolean {
+  const hasList = [allow, volumes].some((list) => Array.isArray(list) && list.length > 0)
   const hasCpu = typeof cpu === 'string' && !isBaseProcessor(cpu)
-  if (hasVolumes || hasCpu || restart !== 'no' || label !== undefined || replacesImage === true) return false
+  if (hasList || hasCpu || restart !== 'no' || label !== undefined || replacesImage === true) return false
   return hostsIn(hosts).some((traits) => Object.keys(traits).length === 0)
 }
 

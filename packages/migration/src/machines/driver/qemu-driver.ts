@@ -1,7 +1,7 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkNumber, checkString, messageOf } from '@dwcp/base'
+import { checkArray, checkNumber, checkString, messageOf } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
@@ -34,6 +34,8 @@ export interface QemuDriverOptions {
   readonly secretsOf?: SecretsOf | undefined
   /** The disk space for the memory of guests that have left, which makes their way back cheap. @defaultValue 16 GiB */
   readonly baselineSpaceBytes?: number | undefined
+  /** The most that the `allow` of a machine without a file may name, in the same form, such as `*.example.com:443`. @defaultValue none */
+  readonly allow?: readonly string[] | undefined
 }
 
 /** What the node adds to a spec. A driver that is used without a node gets none. */
@@ -51,11 +53,12 @@ const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image)$/
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process
  * that started it, and its disks stay when it ends.
  */
-export function createQemuDriver({ baselineSpaceBytes, definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
+export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, directory, secretsOf }: QemuDriverOptions): HostingDriver {
   checkString('definitions', definitions)
   checkString('directory', directory)
   checkNumber('baselineSpaceBytes', baselineSpaceBytes ?? 0, { min: 0, max: Number.POSITIVE_INFINITY })
-  const site = new MachineSite(definitions, directory, baselineSpaceBytes)
+  checkArray('allow', allow)
+  const site = new MachineSite(definitions, directory, baselineSpaceBytes, allow)
   const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
   return {
     ...{ keeping: durability },
@@ -69,7 +72,10 @@ export function createQemuDriver({ baselineSpaceBytes, definitions, directory, s
     async inspect(spec) {
       // The name lacks the volumes, whose mistakes must be refused as early.
       parseVolumes(spec['volumes'])
-      const { disks, memory } = (await site.plan(definitionNameOf(spec))).definition
+      const { definition } = await site.plan(definitionNameOf(spec))
+      const { disks, memory } = definition
+      // Only a start that names hosts is refused for them. A spec without an id is being declared, and may run on another node.
+      if (spec['allow'] !== undefined && spec.id !== '') site.network.requireCalls(spec.id, definition)
       return { memoryBytes: memory, hasDisks: disks.length > 0 }
     },
     describeHost: () => site.offer(),

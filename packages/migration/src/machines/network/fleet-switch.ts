@@ -87,6 +87,10 @@ export class FleetSwitch implements GuestNetwork {
     return [...this.#entries.values()].map(({ door }) => door.status).filter(({ connections, ports }) => connections + ports.length > 0)
   }
 
+  problems(): readonly { readonly workload: WorkloadId; readonly message: string }[] {
+    return [...this.#guests.values()].flatMap(({ id, problem, since }) => (problem && since ? [{ workload: id, message: problem }] : []))
+  }
+
   /** Says whether a guest accepts connections on a port, published or not. */
   async probe(id: WorkloadId, guestPort: number, signal: AbortSignal): Promise<boolean> {
     return (await this.#entries.get(id)?.door.probe(guestPort, signal)) ?? false

@@ -44,6 +44,8 @@ export class LocalGuest {
   /** The node to which it is moving. */
   target: NodeId | undefined
   readonly calls: AllowedCalls
+  /** Says which calls of its definition this node refuses. */
+  readonly problem: string | undefined
 
   constructor({
     allow,
@@ -51,11 +53,13 @@ export class LocalGuest {
     id,
     pid,
     ports,
-  }: Pick<LocalGuest, 'cable' | 'id' | 'pid' | 'ports'> & { readonly allow: readonly string[] }) {
+    problem,
+  }: Pick<LocalGuest, 'cable' | 'id' | 'pid' | 'ports'> & { readonly allow: readonly string[]; readonly problem?: string | undefined }) {
     this.id = id
     this.ports = ports
     this.cable = cable
     this.pid = pid
+    this.problem = problem
     this.calls = new AllowedCalls(allow)
   }
 

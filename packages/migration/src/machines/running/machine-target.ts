@@ -192,6 +192,7 @@ export class MachineTarget implements HostingTarget {
     const launch = await this.#site.plan(requires['definition'], requires)
     const { definition } = launch
     await requireSameDefinition(definition, requires)
+    this.#site.network.requireCalls(id, definition)
     this.#claim = this.#site.claim(id)
     const files = this.#site.filesOf(id)
     const run = requires['run']

@@ -50,13 +50,14 @@ export const IMAGE_OPERATIONS: Operations = {
     summary:
       'Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its volumes, and tries another image under the gate `health`.',
     ...DEPLOY,
-    audited: ['id', 'digest', 'on', 'ports'],
-    newArguments: ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health'],
+    audited: ['id', 'digest', 'on', 'ports', 'allow', 'volumes'],
+    newArguments: ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health', 'allow'],
     args: v.object({
       digest: Digest,
       ...Placement.entries,
       id: Text,
       ports: v.optional(v.array(Text)),
+      allow: v.optional(v.array(Text)),
       command: v.optional(v.array(v.string())),
       env: v.optional(EnvValues),
       memory: v.optional(Text),
@@ -73,7 +74,24 @@ export const IMAGE_OPERATIONS: Operations = {
     }),
     result: Status,
     handle: (
-      { digest, volumes, replacesImage, label, health, ports, command, memory, cpus, cpu, disk, restart, useDisks, durable, ...options },
+      {
+        digest,
+        volumes,
+        replacesImage,
+        label,
+        health,
+        ports,
+        allow,
+        command,
+        memory,
+        cpus,
+        cpu,
+        disk,
+        restart,
+        useDisks,
+        durable,
+        ...options
+      },
       context,
     ) => {
       const { node, principal, programs, signal } = context
@@ -82,7 +100,21 @@ export const IMAGE_OPERATIONS: Operations = {
         node.run(
           {
             image,
-            ...withoutUndefined({ volumes, replacesImage, label, health, ports, command, memory, cpus, cpu, disk, restart, useDisks }),
+            ...withoutUndefined({
+              volumes,
+              replacesImage,
+              label,
+              health,
+              ports,
+              allow,
+              command,
+              memory,
+              cpus,
+              cpu,
+              disk,
+              restart,
+              useDisks,
+            }),
           },
           withoutUndefined({
             ...options,

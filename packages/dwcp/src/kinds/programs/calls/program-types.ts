@@ -131,7 +131,7 @@ export interface EffectContext {
 export interface EffectOptions {
   /**
    * The hosts that `fetch` may reach: `example.com` on any port, `example.com:8443`, `*.example.com` for all below it, or one origin such
-   * as `https://example.com`. @defaultValue none
+   * as `https://example.com`. It also limits the `allow` of each machine that no file defines. @defaultValue none
    */
   readonly allowFetch?: readonly string[]
   /** The functions that classes call through `effects()`. A call is repeated if its program moves or restarts before it has the result. */

@@ -37,6 +37,8 @@ export interface WorkloadDisks {
   readonly checksum?: string
   /** Set if the workload was durable when it last had these disks: how many copies it was to have beside its owner's. */
   readonly replicas?: number
+  /** Set unless its last run here has come to an end of its own or by an order. Its node starts it again after a power cut. */
+  readonly wasCutOff?: boolean
   /** What its operator has to mend, as the rest of a sentence that begins with the workload's name. */
   readonly problem?: string
 }

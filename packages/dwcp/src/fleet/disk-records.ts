@@ -5,11 +5,15 @@ import { Name } from '../links/message-parser.js'
 import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 
 /** What a node publishes about the disks that it has of one workload. */
-export interface DiskRecord extends Omit<WorkloadDisks, 'note'> {
+export interface DiskRecord extends Omit<WorkloadDisks, 'note' | 'wasCutOff'> {
   readonly kind: string
   readonly isOff: boolean
   /** Whether `stop` has turned it off. The control loop then leaves it off. */
   readonly isStopped: boolean
+  /** Set while it is off, and its node is going to start it. */
+  readonly isPending?: boolean
+  /** The name of its run while it is being stopped. A replica that takes that run over finishes the stop. */
+  readonly stoppingRun?: string
 }
 
 /** A {@link DiskRecord} and the node that it is from. */
@@ -54,6 +58,8 @@ const ENTRIES = {
   problem: v.exactOptional(v.string()),
   isOff: v.boolean(),
   isStopped: v.boolean(),
+  isPending: v.exactOptional(v.boolean()),
+  stoppingRun: v.exactOptional(v.string()),
 }
 export const DiskRecordSchema: v.GenericSchema<DiskRecord> = v.object(ENTRIES)
 export const NodeDisksSchema: v.GenericSchema<unknown, NodeDisks> = v.object({ ...ENTRIES, node: Name })
@@ -89,7 +95,7 @@ export function isUnrelated({ id, identity, standing }: NodeDisks, newest: reado
 
 /** Lists the workloads that are off, each with its newest disks. */
 export function offWorkloads(all: readonly NodeDisks[], isUntrusted: (node: NodeId) => boolean): readonly OffWorkloadStatus[] {
-  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isStopped, kind, node, problem, sizeBytes }) =>
-    isOff ? [{ id, node, status: deriveStatus({ off: { problem } }), kind, isStopped, sizeBytes }] : [],
+  return newestOfEach(all, isUntrusted).flatMap(({ id, isOff, isPending, isStopped, kind, node, problem, sizeBytes }) =>
+    isOff ? [{ id, node, status: deriveStatus({ off: { problem, isPending } }), kind, isStopped, sizeBytes }] : [],
   )
 }

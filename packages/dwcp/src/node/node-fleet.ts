@@ -22,6 +22,7 @@ import { WorkloadNames } from '../fleet/workload-names.js'
 import { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { doorProblems, openGuestNetworks } from '../kinds/machines/guest-networks.js'
 import type { LocalDisks } from '../kinds/machines/local-disks.js'
+import { WantedMachines } from '../kinds/machines/wanted/wanted-machines.js'
 import { membersOf } from '../membership/group-members.js'
 import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
@@ -47,6 +48,7 @@ export interface FleetParts extends AsyncDisposable {
   readonly calls: FleetCalls
   readonly names: WorkloadNames
   readonly disks: FleetDisks
+  readonly wanted: WantedMachines
   readonly checkpoints: Checkpoints
   readonly restores: StateRestores
   readonly launches: Launches
@@ -170,6 +172,9 @@ export function openFleet(
   const shared = { ...context, ...runtime, scheduler, view, publisher, calls, disks }
   const starter = new Starter(options.id, { ...shared, launches, names, statuses })
   const mover = new Mover(options.id, { ...shared, starter, targets, reputation })
+  const wanted = new WantedMachines({ ...shared, self: options.id, names, starter })
+  changes.follow((change) => change.kind === 'workload' && wanted.review(change.workload))
+  own(context.warnings.add(() => wanted.problems()))
   const flagExchange = new FlagExchange({ ...context, self: options.id, counts: context.counter.counts, view, calls })
   const { doors, problems: guestProblems } = own(
     openGuestNetworks({
@@ -196,6 +201,7 @@ export function openFleet(
     calls,
     names,
     disks,
+    wanted,
     flagExchange,
     launches,
     restores: new StateRestores({

@@ -259,6 +259,8 @@ async function openParts(
     operations.call(order, { workload, isDeclared: true }, { signal: closing, user: `node:${node.id}` })
   const reviewStop = followDeclaredStops({ ...context, table: runtime.table, give })
   context.changes.follow((change) => change.kind === 'workload' && reviewStop(change.workload))
+  programs.env.machinesBehind.follow((workload) => fleet.wanted.expectSecrets(workload))
+  await fleet.wanted.start(addresses.formerNodes, (workload) => programs.env.updateMachine(workload))
   const voting = {
     group: group?.group,
     cluster: options.group?.cluster ?? 'dwcp',

@@ -3,7 +3,8 @@ import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
-import { startMachine, stopMachine } from '../kinds/machines/operations/off-operations.js'
+import { startMachine } from '../kinds/machines/operations/off-operations.js'
+import { SHUTDOWN_MS } from '../kinds/machines/wanted/wanted-machine.js'
 import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
 import { shardCountOf } from '../workloads/shard-count.js'
@@ -12,8 +13,6 @@ import { forEachWorkload } from './entry/each-workload.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from './entry/operation.js'
 import { Amount, Flag, Text } from './entry/schemas.js'
 
-/** How long a machine gets to shut down. It is what systemd gives a service. */
-const STOP_TIMEOUT_MS = 90_000
 /** How long an order waits for a workload that is held up. A keeper is usually replaced sooner. */
 const HELD_UP_MS = 10_000
 const POLL_MS = 500
@@ -32,7 +31,7 @@ export const STOP_OPERATIONS: Operations = {
     ...DEPLOY,
     tenants: 'confined',
     needsOneWorkload: false,
-    args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, STOP_TIMEOUT_MS) }),
+    args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, SHUTDOWN_MS) }),
     newArguments: ['isDeclared'],
     result: v.object({ ...Reached, outcome: v.picklist(['shut down', 'plug pulled', 'was off', 'stopped', 'was stopped']) }),
     forwarding: {
@@ -46,12 +45,16 @@ export const STOP_OPERATIONS: Operations = {
           : fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
     },
     async handle(args, context) {
-      const { isDeclared, workload } = args
+      const { isDeclared, timeoutMs, workload } = args
       const { rules } = context.context
       const node = context.node.id
       if (isDeclared && !(await isDeclaredStopped(rules, workload, context.signal)) && !rules.declaredOf(workload)?.isImage)
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
-      if (!stopsInPlace(workload, context) && !countedBy(workload, context)) return { node, outcome: await stopMachine(args, context) }
+      if (!stopsInPlace(workload, context) && !countedBy(workload, context))
+        return {
+          node,
+          outcome: await context.fleet.wanted.stop(workload, { by: isDeclared ? 'spec' : 'order', timeoutMs }, context.signal),
+        }
       const own = async (): Promise<boolean> => !(await setStopped(workload, (now) => (isDeclared ? (now ?? 'spec') : 'order'), context))
       const { hasChanged, workloads } = await orderAll('stop', args, own, context)
       return { node, outcome: hasChanged ? ('stopped' as const) : ('was stopped' as const), ...withoutUndefined({ workloads }) }

@@ -89,14 +89,14 @@ export interface StatusFacts extends Partial<Pick<WorkloadStatus, 'cause' | 'con
   /** Whether its durable state is gone, and nobody has restored it or given it up. */
   readonly isLost?: boolean
   /** Present if it is off, and only its disks are left. `problem` says what is wrong with those, or why it is off against all orders. */
-  readonly off?: { readonly problem?: string | undefined }
+  readonly off?: { readonly problem?: string | undefined; readonly isPending?: boolean | undefined }
 }
 
 /** Derives the status of a workload. Nothing else decides what to call one. */
 export function deriveStatus(facts: StatusFacts): WorkloadStatusName {
   const { activity, cause, condition, durable, isOwnerSilent, migration, off, phase = migration?.phase, state, status } = facts
   if (facts.isLost) return 'lost'
-  if (off !== undefined) return off.problem === undefined ? 'stopped' : 'failed'
+  if (off !== undefined) return off.problem !== undefined ? 'failed' : off.isPending ? 'pending' : 'stopped'
   if (state === 'ended') return cause === 'finished' || cause === 'stopped' ? cause : 'ended'
   // What a silent owner has said last may no longer be true.
   if (isOwnerSilent) return 'unreachable'

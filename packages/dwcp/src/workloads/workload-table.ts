@@ -48,8 +48,8 @@ interface Entry {
   expiry?: Disposable
   /** Whether closing has cut its migration short, which may have left it paused. */
   isCut?: boolean
-  /** Set while `stop` waits for its end, which that then records. */
-  isStopping?: boolean
+  /** Set while somebody else is going to record its end. */
+  isClaimed?: boolean
 }
 
 interface TableParts {
@@ -86,7 +86,7 @@ export class WorkloadTable {
   readonly #unrecorded = new Map<WorkloadId, string>()
   /** The starts and stops that are under way. */
   readonly #working = new Set<Promise<unknown>>()
-  readonly #marks = new Set<{ readonly id: WorkloadId; readonly activity: WorkloadActivity }>()
+  readonly #marks = new Set<{ readonly id: WorkloadId; readonly activity: WorkloadActivity | 'rebooting' }>()
   readonly #closed = new AbortController()
   #durable: DurableSide | undefined
 
@@ -100,7 +100,7 @@ export class WorkloadTable {
   }
 
   /** Lets the status of a workload tell what is being done to it, until the result is disposed. The latest of several counts. */
-  mark(id: WorkloadId, activity: WorkloadActivity): Disposable {
+  mark(id: WorkloadId, activity: WorkloadActivity | 'rebooting'): Disposable {
     const mark = { id, activity }
     // A start is news only when the workload is added.
     const tell = (): void => (activity === 'starting' ? undefined : this.#parts.onChange(id))
@@ -202,19 +202,15 @@ export class WorkloadTable {
     await this.#recordEnd(id, reason)
   }
 
-  /** Lets a workload shut down, and then ends it with the reason that `shutDown` returns. If that throws, nothing has changed. */
-  async stop(id: WorkloadId, shutDown: () => Promise<string>): Promise<void> {
+  /** Keeps a workload listed when it ends, so that the caller can `end` it with a reason of its own. Disposing of the result undoes that. */
+  claimEnd(id: WorkloadId): Disposable {
     const entry = this.#local.get(id)
-    if (entry === undefined) return
-    using _stopping = this.mark(id, 'stopping')
-    entry.isStopping = true
-    try {
-      const reason = await shutDown()
-      if (this.#local.get(id) === entry) await this.end(id, reason)
-    } finally {
-      entry.isStopping = false
+    if (entry !== undefined) entry.isClaimed = true
+    return disposable(() => {
+      if (entry === undefined) return
+      entry.isClaimed = false
       void entry.workload.finished.then((end) => this.#onEnd(entry, end))
-    }
+    })
   }
 
   location(id: WorkloadId): WorkloadLocation | undefined {
@@ -280,7 +276,7 @@ export class WorkloadTable {
   async #onEnd(entry: Entry, end: HostedEnd): Promise<void> {
     const { clock, logger, onChange, ownership } = this.#parts
     const { id } = entry.workload
-    if (this.#local.get(id) !== entry || entry.isStopping) return
+    if (this.#local.get(id) !== entry || entry.isClaimed) return
     const report = (error: unknown): void => logger.error({ workload: id, error }, 'a workload that has ended could not be freed')
     if (end.kind === 'finished') {
       const expire = (): void => {
@@ -336,6 +332,7 @@ export class WorkloadTable {
 
   #activityOf({ durable, id, state }: Omit<WorkloadStatus, 'status'>): WorkloadActivity | undefined {
     const marked = state === 'moved' ? undefined : [...this.#marks].findLast((one) => one.id === id)?.activity
+    if (marked === 'rebooting') return 'starting'
     if (!this.find(id)) return this.#parts.isArriving(id) ? 'migrating' : durable && this.#parts.closing.aborted ? 'stopping' : marked
     // Only a hand-over between clusters makes a loaded durable workload settle without a phase.
     return durable && state === 'settling' ? 'migrating' : marked === 'starting' ? undefined : marked

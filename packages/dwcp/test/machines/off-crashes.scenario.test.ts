@@ -68,6 +68,10 @@ test.for(shareOf('power loss in the move of a machine', CASES, 10))(
       expect(sites.filter(isOwn)).toHaveLength(1)
     })
     const [home, other] = isOwn(a) ? [a, b] : [b, a]
+    if (isOn) {
+      await expect.poll(() => home.node.workloads('vm')[0]?.status, { timeout: 60_000 }).toBe('running')
+      await stop(home)
+    }
     expect(await eventually(() => start(other))).toMatchObject({ owner: home.node.id })
     expect([byteOf(home), isOwn(other)]).toEqual([2, false])
     // What the crash has left on the other node does not keep the machine out.

@@ -259,15 +259,19 @@ function silentError({ directory }: MachineFiles, pid: number): Error {
   return machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${directory}) has not answered for ${ANSWER_TIMEOUT_MS} ms`)
 }
 
+function endedError(files: MachineFiles): Error {
+  const tail = lastWordsOf(files)
+  return machineError('ERR_MACHINE_QEMU', tail === '' ? 'QEMU has ended' : `QEMU has ended: ${tail}`)
+}
+
 /** QEMU says why it ends only on its standard error. */
-function endedError({ directory }: MachineFiles): Error {
-  let tail = ''
+export function lastWordsOf({ directory }: MachineFiles): string {
   try {
     const log = openSync(join(directory, 'qemu.log'), 'r')
     const bytes = Buffer.alloc(LOG_TAIL_BYTES)
     const length = readSync(log, bytes, 0, bytes.length, Math.max(0, fstatSync(log).size - bytes.length))
     closeSync(log)
-    tail = bytes
+    return bytes
       .toString('utf8', 0, length)
       .replaceAll(`${basename(qemuProgram())}: `, '')
       .trim()
@@ -276,8 +280,8 @@ function endedError({ directory }: MachineFiles): Error {
       .join('; ')
   } catch {
     // The directory of a machine that did not arrive is gone with its log.
+    return ''
   }
-  return machineError('ERR_MACHINE_QEMU', tail === '' ? 'QEMU has ended' : `QEMU has ended: ${tail}`)
 }
 
 /** A server has no option for the buffers of its connections, so the handle goes to a socket that has it. */

@@ -8,8 +8,8 @@ import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
 import { inspectArchive, rehearseArchives } from './archives.js'
 import type { FleetDisks } from './fleet-disks.js'
-import { noteText, parseNote } from './local-disks.js'
 import { copiesInWords } from './off-copies.js'
+import { noteText, parseNote } from './wanted-note.js'
 
 interface BackupParts {
   readonly self: NodeId
@@ -56,9 +56,9 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       return notes
     },
     async startOf(workload) {
-      const here = await disks.local.startOf(workload)
-      const { kind: _, ...needs }: Partial<Needs> = here?.needs ?? {}
-      const fields = (here ?? disks.newest().find(({ id }) => id === workload))?.fields
+      const here = await disks.local.stored(workload)
+      const { kind: _, ...needs }: Partial<Needs> = here?.note.needs ?? {}
+      const fields = (here?.disks ?? disks.newest().find(({ id }) => id === workload))?.fields
       return { ...needs, machine: fields?.['machine'] ?? workload }
     },
   }

@@ -21,8 +21,9 @@ import { backupInWords, type Rulebook } from '../../rulebook.js'
 import type { Problem } from '../../workloads/health-types.js'
 import { type BootFacts, chooseBoot, chooseHome, chooseNewest } from './boot-choice.js'
 import { type DiskCase, disksError, errorOf, remediesOf } from './boot-refusals.js'
-import { type DiskParts, type LocalDisks, noteText } from './local-disks.js'
+import type { DiskParts, LocalDisks } from './local-disks.js'
 import { differenceOf, faultOf, isEqualCopy, isOfLastRun, type KnownDisks, usableOf } from './off-copies.js'
+import { startNote } from './wanted-note.js'
 
 interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'table'> {
   readonly domains: PeerDomains
@@ -230,7 +231,7 @@ export class FleetDisks {
     const survey = await this.survey(workload)
     const choice = chooseBoot(this.#factsOf(launch, survey), this.#self, use)
     if ('why' in choice) throw errorOf(choice, this.#caseOf(workload, survey))
-    return { ...choice, note: noteText({ needs, isStopped: false }) }
+    return { ...choice, note: startNote(needs) }
   }
 
   /**

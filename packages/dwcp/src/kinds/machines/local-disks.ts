@@ -1,6 +1,6 @@
 import { isDeepStrictEqual } from 'node:util'
 import type { OwnedMap } from '@dwcp/ass'
-import { SerialQueue } from '@dwcp/base'
+import { Deferred, disposable, SerialQueue, withoutUndefined } from '@dwcp/base'
 import type { PageCodec } from '@dwcp/hde'
 import {
   type ArchiveOptions,
@@ -24,10 +24,11 @@ import type { Migrator } from '@dwcp/migration'
 import * as v from 'valibot'
 import { Broadcast } from '../../broadcast.js'
 import { type DiskRecord, DiskRecordSchema } from '../../fleet/disk-records.js'
-import { type Needs, NeedsSchema } from '../../fleet/fleet-messages.js'
-import { NO_NEEDS, type Room, withKind } from '../../fleet/room.js'
+import type { Needs } from '../../fleet/fleet-messages.js'
+import type { Room } from '../../fleet/room.js'
 import type { WorkloadTable } from '../../workloads/workload-table.js'
 import type { Kinds } from '../kinds.js'
+import { type Note, noteText, parseNote } from './wanted-note.js'
 
 /** What the disks use of their node. */
 export interface DiskParts {
@@ -44,10 +45,17 @@ export interface DiskParts {
   readonly logger: Logger
 }
 
-/** What a node keeps with the disks of a workload. */
-interface Note {
-  readonly needs: Needs
-  readonly isStopped: boolean
+/** The disks of a workload, and what its node has stored with them. */
+export interface StoredMachine {
+  readonly kind: string
+  readonly disks: WorkloadDisks
+  readonly note: Note
+}
+
+/** What a record says of the steps towards the wanted state. */
+export interface ShownState {
+  readonly isPending?: boolean
+  readonly stoppingRun?: string | undefined
 }
 
 interface Entry {
@@ -55,7 +63,6 @@ interface Entry {
   readonly note: Note
 }
 
-const NoteSchema = v.pipe(v.string(), v.parseJson(), v.object({ needs: NeedsSchema, isStopped: v.boolean() }))
 const Published = v.object({ disks: DiskRecordSchema })
 /** How long a workload that has arrived while it was off stays owned, unless its source says sooner that it knows the outcome. */
 const LINGER_MS = 15_000
@@ -65,15 +72,6 @@ const LOOK_MS = 2000
 const PROBLEM_LENGTH_MAX = 512
 /** The ends that nobody has asked for, neither an operator nor the workload. */
 const FAULTS: readonly EndCause[] = ['failed', 'lost', 'not-started']
-
-/** The text that a driver keeps for a workload with these needs. */
-export const noteText = (note: Note): string => JSON.stringify(note)
-
-/** Reads what {@link noteText} has written. Disks without a note need nothing. */
-export function parseNote(kind: string, text: string | undefined): Note {
-  const parsed = v.safeParse(NoteSchema, text)
-  return parsed.success ? parsed.output : { needs: withKind(NO_NEEDS, kind), isStopped: false }
-}
 
 /**
  * The disks on this node, as its drivers report them. A workload that is off has no owner, except while it moves: it is then opened as a
@@ -88,6 +86,8 @@ export class LocalDisks implements Disposable {
   readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
   /** Says whether the workload has gone on elsewhere from a copy that was equal to these disks. */
   isOvertaken: (record: DiskRecord) => boolean = () => false
+  /** Undefined until the node has looked at a workload that it has found at its start. */
+  shownOf: (workload: WorkloadId) => ShownState | undefined = () => undefined
   readonly #parts: DiskParts
   readonly #entries = new Map<WorkloadId, Entry>()
   readonly #reads = new SerialQueue()
@@ -116,10 +116,14 @@ export class LocalDisks implements Disposable {
     return this.#entries.get(workload)?.note.needs
   }
 
-  /** What it takes to start a workload again. Unlike `records`, this also knows one that has no disks. */
-  async startOf(workload: WorkloadId): Promise<(Pick<Note, 'needs'> & Pick<WorkloadDisks, 'fields'>) | undefined> {
+  /** Unlike `records`, this also knows a workload that has no disks. */
+  async stored(workload: WorkloadId): Promise<StoredMachine | undefined> {
     const found = await this.#find(workload)
-    return found && { needs: parseNote(found.kind, found.disks.note).needs, fields: found.disks.fields }
+    return found && { kind: found.kind, disks: found.disks, note: parseNote(found.kind, found.disks.note) }
+  }
+
+  async allStored(): Promise<readonly WorkloadDisks[]> {
+    return (await Promise.all(this.#parts.kinds.drivers.map(async ({ disks }) => (await disks?.list()) ?? []))).flat()
   }
 
   /** Reads all disks again, since their user may have deleted or restored some. */
@@ -175,15 +179,26 @@ export class LocalDisks implements Disposable {
     )
   }
 
-  /** Records whether the control loop is to leave a workload off. @returns false if this node has nothing of it */
-  async setStopped(workload: WorkloadId, isStopped: boolean): Promise<boolean> {
+  /** Changes the note. Calls for one workload must not overlap. @returns false if this node has nothing of it */
+  async amend(workload: WorkloadId, changesFor: (disks: WorkloadDisks) => Partial<Note>): Promise<boolean> {
     const { room, table } = this.#parts
     const found = await this.#find(workload)
     if (found === undefined) return false
-    const needs = table.has(workload) ? room.needsOf(workload) : parseNote(found.kind, found.disks.note).needs
-    await found.store.writeNote(workload, noteText({ needs, isStopped }))
+    const former = parseNote(found.kind, found.disks.note)
+    const needs = table.has(workload) ? room.needsOf(workload) : former.needs
+    await found.store.writeNote(workload, noteText({ ...former, needs, ...changesFor(found.disks) }))
     await this.read(workload)
     return true
+  }
+
+  /** Lists a stop as under way, until the result is disposed. */
+  markStopping(workload: WorkloadId): Disposable {
+    const over = new Deferred()
+    this.stopping.set(workload, over.promise)
+    return disposable(() => {
+      this.stopping.delete(workload)
+      over.resolve()
+    })
   }
 
   /** Deletes the disks of a workload. @throws `ERR_CORE_DISKS` if it is on or moving here, or they are not those that were `seen` */
@@ -222,8 +237,9 @@ export class LocalDisks implements Disposable {
     const { migrator, table } = this.#parts
     const isIdle = (): boolean => table.find(workload)?.isOff === true && !migrator.phase(workload) && !this.moving.has(workload)
     if (!isIdle()) return
-    const isStopped = (await this.read(workload))?.isStopped
-    if (isIdle()) await table.end(workload, encodeEnding(isStopped ? 'stopped' : 'ordered', 'it is off'))
+    const { isPending, isStopped } = (await this.read(workload)) ?? {}
+    // One that has lost its power during a move is still wanted.
+    if (isIdle()) await table.end(workload, encodeEnding(isStopped ? 'stopped' : isPending ? 'lost' : 'ordered', 'it is off'))
   }
 
   [Symbol.dispose](): void {
@@ -279,15 +295,19 @@ export class LocalDisks implements Disposable {
 
   #entryOf(kind: string, disks: WorkloadDisks): Entry | undefined {
     const { ownership, room, table } = this.#parts
-    const { note: _text, problem: told, ...known } = disks
+    const { note: _text, problem: told, wasCutOff, ...known } = disks
     const note = parseNote(kind, disks.note)
     const isMissed = disks.isIncomplete || (disks.damagedEpoch !== undefined && disks.damagedEpoch === ownership.known(disks.id)?.epoch)
     // A workload without disks is bound to no node, so it is remembered only to stay off.
     if (disks.sizeBytes === 0 && !note.isStopped && !isMissed) return undefined
     const here = room.needsOf(disks.id).kind === kind ? table.find(disks.id) : undefined
     const isOff = here === undefined || here.isOff === true
-    const problem = (told ?? (isOff && !note.isStopped ? this.#faultOf(disks.id) : undefined))?.slice(0, PROBLEM_LENGTH_MAX)
-    return { record: { ...known, kind, isOff, isStopped: note.isStopped, ...(problem !== undefined && { problem }) }, note }
+    const shown = this.shownOf(disks.id) ?? { isPending: wasCutOff === true }
+    const isAtRest = note.isStopped || !isOff
+    const isPending = (shown.isPending && !isAtRest) || undefined
+    const problem = (told ?? (isAtRest || isPending ? undefined : this.#faultOf(disks.id)))?.slice(0, PROBLEM_LENGTH_MAX)
+    const state = withoutUndefined({ problem, isPending, stoppingRun: shown.stoppingRun })
+    return { record: { ...known, kind, isOff, isStopped: note.isStopped, ...state }, note }
   }
 
   #faultOf(workload: WorkloadId): string | undefined {

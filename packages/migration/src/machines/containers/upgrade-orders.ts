@@ -24,11 +24,10 @@ interface UpgradeParts {
   readonly gate: (() => Promise<void> | undefined) | undefined
   /** Carries out work that no move and no other order may overlap. */
   readonly alone: (work: () => Promise<object>) => Promise<object>
-  readonly reboot: (timeoutMs: number) => Promise<unknown>
+  /** Begins a reboot, which the node completes. */
+  readonly hold: () => Promise<unknown>
 }
 
-/** How long the command gets to end, as in a reboot. */
-const Timeout = v.optional(v.number(), 90_000)
 const Upgrade = v.object({
   image: v.custom<WorkloadImage>((image) => isRecord(image) && typeof image['stream'] === 'function'),
   command: v.nullish(v.array(v.pipe(v.string(), v.excludes('\0')))),
@@ -36,19 +35,22 @@ const Upgrade = v.object({
   replacesEnv: v.optional(v.boolean()),
   label: v.optional(v.string()),
   health: HealthSchema,
-  timeoutMs: Timeout,
 })
-const Revert = v.object({ dryRun: v.optional(v.boolean()), timeoutMs: Timeout })
+const Revert = v.object({ dryRun: v.optional(v.boolean()) })
+const Asked = v.object({ asked: v.object({ trial: v.optional(v.object({ id: v.string(), serial: v.optional(v.number()) })) }) })
 
 const short = ({ id }: Pick<ImageVersion, 'id'>): string => id.slice(0, 12)
 
-/** The orders that change the version of a running machine. QEMU runs on through them, so a durable machine keeps its keepers. */
+/**
+ * The orders that change the version of a running machine. The first two write what is wanted to its disk, the node reboots it, and
+ * `image-verdict` waits for the trial. QEMU runs on through all that, so a durable machine keeps its keepers.
+ */
 export function upgradeOrders(parts: UpgradeParts): NonNullable<HostedWorkload['orders']> {
   const { files, id, qemu, versions } = parts
   return {
     async 'upgrade-image'(args, signal) {
       const order = v.parse(Upgrade, args)
-      await change(parts, order.timeoutMs, signal, async (now) => {
+      return change(parts, async (now) => {
         requireRoots(now.settings, id, 'a new version')
         try {
           await upgrade(parts, now, { ...order, image: await receiveImage(order.image, scratchOf(files)) }, signal)
@@ -56,26 +58,27 @@ export function upgradeOrders(parts: UpgradeParts): NonNullable<HostedWorkload['
           await rm(scratchOf(files), { recursive: true, force: true })
         }
       })
-      return {}
     },
-    async 'revert-image'(args, signal) {
-      const { dryRun, timeoutMs } = v.parse(Revert, args)
+    async 'revert-image'(args) {
+      const { dryRun } = v.parse(Revert, args)
       if (dryRun) return { id: formerOf(await versions.read(), id).id }
-      await change(parts, timeoutMs, signal, async (now) => {
+      return change(parts, async (now) => {
         const former = formerOf(now, id)
         // A version that has not passed is nothing to fall back to.
         await changeSettings(files, qemu, (all) => (isSettled(now) ? askFor(all, former, versionOf(all), all.health) : askFor(all, former)))
       })
+    },
+    async 'image-verdict'(args, signal) {
+      const { trial } = v.parse(Asked, args).asked
+      if (trial !== undefined) await awaitVerdict(parts, trial, signal)
       return {}
     },
   }
 }
 
-/** Lets `ask` change the settings, boots what they ask for, and waits for the guest's verdict. The machine may move during the trial. */
-async function change(parts: UpgradeParts, timeoutMs: number, signal: AbortSignal, ask: (now: Versions) => Promise<void>): Promise<void> {
-  const { alone, gate, id, qemu, reboot, versions } = parts
-  let asked: Versions | undefined
-  await alone(async () => {
+/** Lets `ask` change the settings. @returns the `trial` that follows, if there is one */
+function change({ alone, hold, id, qemu, versions }: UpgradeParts, ask: (now: Versions) => Promise<void>): Promise<object> {
+  return alone(async () => {
     // The QEMU of a guest that has arrived paused may not write to its disk yet.
     if ((await qemu.qmp.status()) !== 'running')
       throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its version cannot change: resume or reboot it first`)
@@ -85,18 +88,24 @@ async function change(parts: UpgradeParts, timeoutMs: number, signal: AbortSigna
       throw error
     })
     const next = await versions.read()
-    if (!isSettled(now) || next.settings.serial !== now.settings.serial) asked = next
-    // From here on the caller cannot cancel, since a guest that has begun to shut down would stay off.
-    if (next.state === 'waiting') await reboot(timeoutMs)
-    return {}
+    // No move may come between this and the reboot.
+    if (next.state === 'waiting') await hold()
+    const { serial } = next.settings
+    return isSettled(now) && serial === now.settings.serial ? {} : { trial: { id: next.settings.id, serial } }
   })
-  if (asked === undefined) return
-  const { serial } = asked.settings
+}
+
+/** The machine may move during the trial. */
+async function awaitVerdict(
+  { gate, id, versions }: UpgradeParts,
+  trial: Pick<Versions['settings'], 'id' | 'serial'>,
+  signal: AbortSignal,
+): Promise<void> {
   const verdict = await unlessAborted(signal, versions.settled())
-  if (verdict === undefined || verdict.settings.serial !== serial)
+  if (verdict === undefined || verdict.settings.serial !== trial.serial)
     throw machineError(
       'ERR_MACHINE_STATE',
-      `${id} has moved, ended or been reverted during the trial of ${short(asked.settings)}: "dwcp ps" shows its version`,
+      `${id} has moved, ended or been reverted during the trial of ${short(trial)}: "dwcp ps" shows its version`,
     )
   // A verdict that was told must outlive this host.
   await unlessAborted(signal, Promise.resolve(gate?.()))

@@ -50,13 +50,14 @@ interface ConditionParts {
 /** Follows the run state of a guest, whoever changes it, and notices a QEMU that hangs. */
 export class GuestCondition {
   onChange: (() => void) | undefined
+  /** A reboot leads through the state `shutdown`, which is no problem then. */
+  isRebooting = false
   readonly #qmp: Qmp
   readonly #isMoving: () => boolean
   readonly #watch: HangWatch
   /** Absent while the guest runs. */
   #state: Condition | undefined
   #hasDiskError = false
-  #isRebooting = false
 
   constructor(qmp: Qmp, { id, isHeldUp, isMoving }: ConditionParts) {
     this.#qmp = qmp
@@ -111,16 +112,6 @@ export class GuestCondition {
     return unlessAborted(this.hang, work())
   }
 
-  /** A reboot leads through the state `shutdown`, which is no problem then. */
-  async duringReboot<Result>(reboot: () => Promise<Result>): Promise<Result> {
-    this.#isRebooting = true
-    try {
-      return await reboot()
-    } finally {
-      this.#isRebooting = false
-    }
-  }
-
   /** Notes that QEMU works, though it may answer no command. */
   heard(): void {
     this.#watch.heard()
@@ -130,8 +121,7 @@ export class GuestCondition {
   async look(): Promise<string> {
     const name = await this.#qmp.status()
     if (name === (this.#state?.name ?? 'running') || (this.#isMoving() && STATES_OF_A_MOVE.includes(name))) return name
-    if (this.#isRebooting && name === 'shutdown') return name
-    const problem = PROBLEMS[name]
+    const problem = this.isRebooting && name === 'shutdown' ? undefined : PROBLEMS[name]
     this.#state = name === 'running' ? undefined : { name, ...(problem && { problem }) }
     this.onChange?.()
     return name

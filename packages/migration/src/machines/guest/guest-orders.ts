@@ -1,3 +1,4 @@
+import { unlessAborted } from '@dwcp/base'
 import { DwcpError, type HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import { killCommand } from '../containers/command-end.js'
@@ -12,7 +13,7 @@ import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
-import { pressPowerButton, rebootGuest, resumeGuest } from './guest-power.js'
+import { holdPower, powerIn, pressPowerButton, resetGuest, restoreActions, resumeGuest } from './guest-power.js'
 import type { SerialConsole } from './serial-console.js'
 
 export interface OrderParts {
@@ -35,12 +36,14 @@ export interface OrderParts {
 
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
-const Reboot = v.object({ timeoutMs: v.number() })
 const Growth = v.object({ disk: v.number(), sizeBytes: v.number() })
 const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
 const Typed = v.object({ data: v.string() })
 
-/** What a running machine can be told. The orders that change it exclude each other, and a move. */
+/**
+ * What a running machine can be told. The orders that change it exclude each other, and a move. Those that begin with `guest.` are the steps
+ * of a reboot, which the node takes one by one. From `guest.hold` to `guest.release`, the machine takes only what a reboot needs.
+ */
 export class GuestOrders {
   readonly table: Readonly<Record<string, Order>>
   readonly #parts: OrderParts
@@ -48,31 +51,43 @@ export class GuestOrders {
 
   constructor(parts: OrderParts) {
     this.#parts = parts
-    const { qemu, versions } = parts
+    const { condition, qemu, versions } = parts
     const { qmp } = qemu
     const isImage = isImageName(parts.definition().name)
     const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
+    const hold = async (): Promise<object> => {
+      await holdPower(qmp, parts.definition())
+      condition.isRebooting = true
+      return {}
+    }
     this.table = {
       ...(versions &&
         upgradeOrders({
           ...parts,
           versions,
           alone: (work) => this.#change('taking another version of its image', work),
-          reboot: (timeoutMs) => parts.condition.duringReboot(() => rebootGuest(qmp, parts.definition(), timeoutMs, qmp.closed, kill)),
+          hold,
         })),
-      ...(isImage && imageOrders(parts, (work) => this.#change('taking its env', work))),
+      ...(isImage && imageOrders(parts, (work) => this.#step('taking its env', work))),
       ...(isImage && {
         kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await parts.condition.unlessHanging(() => kill(signal)) }),
       }),
       pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
       resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),
-      'power-button': () => this.#change('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
-      reboot: (args, signal) =>
-        this.#change('rebooting', async () => ({
-          isClean: await parts.condition.duringReboot(() =>
-            rebootGuest(qmp, parts.definition(), v.parse(Reboot, args).timeoutMs, signal, isImage ? kill : undefined),
-          ),
+      'power-button': () => this.#step('being asked to shut down', async () => ({ isHeard: await pressPowerButton(qmp) })),
+      'guest.look': ({ version }) =>
+        condition.unlessHanging(async () => ({
+          isOutdated: version === true && (await versions?.read())?.state === 'waiting',
+          power: powerIn(await condition.look()),
+          isHeld: condition.isRebooting,
         })),
+      'guest.hold': () => this.#step('rebooting', hold),
+      'guest.reset': () => this.#step('rebooting', async () => ({ isClean: await resetGuest(qmp) })),
+      'guest.release': async () => {
+        if (!condition.isRebooting) return
+        condition.isRebooting = false
+        await unlessAborted(condition.hang, restoreActions(qmp, parts.definition()))
+      },
       'grow-disk': (args) =>
         this.#change('being given a larger disk', async () => {
           const { disk, sizeBytes } = v.parse(Growth, args)
@@ -98,20 +113,27 @@ export class GuestOrders {
   }
 
   get isBusy(): boolean {
-    return this.#busyWith !== undefined
+    return this.#busyWith !== undefined || this.#parts.condition.isRebooting
   }
 
   /** @throws `ERR_MACHINE_STATE`, which is retryable, while an order is being carried out */
   requireIdle(): void {
-    if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
+    if (this.isBusy) throw this.#busy(this.#busyWith ?? 'rebooting')
   }
 
-  #change(what: string, work: () => Promise<object>): Promise<object> {
+  async #change(what: string, work: () => Promise<object>): Promise<object> {
+    this.#parts.condition.hang.throwIfAborted()
+    this.requireIdle()
+    return this.#step(what, work)
+  }
+
+  /** As `#change`, but also during a reboot. */
+  #step(what: string, work: () => Promise<object>): Promise<object> {
     return this.#parts.condition.unlessHanging(() => this.#alone(what, work))
   }
 
   async #alone(what: string, work: () => Promise<object>): Promise<object> {
-    this.requireIdle()
+    if (this.#busyWith !== undefined) throw this.#busy(this.#busyWith)
     if (this.#parts.isMoving()) throw this.#busy('being sent to another node')
     this.#busyWith = what
     try {

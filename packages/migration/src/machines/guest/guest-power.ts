@@ -1,7 +1,5 @@
 // The buttons of a machine. None of them ends QEMU, whatever state the guest is in, but a guest may answer the power button by shutting down.
 import { once } from 'node:events'
-import { LinkedAbort } from '@dwcp/base'
-import { systemClock } from '@dwcp/interface'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import type { Qmp } from '../qmp.js'
@@ -28,21 +26,8 @@ export async function pressPowerButton(qmp: Qmp): Promise<boolean> {
   return true
 }
 
-/**
- * Asks the guest to shut down, and resets the machine when it has, or after `timeoutMs`. If `signal` aborts the wait, a guest that has
- * begun to shut down stays off.
- *
- * @param insist - Is tried after the time-out, before the reset.
- * @returns whether the guest had shut down
- * @throws `ERR_MACHINE_STATE` if its arguments turn a reset into a shutdown
- */
-export async function rebootGuest(
-  qmp: Qmp,
-  definition: MachineDefinition,
-  timeoutMs: number,
-  signal: AbortSignal,
-  insist?: (signal: AbortSignal) => Promise<unknown>,
-): Promise<boolean> {
+/** Keeps QEMU on when its guest shuts down, until `restoreActions`. @throws `ERR_MACHINE_STATE` if its arguments turn a reset into a shutdown */
+export async function holdPower(qmp: Qmp, definition: MachineDefinition): Promise<void> {
   // A firmware such as SeaBIOS answers a reset with one of its own, which would turn the machine off.
   if (definition.args.some((argument) => NO_REBOOT.test(argument)))
     throw machineError(
@@ -50,22 +35,20 @@ export async function rebootGuest(
       `the "args" of ${definition.file} turn a reset into a shutdown, as -no-reboot does: stop the machine, and start it again`,
     )
   await qmp.call('set-action', { shutdown: 'pause', reboot: 'reset' })
-  try {
-    using late = new LinkedAbort(signal, qmp.closed).abortAfter(systemClock, timeoutMs, () => undefined)
-    const shutdown = once(qmp.events, 'SHUTDOWN', { signal: late.signal }).catch(() => undefined)
-    if (timeoutMs > 0 && (await pressPowerButton(qmp))) await shutdown
-    late.abort()
-    if (timeoutMs > 0 && !signal.aborted) await insist?.(signal)
-    const isClean = (await qmp.status()) === 'shutdown'
-    if (!isClean) signal.throwIfAborted()
-    // QEMU resets the machine after it has answered, and a guest that needs the reset cannot be started before.
-    await Promise.all([once(qmp.events, 'RESET', { signal: qmp.closed }), qmp.call('system_reset')])
-    await resumeGuest(qmp)
-    return isClean
-  } finally {
-    await restoreActions(qmp, definition)
-  }
 }
+
+/** Boots the guest anew. @returns whether it had shut down */
+export async function resetGuest(qmp: Qmp): Promise<boolean> {
+  const isClean = (await qmp.status()) === 'shutdown'
+  // QEMU resets the machine after it has answered, and a guest that needs the reset cannot be started before.
+  await Promise.all([once(qmp.events, 'RESET', { signal: qmp.closed }), qmp.call('system_reset')])
+  await resumeGuest(qmp)
+  return isClean
+}
+
+/** What a state of QEMU means for a guest that is to shut down. */
+export const powerIn = (status: string): string =>
+  status === 'running' ? status : status === 'shutdown' ? 'shut down' : NEEDS_RESET.includes(status) ? 'crashed' : 'paused'
 
 /** Makes QEMU answer a guest's shutdown and reboot as its arguments say. A node may have been killed during a reboot. */
 export async function restoreActions(qmp: Qmp, { args }: MachineDefinition): Promise<void> {

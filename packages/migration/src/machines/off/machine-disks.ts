@@ -9,6 +9,7 @@ import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import { readCopyRecord } from '../primary/copy-record.js'
+import { wasCutOff } from '../running/end-causes.js'
 import { contentOf, readChecksums, verifyAtRest } from './checksums.js'
 import { OffMachine } from './off-machine.js'
 
@@ -104,7 +105,7 @@ async function describe(files: MachineFiles, { failure, fault, machine, ...linea
   const final = mark && (await finalStateOf(files, mark))
   const damage = sums?.damage ?? final?.damage
   const checked = withoutUndefined({ replicas: settings?.replicas, checksum: sums && contentOf(sums), damage })
-  const disks = { ...lineage, fields: { machine }, sizeBytes, ...checked }
+  const disks = { ...lineage, fields: { machine }, sizeBytes, ...checked, ...(wasCutOff(files) && { wasCutOff: true }) }
   const epoch = final && (damage === undefined ? { finalEpoch: final.epoch } : { damagedEpoch: final.epoch })
   if (mark !== undefined) return { ...disks, standing: STANDING[mark.disks], ...epoch }
   const missing = await files.missingDisks()

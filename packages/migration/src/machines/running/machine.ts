@@ -428,7 +428,7 @@ export class Machine implements HostedWorkload {
       await this.cable?.open()
       if ((await this.#files.readMark())?.disks === 'arrived') await activateDisks(this.#qemu, this.#definition.disks.length)
       await letGuestRun(qmp, this.#files)
-      await restoreActions(qmp, this.#definition)
+      if (!this.#condition.isRebooting) await restoreActions(qmp, this.#definition)
       await stopOwnServer(this.#qemu)
       await removeExportBitmaps(qmp, this.#definition, states)
     } catch (error) {

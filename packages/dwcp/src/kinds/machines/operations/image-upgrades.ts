@@ -8,6 +8,7 @@ import { DEPLOY, type OperationContext, type Operations, operation } from '../..
 import { Count, Described, EnvValues, Flag, Status, Text } from '../../../operations/entry/schemas.js'
 import type { WorkloadStatus } from '../../../workloads/workload-status.js'
 import { MACHINE_KIND } from '../../kind-names.js'
+import { SHUTDOWN_MS } from '../wanted/wanted-machine.js'
 import { Digest, Health, Label, requireUndeclared } from './image-operations.js'
 import { requireAtRest, Timeout } from './order-operations.js'
 
@@ -106,21 +107,22 @@ async function upgradeHere(
 
 async function tell(
   name: string,
-  args: { readonly workload: WorkloadId; readonly [field: string]: unknown },
+  args: { readonly workload: WorkloadId; readonly timeoutMs?: number | undefined; readonly [field: string]: unknown },
   context: OperationContext,
 ): Promise<unknown> {
-  const { workload } = args
+  const { timeoutMs = SHUTDOWN_MS, workload } = args
   const { fleet, node, runtime, signal } = context
   const options = { details: { workload } }
   if (!runtime.table.has(workload)) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} does not run on ${node.id}`, options)
   // The loop names each version that it gives.
   if (args['label'] === undefined) requireUndeclared(workload, context)
   requireAtRest(workload, context)
-  const order = runtime.table.find(workload)?.orders?.[name]
+  const { [name]: order, 'image-verdict': verdict } = runtime.table.find(workload)?.orders ?? {}
   if (order === undefined)
     throw new DwcpError('ERR_CORE_UNSUPPORTED', `${workload} is no machine of an image, so it cannot take one`, options)
   try {
-    return await order(args, signal)
+    if (args['dryRun'] || verdict === undefined) return await order(args, signal)
+    return await verdict({ asked: await fleet.wanted.upgrade(workload, timeoutMs, () => order(args, signal), signal) }, signal)
   } finally {
     fleet.publisher.publish()
   }

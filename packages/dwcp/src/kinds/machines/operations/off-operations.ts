@@ -1,5 +1,5 @@
-import { LinkedAbort, messageOf, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { DwcpError, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { messageOf, withoutUndefined } from '@dwcp/base'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../../../durable/give-up-state.js'
 import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
@@ -9,25 +9,10 @@ import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../../scheduling/run-options.js'
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
-import { notNowError } from '../../../workloads/stopped.js'
-import { deriveStatus } from '../../../workloads/workload-status.js'
 import type { MachineSpec } from '../../run-spec.js'
 import { isEqualCopy } from '../off-copies.js'
 
 type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
-
-interface MachineStop {
-  readonly workload: WorkloadId
-  readonly timeoutMs: number
-  /** Leaves no mark on the disks, so that the control loop starts the machine as soon as its spec allows that. */
-  readonly isDeclared?: boolean | undefined
-}
-
-type Outcome = 'shut down' | 'plug pulled' | 'was off'
-
-const PRESS_AGAIN_MS = 5_000
-const Heard = v.object({ isHeard: v.literal(true) })
-const Killed = v.object({ hasShutDown: v.literal(true) })
 
 interface Chosen {
   readonly disks: NodeDisks
@@ -130,80 +115,6 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
     throw isDwcpError(error, 'ERR_CORE_NO_ROOM') ? new DwcpError(error.code, `there is no place for ${id}`, { retryable: true }) : error
   })
   return status
-}
-
-/** Turns a machine of this node off. */
-export async function stopMachine(order: MachineStop, context: OperationContext): Promise<Outcome> {
-  const { workload } = order
-  const { local } = context.fleet.disks
-  if (local.stopping.has(workload))
-    throw new DwcpError('ERR_CORE_DISKS', `${workload} is stopping already: wait for that, or end it`, {
-      details: { workload, status: 'stopping' },
-      retryable: true,
-    })
-  const stopping = stop(order, context)
-  local.stopping.set(workload, stopping)
-  const outcome = await stopping.finally(() => local.stopping.delete(workload))
-  await local.read(workload)
-  return outcome
-}
-
-async function stop({ isDeclared, timeoutMs, workload }: MachineStop, context: OperationContext): Promise<Outcome> {
-  const { fleet, node, runtime, signal } = context
-  const { local } = fleet.disks
-  const details = { workload }
-  await local.releaseIfOff(workload)
-  const running = runtime.table.find(workload)
-  if (runtime.table.has(workload) && runtime.table.stopOf(workload) === undefined && !running?.isOff)
-    throw new DwcpError('ERR_CORE_UNSUPPORTED', `"stop" is for virtual machines and durable programs, and ${workload} is neither: end it`, {
-      details,
-    })
-  // A durable machine that is recovering would come on again.
-  if (running === undefined) runtime.table.findLoaded(workload)
-  const requireAtRest = (): void => {
-    const phase = runtime.migrator.phase(workload)
-    if (phase === undefined && !local.moving.has(workload)) return
-    throw notNowError('ERR_MIGRATION_IN_PROGRESS', workload, deriveStatus({ activity: 'migrating', ...withoutUndefined({ phase }) }))
-  }
-  requireAtRest()
-  // This comes first, so that the control loop knows of it when it sees the end.
-  const wasKnown = isDeclared || (await local.setStopped(workload, true))
-  if (running === undefined && wasKnown) return 'was off'
-  if (running === undefined) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${workload} is not on ${node.id}`, { details })
-  let isClean = false
-  await runtime.table.stop(workload, async () => {
-    try {
-      requireAtRest()
-      isClean = timeoutMs > 0 && (await shutsDown(running, timeoutMs, context))
-      if (!isClean) signal.throwIfAborted()
-      // A guest that can kill what it runs loses nothing that it has not yet written to its disk.
-      isClean ||= v.is(Killed, await running.orders?.['kill']?.({}, context.context.closing).catch(() => undefined))
-      if (!isClean) context.context.closing.throwIfAborted()
-    } catch (error) {
-      if (!isDeclared) await local.setStopped(workload, false)
-      throw error
-    }
-    const how = isClean ? 'it has shut down' : 'its plug was pulled'
-    const why = context.context.rules.declaredOf(workload)?.stopped ? 'its spec says "stopped"' : 'its spec has changed'
-    return isDeclared ? encodeEnding('ordered', `${why}, and ${how}`) : encodeEnding('stopped', how)
-  })
-  return isClean ? 'shut down' : 'plug pulled'
-}
-
-/** Presses the power button, again and again, since a system that is still booting does not hear it. */
-async function shutsDown(workload: HostedWorkload, timeoutMs: number, { context, signal }: OperationContext): Promise<boolean> {
-  const { clock, closing } = context
-  using late = new LinkedAbort(signal, closing).abortAfter(clock, timeoutMs, () => undefined)
-  const press = async (): Promise<void> => {
-    while (v.is(Heard, await workload.orders?.['power-button']?.({}, late.signal).catch(() => ({ isHeard: true }))))
-      await sleep(clock, PRESS_AGAIN_MS, late.signal)
-    late.abort()
-  }
-  press().catch(() => undefined)
-  const end = await unlessAborted(late.signal, workload.finished).catch(() => undefined)
-  late.abort()
-  closing.throwIfAborted()
-  return end?.kind === 'exited'
 }
 
 /** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */

@@ -4,11 +4,11 @@ import type { FleetRequest } from '../../../fleet/fleet-messages.js'
 import { DEPLOY, type Operation, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Amount, Base64, Count, NoResult, Text } from '../../../operations/entry/schemas.js'
 import { notNowError } from '../../../workloads/stopped.js'
+import { SHUTDOWN_MS } from '../wanted/wanted-machine.js'
+import type { Order as WantedOrder } from '../wanted-note.js'
 
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
-/** How long a guest gets to shut down for a reboot. */
-const SHUTDOWN_MS = 90_000
 /** A timer cannot wait much longer than three weeks. */
 export const Timeout: v.GenericSchema<number> = v.pipe(Amount, v.maxValue(86_400_000))
 /** A reader of a console is answered within this time, so that its node is not taken for silent. */
@@ -34,6 +34,7 @@ export const ORDER_OPERATIONS: Operations = {
     summary: 'Asks a guest to shut down, and resets its machine when it has (`isClean`), or after `timeoutMs`.',
     args: v.object({ workload: Text, timeoutMs: v.optional(Timeout, SHUTDOWN_MS) }),
     result: v.object({ ...Outcome.entries, isClean: v.boolean() }),
+    wanted: ({ timeoutMs }) => ({ to: 'reboot', timeoutMs }),
   }),
   ...order('power-button', {
     summary: 'Asks a guest to shut down, and does not wait for it. `isHeard` is false if the guest has crashed.',
@@ -47,6 +48,7 @@ export const ORDER_OPERATIONS: Operations = {
     audited: ['workload', 'disk', 'sizeBytes'],
     args: v.object({ workload: Text, disk: v.optional(Count, 0), sizeBytes: Count }),
     result: v.object({ ...Outcome.entries, sizeBytes: Count }),
+    wanted: ({ disk, sizeBytes }) => ({ to: 'grow', disk, sizeBytes }),
   }),
   ...order('console.read', {
     summary:
@@ -74,15 +76,24 @@ function order<Args extends { readonly workload: WorkloadId }>(
   name: string,
   {
     isForTenants = true,
+    wanted,
     ...entry
-  }: Pick<Operation<Args>, 'summary' | 'args' | 'result'> & Partial<Operation<Args>> & { readonly isForTenants?: boolean },
+  }: Pick<Operation<Args>, 'summary' | 'args' | 'result'> &
+    Partial<Operation<Args>> & {
+      readonly isForTenants?: boolean
+      /** What is stored and brought about instead, if the driver lets its node take the steps. */
+      readonly wanted?: (args: NoInfer<Args>) => Extract<WantedOrder, { to: 'reboot' | 'grow' }>
+    },
 ): Operations {
   const defaults = {
     ...DEPLOY,
     ...(isForTenants && ({ tenants: 'confined' } as const)),
     forwarding: { feature: 'workload-orders', request: async (args: Args): Promise<FleetRequest> => ({ ...args, kind: `order.${name}` }) },
     async handle(args: Args, context: OperationContext) {
-      const carryOut = orderOf(name, args.workload, context)
+      const carryOut: Order =
+        wanted && context.runtime.table.find(args.workload)?.orders?.['guest.look']
+          ? (_args, signal) => context.fleet.wanted.change(args.workload, wanted(args), signal)
+          : orderOf(name, args.workload, context)
       requireAtRest(args.workload, context)
       const result = await carryOut(args, context.signal)
       context.fleet.publisher.publish()

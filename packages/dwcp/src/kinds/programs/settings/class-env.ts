@@ -2,9 +2,10 @@ import { hash } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { Kv } from '@dwcp/acp'
 import { disposable, KeyedSerialQueue, LinkedAbort, messageOf, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
-import { type Clock, DwcpError, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { type Clock, DwcpError, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import { decodeResult, type EnvChange, type EnvSecret, type EnvState, encodeEnv } from '@dwcp/program/wire'
 import * as v from 'valibot'
+import { Broadcast } from '../../../broadcast.js'
 import { asAdministrator } from '../../../membership/group-members.js'
 import type { DeclaredEnv, Rulebook } from '../../../rulebook.js'
 import type { ReportedProblem } from '../../../workloads/health-types.js'
@@ -76,6 +77,8 @@ export class ClassEnv {
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
   /** Each attempt that keeps failing has one. */
   readonly problems: Map<unknown, ReportedProblem> = new Map()
+  /** Names a workload that may lack a stored secret, in case it is the machine of an image. */
+  readonly machinesBehind: Broadcast<WorkloadId> = new Broadcast()
 
   constructor(parts: ClassEnvParts) {
     this.#parts = parts
@@ -124,6 +127,7 @@ export class ClassEnv {
     const order = found?.orders?.['env']
     if (order !== undefined) {
       const state = await order({ ...change }, cancel).catch((cause: unknown) => {
+        if (change.secrets !== undefined) this.machinesBehind.send(workload)
         // The caller repeats an order that has met a move or another order.
         throw isDwcpError(cause) && cause.retryable ? new DwcpError('ERR_WORKLOAD_MOVED', cause.message, { retryable: true, cause }) : cause
       })
@@ -140,13 +144,23 @@ export class ClassEnv {
   }
 
   /** The stored secrets that are newer than those which the machine of an image has. It does not start with a part of them. */
-  async secretsFor(workload: WorkloadId, known: PlainSecrets): Promise<PlainSecrets> {
+  async secretsFor(workload: WorkloadId, known: Readonly<Record<string, { readonly setMs: number }>>): Promise<PlainSecrets> {
     const late = (): DwcpError =>
       new DwcpError('ERR_CORE_NO_ANSWER', `the secrets of ${workload} cannot be read without a majority of the group`)
     using ending = new LinkedAbort(this.#parts.closing).abortAfter(this.#parts.clock, TIMEOUT_MS, late)
     const { secrets, failure } = await this.#newSecrets(workload, { declared: undefined, known }, ending.signal)
     if (failure !== undefined) throw failure
     return secrets
+  }
+
+  /** Gives the machine of an image the stored secrets that it lacks. Its disk is read only if there are any. */
+  async updateMachine({ id, orders }: HostedWorkload): Promise<void> {
+    const { clock, closing, secrets: store } = this.#parts
+    const late = (): DwcpError => new DwcpError('ERR_CORE_NO_ANSWER', 'they cannot be read without a majority of the group')
+    using ending = new LinkedAbort(closing).abortAfter(clock, TIMEOUT_MS, late)
+    if (Object.keys(await store.shelf.read(id, ending.signal)).length === 0) return
+    const secrets = await this.secretsFor(id, v.parse(EnvStateSchema, await orders?.['env']?.({}, closing)).secrets)
+    if (Object.keys(secrets).length > 0) await orders?.['env']?.({ secrets }, closing)
   }
 
   /** What the new program of an upgrade needs beyond that which the former one hands over. */
@@ -290,6 +304,7 @@ export class ClassEnv {
     const wanted = new Set<string>()
     const take = async (entries: readonly { readonly key: string; readonly value?: Uint8Array | undefined }[]): Promise<void> => {
       const changed = new Set(entries.map(({ key }) => key.slice(SECRETS_PREFIX.length)))
+      for (const owner of changed) this.machinesBehind.send(owner)
       for (const [id, attended] of this.#classes)
         if (ownersOf(id, attended.declared).some((owner) => changed.has(owner)) && envOfModule(attended.module)?.isImported)
           void this.#catchUp(attended)

@@ -10,6 +10,6 @@ export interface ImageStatus {
   readonly formerId?: string
   /** Present if the last new version was taken back. */
   readonly failure?: { readonly id: string; readonly reason: string }
-  /** `disk` is the number by which `grow-disk` knows a volume. */
+  /** `disk` is the number by which `grow-disk` knows a volume. `path` is empty if the version that runs does not mount it. */
   readonly volumes: readonly { readonly name: string; readonly path: string; readonly disk: number; readonly sizeBytes: number }[]
 }

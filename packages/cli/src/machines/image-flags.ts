@@ -3,6 +3,7 @@ import { withoutUndefined } from '@dwcp/base'
 import type { ImageSpec } from '@dwcp/core'
 import type { WorkloadImage } from '@dwcp/interface'
 import type { Command } from '../command.js'
+import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { usageError } from '../errors.js'
 import { wholeNumber } from '../units.js'
 
@@ -33,12 +34,12 @@ export function addImageFlags(command: Command): Command {
     .parsed('--cpus <count>', 'its processors (default: 1)', wholeNumber(1, 255))
     .option('--cpu <model>', 'its processor, such as x86-64-v3 or host (default: its own, or the best that its hosts share)')
     .option('--disk <size>', 'its disk, which takes only the room that is used (default: 8GiB)')
-    .repeated('--volume <name:path[:size]>', 'a disk at this path that outlives the image; can be repeated (default: 8GiB for each VOLUME)')
+    .repeated('--volume <name:path[:size]>', 'a disk at this path that outlives the image; NAME:delete deletes one; can be repeated (default: 8GiB for each VOLUME)')
     .option('--restart <policy>', 'start its command again when it ends: on-failure[:count], always or unless-stopped (default: no)')
 }
 
 /** Opens the image of `--image`. Without that flag it is undefined, and `words` may only name a program. @throws `ERR_CLI_USAGE` */
-export async function readImageFlags(flags: ImageFlags, words: readonly string[]): Promise<OpenedImage | undefined> {
+export async function readImageFlags(flags: ImageFlags & ConfirmFlags, words: readonly string[]): Promise<OpenedImage | undefined> {
   const { allow = [], cpu, cpus, disk, image, memory, port = [], volume = [], restart } = flags
   const options = withoutUndefined({
     ports: port.length > 0 ? port : undefined,
@@ -56,6 +57,8 @@ export async function readImageFlags(flags: ImageFlags, words: readonly string[]
     if (words.length > 1) throw usageError(`too many arguments: name one program, not ${words.length}`)
     return undefined
   }
+  const deleted = volume.flatMap((text) => /^([^:]+):delete$/.exec(text)?.[1] ?? [])
+  if (deleted.length > 0) await confirmLoss(flags, { question: `Delete all files of the volume ${deleted.join(' and of ')}?` })
   const { openImage } = await import('@dwcp/core/machines')
   return { image: await openImage(image), ...options, ...(words.length > 0 && { command: words }) }
 }

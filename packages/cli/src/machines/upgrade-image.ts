@@ -74,7 +74,7 @@ export function imageLines({ id: workload, image }: WorkloadStatus): readonly st
   return [
     `${workload}: ${parts.join('; ')}`,
     ...volumes.map(
-      ({ disk, name, path, sizeBytes }) => `${workload}: volume ${name} at ${path}, ${formatBytes(sizeBytes)} on disk ${disk}`,
+      ({ disk, name, path, sizeBytes }) => `${workload}: volume ${name} ${path ? `at ${path}` : 'is not mounted'}, ${formatBytes(sizeBytes)} on disk ${disk}`,
     ),
   ]
 }

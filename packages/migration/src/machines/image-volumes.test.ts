@@ -1,6 +1,6 @@
 import { expect, test } from 'vitest'
 import { imageDefinition, imageName } from './image-definition.ts'
-import { mergeVolumes, parseVolumes, splitVolumes, volumesText } from './image-volumes.ts'
+import { mergeVolumes, mountsOf, parseVolumes, placeVolumes, planVolumes, splitVolumes, volumesText } from './image-volumes.ts'
 
 const merged = (former: string[], given: string[], declared: string[] = []): string[] =>
   mergeVolumes(parseVolumes(former), parseVolumes(given), declared).map(({ name, path, size }) => `${name}:${path}:${size}`)
@@ -32,6 +32,32 @@ test('volumes keep their disks and never shrink, whatever a later start names', 
 test('the volumes of an earlier start can be named again, also if another has taken a path since', () => {
   const later = merged(['data:/data:1GiB'], ['data:/moved', 'extra:/data:2GiB'])
   expect(merged(later, ['data:/data'])).toEqual(['data:/data:1GiB', 'extra:/volumes/extra:2GiB'])
+})
+
+test('a deleted volume leaves a free disk, which only a later start gives to a new volume', () => {
+  const former = parseVolumes(['a:/a:1GiB', 'b:/b:1GiB', 'c:/c:1GiB'])
+  const disks = (volumes: typeof former) => placeVolumes(volumes).map(({ disk, name }) => `${name} ${disk}`)
+  const order = parseVolumes(['b:delete', 'unknown:delete'])
+  const first = mergeVolumes(former, order, ['/b'])
+  expect(disks(first)).toEqual(['a 2', 'c 4', 'b-2 5'])
+  expect(mergeVolumes(first, order, ['/b'])).toEqual(first)
+  expect(disks(mergeVolumes(first, parseVolumes(['d:/d', 'e:/e']), []))).toEqual(['a 2', 'd 3', 'c 4', 'b-2 5', 'e 6'])
+  const name = imageName({}) + volumesText(first)
+  expect([splitVolumes(name).volumes, imageDefinition('/', name).disks.length]).toEqual([first, 6])
+  expect(() => merged(many(8), ['v0:delete', 'new:/new'])).toThrow('8 at most')
+  expect(() => parseVolumes(['a:delete', 'a:/a'])).toThrow('a name twice')
+})
+
+test('a version that was rolled back to passes on its own mounts, and gets another volume only if it asks for that', () => {
+  const mounts = mountsOf(parseVolumes(['data:/data']))
+  const ofFailed = parseVolumes(['data:/moved:1GiB', 'extra:/data:1GiB', 'uploads:/uploads:1GiB'])
+  const paths = (given: string[], declared: string[]) => {
+    const plan = planVolumes(ofFailed, mounts, parseVolumes(given), declared)
+    return placeVolumes(plan.volumes, plan.mounts).map(({ path }) => path)
+  }
+  expect(paths([], ['/data'])).toEqual(['/data', '', ''])
+  expect(paths([], ['/data', '/uploads', '/new'])).toEqual(['/data', '', '/uploads', '/new'])
+  expect(paths(['extra:/extra', 'data:delete'], [])).toEqual(['/extra', ''])
 })
 
 test.each([

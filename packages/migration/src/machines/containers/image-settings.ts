@@ -2,7 +2,7 @@
 // with the machine, and its keepers and backups have it. Its first line has the same as JSON, for the node.
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
-import { ROOTS, type Volume } from '../image-volumes.js'
+import { type Mount, placeVolumes, type Volume } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { padded, SECTOR_BYTES } from './boot-loader.js'
@@ -34,6 +34,8 @@ export interface ImageVersion {
   /** When the command is started again. Absent on a disk of 3.1.0, whose first process cannot do that. */
   readonly restart?: string | undefined
   readonly settings: Readonly<Record<string, string>>
+  /** Present if it has not all volumes, or not at their paths, since a start with another image has changed those. */
+  readonly mounts?: readonly Mount[] | undefined
 }
 
 /** The gate of a new version. Its command must listen on one of the `ports`, if there are any. */
@@ -97,6 +99,7 @@ const VERSION = {
   packed: Extent,
   command: v.optional(v.array(v.string())),
   settings: v.record(v.string(), v.string()),
+  mounts: v.optional(v.array(v.object({ name: v.string(), path: v.string() }))),
 }
 const Stored = v.pipe(
   v.string(),
@@ -115,8 +118,8 @@ const Stored = v.pipe(
 )
 
 /** It has each key, so that it replaces all of another version that it is spread over. */
-export function versionOf({ command, config, id, label, layers, packed, root, settings }: ImageVersion): ImageVersion {
-  return { id, label, config, root, layers, packed, command, settings }
+export function versionOf({ command, config, id, label, layers, mounts, packed, root, settings }: ImageVersion): ImageVersion {
+  return { id, label, config, root, layers, packed, command, settings, mounts }
 }
 
 /** Merges a change into the settings of both versions. Null deletes one, and `replace` deletes those that are not named. @throws RangeError */
@@ -175,18 +178,20 @@ export async function changeSettings(
 }
 
 function wholeScriptOf(all: ImageSettings): string {
-  const { former, health, id, root, serial = 0, volumes = [] } = all
+  const { former, health, id, root, serial = 0, volumes } = all
   if (root === undefined) return `#${JSON.stringify(all)}\n${scriptOf(all)}`
   const device = (disk: number): string => `vd${String.fromCodePoint(97 + disk)}`
-  const own = (version: ImageVersion): string =>
-    `image_id=${quoted(version.id)}; root=/dev/${device(version.root ?? 0)}\n${scriptOf({ ...all, ...versionOf(version) })}`
   // A volume that lies in another one is mounted after that.
-  const mounts = volumes
-    .map(({ name, path }, index) => ({ path, line: `mount_volume ${device(ROOTS + index)} ${quoted(name)} ${quoted(path)}` }))
-    .toSorted((one, other) => one.path.length - other.path.length)
+  const mountLines = ({ mounts }: ImageVersion): readonly string[] =>
+    placeVolumes(volumes, mounts)
+      .filter(({ path }) => path !== '')
+      .toSorted((one, other) => one.path.length - other.path.length)
+      .map(({ disk, name, path }) => `mount_volume ${device(disk)} ${quoted(name)} ${quoted(path)}`)
+  const own = (version: ImageVersion): string => `image_id=${quoted(version.id)}; root=/dev/${device(version.root ?? 0)}
+mount_volumes() { ${[...mountLines(version), GIVE_BACK_ROOM].join('; ')}; }
+${scriptOf({ ...all, ...versionOf(version) })}`
   return `#${JSON.stringify({ ...all, id: LATER + id })}
 serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}
-mount_volumes() { ${[...mounts.map(({ line }) => line), GIVE_BACK_ROOM].join('; ')}; }
 ${former === undefined ? own(all) : `if [ -e ${FORMER_FLAG} ]; then\n${own(former)}else\n${own(all)}fi\n`}`
 }
 

@@ -1,20 +1,22 @@
 import { existsSync } from 'node:fs'
 import { mkdir, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
+import { isDeepStrictEqual } from 'node:util'
 import type { WorkloadId, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
 import { imageDefinition, imageName, isImageName, restartOf } from '../image-definition.js'
-import { mergeVolumes, parseVolumes, ROOTS, splitVolumes, type Volume, volumesText } from '../image-volumes.js'
+import { isFree, type Mount, mountsOf, parseVolumes, planVolumes, ROOTS, splitVolumes, type Volume, volumesText } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { readDisk } from './disk-access.js'
+import { sizeOfDisk } from '../recorded-settings.js'
+import { readDisk, writeDisk, zeroDisk } from './disk-access.js'
 import { emptyVolume } from './guest-volumes.js'
 import { writeImageDisk } from './image-disk.js'
-import { changeSettings, type ImageSecrets, type ImageSettings, withChange } from './image-settings.js'
+import { changeSettings, type ImageSecrets, type ImageSettings, type ImageVersion, withChange } from './image-settings.js'
 import { buildKernel } from './kernel.js'
 import { chooseProcessor, isForOlderHost, requireProcessor } from './processor-choice.js'
 import type { Image } from './read-image.js'
@@ -57,6 +59,8 @@ export class ImageStart implements AsyncDisposable {
   /** The raw files with the first content of the disks that are new, by their numbers. */
   readonly #contents = new Map<number, string>()
   #volumes: readonly Volume[] | undefined
+  /** Those of the version that this start asks for. */
+  #mounts: readonly Mount[] | undefined
   /** Present if the machine exists. */
   #versions: Versions | undefined
   /** Present if the machine exists, and gets another image. */
@@ -98,13 +102,14 @@ export class ImageStart implements AsyncDisposable {
     const exposed = Object.keys(image.config.ExposedPorts).flatMap((port) => /^(\d+)(?:\/tcp)?$/i.exec(port)?.[1] ?? [])
     const cpu = await chooseProcessor(this.#site, this.#spec)
     const had = former === undefined && !isForOlderHost(this.#spec) ? [] : former?.volumes
-    await this.#nameWith(
-      imageName({ ...this.#spec, cpu, ports: ports ?? [...new Set(exposed)] }),
-      had && mergeVolumes(had, named, Object.keys(image.config.Volumes)),
-    )
-    if (former?.volumes !== undefined) await this.#fitNewVolumes(ROOTS + former.volumes.length)
+    const newest = versions?.state === 'failed' ? versions.good : former
+    const isNewest = newest?.id === image.id
+    const plan = had && planVolumes(had, (isNewest ? newest : versions?.good)?.mounts, named, Object.keys(image.config.Volumes))
+    this.#mounts = plan?.mounts
+    await this.#nameWith(imageName({ ...this.#spec, cpu, ports: ports ?? [...new Set(exposed)] }), plan?.volumes)
+    if (former?.volumes !== undefined) await this.#fitNewVolumes(former.volumes)
     if (versions === undefined) await this.#writeContent(image)
-    else if ((versions.state === 'failed' ? versions.good : versions.settings).id !== image.id) await this.#prepareUpgrade(image, versions)
+    else if (!isNewest) await this.#prepareUpgrade(image, versions)
   }
 
   /** The definition from which the missing disks are made. */
@@ -124,21 +129,26 @@ export class ImageStart implements AsyncDisposable {
     const given = this.#given
     const versions = this.#versions
     const withGiven = (all: ImageSettings): ImageSettings => {
-      if (given === undefined || this.#upgrade !== undefined) return all
+      if (given === undefined) return all
+      if (this.#upgrade !== undefined) return keepMounts(all, this.#volumes)
       const changed = withChange(all, { settings: given.env, replace: given.replacesEnv })
-      const own = { command: given.command, ...(given.label !== undefined && { label: given.label }) }
+      const own = { command: given.command, mounts: this.#mounts, ...(given.label !== undefined && { label: given.label }) }
       // After a failed trial, the version that boots is the former one.
       return versions?.state === 'failed' && changed.former ? { ...changed, former: { ...changed.former, ...own } } : { ...changed, ...own }
     }
+    // A crash may have interrupted a deletion, and a new volume may get that disk now.
+    await this.#emptyFreeDisks(qemu, versions?.settings.volumes)
     const all = await changeSettings(this.#files, qemu, async (former) => ({
       ...withChange(withGiven(former), { secrets: await secretsOf?.(this.#spec.id, former.secrets) }),
       ...(former.restart !== undefined && { restart }),
       volumes: this.#volumes,
     }))
+    if (given !== undefined) await this.#emptyFreeDisks(qemu, this.#volumes)
     if (given === undefined || versions === undefined || this.#upgrade === undefined) return
     const { settings } = withChange({ ...all, ...versions.good }, { settings: given.env, replace: given.replacesEnv })
     const health = healthOf(given.health, await this.#site.read(this.name))
-    await installVersion({ files: this.#files, qemu }, this.#upgrade, { command: given.command, label: given.label, settings, health })
+    const own = { command: given.command, label: given.label, mounts: this.#mounts, settings }
+    await installVersion({ files: this.#files, qemu }, this.#upgrade, { ...own, health })
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -157,20 +167,36 @@ export class ImageStart implements AsyncDisposable {
     await writeFile(path, emptyVolume())
   }
 
-  /** A start that has failed may have left the disk of a volume. The next new volume gets it, and it must then have that one's size. */
-  async #fitNewVolumes(firstDisk: number): Promise<void> {
-    const empty = emptyVolume()
+  /** A new volume gets a disk that a deletion or a failed start has left, and that must then have its size. */
+  async #fitNewVolumes(former: readonly Volume[]): Promise<void> {
     for (const [disk, { size }] of imageDefinition(this.#scratch, String(this.name)).disks.entries()) {
-      if (disk < firstDisk || this.#contents.has(disk) || !empty.equals(await readDisk(this.#files, 0, empty.length, disk))) continue
+      const [had, volume] = [former[disk - ROOTS], this.#volumes?.[disk - ROOTS]]
+      if (volume === undefined || isFree(volume) || this.#contents.has(disk)) continue
+      if (!(had === undefined ? await this.#isEmpty(disk) : isFree(had))) continue
       await runTool('qemu-img', ['resize', '-q', '--shrink', '-f', 'qcow2', this.#files.disk(disk), `${size}`])
     }
+  }
+
+  /** The mark of an empty disk is written last, when the zeros are synced, so a deletion that was cut short is repeated. */
+  async #emptyFreeDisks(qemu: QemuProcess, volumes: readonly Volume[] = []): Promise<void> {
+    for (const [place, volume] of volumes.entries()) {
+      const disk = { files: this.#files, qemu, index: ROOTS + place }
+      if (!isFree(volume) || (await this.#isEmpty(disk.index))) continue
+      await zeroDisk(disk, 0, await sizeOfDisk(this.#files.disk(disk.index)))
+      for (const bytes of [Buffer.alloc(emptyVolume().length), emptyVolume()]) await writeDisk(disk, 0, bytes)
+    }
+  }
+
+  async #isEmpty(disk: number): Promise<boolean> {
+    const empty = emptyVolume()
+    return empty.equals(await readDisk(this.#files, 0, empty.length, disk))
   }
 
   async #prepareUpgrade(image: Image, versions: Versions): Promise<void> {
     const { id } = this.#spec
     const { good, settings } = versions
     requireRoots(settings, id, 'another image')
-    if (settings.volumes?.length === 0 && !this.#given?.replacesImage) {
+    if (settings.volumes?.every(isFree) && !this.#given?.replacesImage) {
       const ids = `${good.id.slice(0, 12)}, and this is ${image.id.slice(0, 12)}`
       const advice = `To keep its data, first start it with its present image and --volume NAME:PATH. To continue without that data, use "dwcp upgrade" while it runs, or delete it: dwcp delete-disks ${id}`
       throw machineError(
@@ -199,4 +225,12 @@ export class ImageStart implements AsyncDisposable {
     this.#contents.set(0, path)
     await writeImageDisk(path, { image, kernel: await buildKernel(), settings, sizeBytes: definition.disks[0]?.size ?? 0 })
   }
+}
+
+/** The versions that a machine has keep their mounts when another image brings others, so that a rollback finds its files where they were. */
+function keepMounts(all: ImageSettings, volumes: readonly Volume[] = []): ImageSettings {
+  const mounts = mountsOf(all.volumes ?? [])
+  if (isDeepStrictEqual(mounts, mountsOf(volumes))) return all
+  const kept = <Version extends ImageVersion>(version: Version): Version => ({ ...version, mounts: version.mounts ?? mounts })
+  return { ...kept(all), former: all.former && kept(all.former) }
 }

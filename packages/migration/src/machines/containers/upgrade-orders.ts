@@ -5,7 +5,7 @@ import { DwcpError, type HostedWorkload, type WorkloadImage } from '@dwcp/interf
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
-import { mergeVolumes } from '../image-volumes.js'
+import { planVolumes } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { asStored } from '../recorded-settings.js'
@@ -134,7 +134,8 @@ async function upgrade(
     throw new DwcpError('ERR_MACHINE_STATE', `${id} has yet to try the image ${short(newest)}: ${advice}`, { retryable: true })
   }
   const { volumes = [] } = now.settings
-  const [added] = mergeVolumes(volumes, [], Object.keys(image.config.Volumes)).slice(volumes.length)
+  const { mounts, volumes: wanted } = planVolumes(volumes, newest.mounts, [], Object.keys(image.config.Volumes))
+  const added = wanted.find(({ name }, index) => name !== volumes[index]?.name)
   if (added !== undefined) {
     const advice = `stop it, and start it with the new image. To keep what it has written there, first start it with its present image and --volume ${added.name}:${added.path}`
     throw machineError(
@@ -145,7 +146,7 @@ async function upgrade(
   // The disks may have grown since the start.
   const definition = await asStored(parts.definition(), files)
   const prepared = await prepareRoot(image, now, definition, scratchOf(files))
-  await installVersion(parts, prepared, { ...own, health: healthOf(health, definition), signal })
+  await installVersion(parts, prepared, { ...own, mounts, health: healthOf(health, definition), signal })
 }
 
 /** @throws `ERR_MACHINE_STATE` */

@@ -2,7 +2,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { isDeepStrictEqual } from 'node:util'
 import { SerialQueue, withoutUndefined } from '@dwcp/base'
 import type { ImageStatus } from '@dwcp/interface'
-import { ROOTS } from '../image-volumes.js'
+import { placeVolumes } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { readVersions, type Versions } from './versions.js'
@@ -70,10 +70,10 @@ export class VersionWatch {
 
   async #describe(versions: Versions): Promise<ImageStatus> {
     const { good, reason, settings, state } = versions
-    const volumes = (settings.volumes ?? []).map(async ({ name, path }, index) => {
-      const disk = ROOTS + index
-      return { name, path, disk, sizeBytes: await sizeOfDisk(this.#files.disk(disk)) }
-    })
+    const volumes = placeVolumes(settings.volumes, (state === 'failed' ? good : settings).mounts).map(async (volume) => ({
+      ...volume,
+      sizeBytes: await sizeOfDisk(this.#files.disk(volume.disk)),
+    }))
     return {
       id: good.id,
       ...withoutUndefined({

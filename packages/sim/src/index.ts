@@ -8,6 +8,7 @@ export { type Call, History, type Operation } from './linearizability/history.js
 export { type KeyValueInput, type KeyValueOutput, keyValueModel, type SequentialModel } from './linearizability/key-value-model.js'
 export { ManualClock, settled } from './manual-clock.js'
 export type { LinkOptions, Network } from './network.js'
+export { politeArgs, politeFirmware } from './polite-firmware.js'
 export { reservePort } from './reserve-port.js'
 export { SeededRandom } from './seeded-random.js'
 export { IS_WHOLE, shareOf } from './share.js'

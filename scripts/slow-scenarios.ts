@@ -57,6 +57,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/off.scenario.test.ts',
   'packages/dwcp/test/machines/old-copies.scenario.test.ts',
   'packages/dwcp/test/machines/pipe.scenario.test.ts',
+  'packages/dwcp/test/machines/snapshots.scenario.test.ts',
   'packages/dwcp/test/migrations/model.scenario.test.ts',
   'packages/dwcp/test/migrations/nodes.scenario.test.ts',
   'packages/dwcp/test/migrations/rules.scenario.test.ts',

@@ -17,6 +17,7 @@ import { addClusterCommand } from './group/cluster-command.js'
 import { addKvCommand } from './group/kv-command.js'
 import { addKubeCommand } from './kube/kube-command.js'
 import { addGuestCommands } from './machines/guest-commands.js'
+import { addSnapshotCommand } from './machines/snapshot-command.js'
 import { addKernelCommand } from './machines/start-image.js'
 import { addClientCommands } from './node/client-commands.js'
 import { addNodeCommands } from './node/commands.js'
@@ -74,6 +75,7 @@ export function createProgram(version: string): Command {
   addLogsCommand(program)
   program.commandsGroup('Operate virtual machines:')
   addGuestCommands(program)
+  addSnapshotCommand(program)
   addDeleteDisksCommand(program)
   addKernelCommand(program)
   program.commandsGroup('Move workloads:')

@@ -14,6 +14,7 @@ export type CoreErrorCode =
   | 'ERR_CORE_CLOSED'
   | 'ERR_CORE_DATA_AT_RISK'
   | 'ERR_CORE_DISKS'
+  | 'ERR_CORE_SNAPSHOT'
   | 'ERR_CORE_NO_FORMER_STATE'
   | 'ERR_CORE_DENIED'
   | 'ERR_CORE_FILE'

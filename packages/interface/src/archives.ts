@@ -14,6 +14,8 @@ export type ArchiveSink = (bytes: ArchiveBytes, signal: AbortSignal) => Promise<
 export interface ArchiveOptions {
   /** The `state` of an earlier archive. If the driver still knows what has changed since, the new one has only that. */
   readonly since?: string | undefined
+  /** Set if it is for a snapshot or a clone. It then has only the disks, and the driver records their changes apart from those for backups. */
+  readonly use?: 'snapshot' | 'clone' | undefined
   readonly signal: AbortSignal
 }
 
@@ -40,14 +42,66 @@ export interface ArchiveRestoreOptions {
    * Lets the restored disks take the place of those that are here, in one step that a crash cannot split. `noteFor` makes their note
    * from that of the archive. @defaultValue disks that are here refuse the restore
    */
-  readonly inPlace?: { noteFor(archived: string | undefined): string }
+  readonly inPlace?: {
+    noteFor(archived: string | undefined): string
+    /**
+     * Makes them the next generation of the disks that are here, whose workload may run while they are written. It is called when they are
+     * whole, and must turn that off.
+     */
+    takeOver?(): Promise<void>
+  }
+  /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else free ones. */
+  readonly clone?: { readonly ports?: readonly string[] | undefined } | undefined
   /** Whether it is only a drill, which reads back what it writes. @defaultValue false */
   readonly isTrial?: boolean
   readonly signal: AbortSignal
 }
 
+/** The disks of a workload as they were at one moment. */
+export interface Snapshot {
+  readonly workload: WorkloadId
+  readonly name: string
+  readonly description?: string | undefined
+  readonly takenMs: number
+  /** When it was taken or last restored. The next snapshot builds on the one that was used last. */
+  readonly usedMs: number
+  /** The identity that the disks had. */
+  readonly identity: string
+  /** The room that it takes beside the snapshots on which it builds. */
+  readonly storedBytes: number
+  /** Present if it is known to be damaged. */
+  readonly problem?: string | undefined
+}
+
+/** What is said of a snapshot when it is taken. */
+export interface SnapshotOrder extends Pick<Snapshot, 'name' | 'description' | 'identity'> {
+  /** The name of the snapshot to build on. */
+  readonly parent?: string | undefined
+  /** Gets the workload's archive, with only the changes since that state if its node still knows them, and resolves as `keep` does. */
+  read<T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>): Promise<T>
+  readonly signal: AbortSignal
+}
+
+/** The snapshots that one node keeps. Their workloads may be on any node. */
+export interface SnapshotStore {
+  /** Lists those of one workload or of all, the oldest first. */
+  list(id?: WorkloadId): Promise<readonly Snapshot[]>
+  /** @returns what the snapshot lacks, for a person */
+  take(id: WorkloadId, order: SnapshotOrder): Promise<readonly string[]>
+  /** Verifies a snapshot, and gives it to `sink` as a whole archive. With `isRestore`, it counts as used afterwards. */
+  read(
+    id: WorkloadId,
+    name: string,
+    sink: ArchiveSink,
+    options: { readonly isRestore: boolean; readonly signal: AbortSignal },
+  ): Promise<void>
+  /** Deletes one snapshot, or without a name all. That needs no room. @returns why some of its room is still taken, if it is */
+  delete(id: WorkloadId, name: string | undefined, signal: AbortSignal): Promise<string | undefined>
+}
+
 /** Backs up and restores the workloads of a kind that has disks. An archive holds all disks of one as they were at one moment. */
 export interface ArchiveStore {
+  readonly snapshots?: SnapshotStore
   /** Takes the archive of a workload that is off. One that runs has its own `archive`. */
   take(id: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void>
   /** Makes a workload that is off. @returns sentences about what its user has to know */

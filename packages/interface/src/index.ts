@@ -7,6 +7,9 @@ export type {
   ArchiveRestoreOptions,
   ArchiveSink,
   ArchiveStore,
+  Snapshot,
+  SnapshotOrder,
+  SnapshotStore,
 } from './archives.js'
 export { decodeBounded } from './bounded-msgpack.js'
 export {

@@ -32,6 +32,7 @@ interface Disks {
 interface Deletion {
   readonly deleted: readonly Disks[]
   readonly kept: readonly (Disks & { readonly reason: string })[]
+  readonly snapshots?: readonly { readonly name: string; readonly node: string; readonly reason?: string }[]
 }
 
 const OUTCOMES: Readonly<Record<string, string>> = {
@@ -75,7 +76,7 @@ export function addDeleteDisksCommand(program: Command): void {
   addDirectoryFlag(program.command('delete-disks'))
     .summary('delete the disks of a virtual machine that is off')
     .description(
-      'Deletes the disks of a virtual machine that is off, and their old copies on all nodes of the fleet. It lists them, and asks first. Bases, and files that DWCP has not made, are kept.',
+      'Deletes the disks of a virtual machine that is off, with their old copies and its snapshots on all nodes of the fleet. It lists them, and asks first. Bases, and files that DWCP has not made, are kept.',
     )
     .argument('<machine>')
     .option('--on <node>', 'delete only the disks on this node, such as an old copy of a machine that runs elsewhere')
@@ -102,6 +103,9 @@ export function addDeleteDisksCommand(program: Command): void {
       if (done === undefined) return tellDone()
       const deletion = answerWith<Deletion>(done, 'deleted', 'kept')
       for (const one of deletion.deleted) output.line(`deleted ${disksText(workload, one)}`)
+      for (const { name, node, reason } of deletion.snapshots ?? [])
+        if (reason === undefined) output.line(`deleted the snapshot ${name} on ${node}`)
+        else failCheck(`kept the snapshot ${name} on ${node}: ${reason}`)
       output.record({ workload, ...deletion })
       for (const one of deletion.kept) failCheck(`kept ${disksText(workload, one)}: ${one.reason}`)
     })

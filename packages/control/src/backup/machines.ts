@@ -5,7 +5,7 @@ import { messageOf } from '@dwcp/base'
 import { type ArchiveChain, isDwcpError } from '@dwcp/interface'
 import type { Parts } from '../loop/parts.js'
 import { damaged, readPieces } from './directory.js'
-import type { Part } from './manifest.js'
+import { type Part, workloadPart } from './manifest.js'
 import type { OpenBackup } from './place.js'
 
 /** The kind of the parts that hold a machine. */
@@ -39,7 +39,7 @@ export async function restoreMachine(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const { node } = parts
-  const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal)
+  const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal, undefined, part.name.slice(workloadPart('').length))
   if (part.isOff) return notes
   const { machine, ...needs } = await node.backups.machines.startOf(id)
   const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })

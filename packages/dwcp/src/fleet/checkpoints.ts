@@ -13,16 +13,14 @@ import {
 } from '@dwcp/interface'
 import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
+import type { ArchiveRequest } from './fleet-messages.js'
 
 /** Takes the bytes of a checkpoint. Each piece is valid until the next one is asked for. */
 type CheckpointSink = (bytes: StoredBytes) => Promise<void>
 
-/** Asks for the archive of a workload with disks in the place of a checkpoint. */
-type Archive = { readonly since?: string }
-
 interface FetchOptions {
   readonly signal?: AbortSignal | undefined
-  readonly archive?: Archive
+  readonly archive?: ArchiveRequest
   /** Whether the sink takes bytes that offer nothing but `writeTo`. */
   readonly isForFile?: boolean | undefined
 }
@@ -32,14 +30,14 @@ interface CheckpointOrder {
   readonly ticket: string
   /** Offers lanes of this name. It takes the place of the ticket if they are used. */
   readonly lanes?: string | undefined
-  readonly archive?: Archive | undefined
+  readonly archive?: ArchiveRequest | undefined
 }
 
 interface CheckpointParts {
   readonly transport: MessageTransport
   readonly calls: FleetCalls
   readonly durable: { copy(workload: WorkloadId, sink: CheckpointSink, signal?: AbortSignal): Promise<boolean> }
-  readonly disks: { archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> }
+  readonly disks: { archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions & ArchiveRequest): Promise<void> }
   /** Whether the link to a peer is fast enough for a pipe. */
   readonly usesPipe: (peer: NodeId) => boolean
   readonly clock: Clock
@@ -117,7 +115,12 @@ export class Checkpoints implements Disposable {
     await this.#copy(workload, sink, ending.signal, archive)
   }
 
-  async #copy(workload: WorkloadId, sink: CheckpointSink, signal: AbortSignal | undefined, archive: Archive | undefined): Promise<boolean> {
+  async #copy(
+    workload: WorkloadId,
+    sink: CheckpointSink,
+    signal: AbortSignal | undefined,
+    archive: ArchiveRequest | undefined,
+  ): Promise<boolean> {
     if (archive === undefined) return this.#parts.durable.copy(workload, sink, signal)
     await this.#parts.disks.archive(workload, sink, { ...archive, signal: signal ?? new AbortController().signal })
     return true

@@ -75,6 +75,8 @@ const FEATURES = [
   'migrations',
   // It knows the `allow` of an image, and deletes volumes.
   'image-calls',
+  // It keeps the snapshots of machines, and restores and clones machines from them.
+  'snapshots',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -45,6 +45,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['logs', 6_000],
   ['figures', 3_000],
   ['copies', 3_000],
+  ['snapshots', 10_000],
+  ['snapshot-progress', 3_000],
   ['order.console.read', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */

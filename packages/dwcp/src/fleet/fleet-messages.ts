@@ -93,11 +93,20 @@ export interface Origin {
   readonly onBehalfOf?: Principal
 }
 
+/** Asks for the archive of a workload with disks, or of its `snapshot`, in the place of a checkpoint. */
+export interface ArchiveRequest {
+  readonly since?: string
+  readonly use?: 'snapshot' | 'clone'
+  readonly snapshot?: string
+}
+
 /** What one node asks of another. The table of operations has the schemas. */
 export type FleetRequest =
   | WorkloadRequest
   | LogRequest
   | { readonly kind: 'copies' | 'verify-copies'; readonly workload?: WorkloadId; readonly after?: string }
+  | { readonly kind: 'snapshots'; readonly workload?: WorkloadId }
+  | { readonly kind: 'snapshot-progress'; readonly ticket: string; readonly workload?: never }
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
   /** Asks a member to send an image that it keeps for a spec. */
   | { readonly kind: 'image'; readonly digest: string; readonly workload?: never }
@@ -110,7 +119,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     | { readonly kind: 'find'; readonly isStarting: boolean }
     | { readonly kind: 'program' | 'figures' }
     /** Asks the owner of a durable workload to send a checkpoint for a backup. */
-    | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: { readonly since?: string } }
+    | { readonly kind: 'checkpoint'; readonly ticket: string; readonly lanes?: string; readonly archive?: ArchiveRequest }
     /** Has the owner of a durable program go on from the checkpoint of a backup, or a machine from a new image. */
     | { readonly kind: 'restore' | 'upgrade-image'; readonly image: { readonly digest: string; readonly lengthBytes: number } | undefined }
     /** Has an owner give up a lost copy, so that a backup can take its name. */
@@ -139,6 +148,7 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
     /** These go only to nodes that know disks. */
     | { readonly kind: 'disks' | 'rest' }
     | { readonly kind: 'stop' | 'start'; readonly timeoutMs?: number; readonly isDeclared?: boolean | undefined }
+    | { readonly kind: 'snapshot-step'; readonly ticket: string; readonly order: object }
     | { readonly kind: 'delete-disks'; readonly identity: string; readonly generation: number }
     | ({ readonly kind: 'env' } & EnvChange)
     /** An order to the driver of the workload, with the arguments of its operation. */

@@ -78,7 +78,13 @@ export const PEER_OPERATIONS: Operations = {
       workload: Name,
       ticket: v.pipe(v.string(), v.uuid()),
       lanes: v.optional(v.pipe(v.string(), v.uuid())),
-      archive: v.optional(v.object({ since: v.exactOptional(Name) })),
+      archive: v.optional(
+        v.object({
+          since: v.exactOptional(Name),
+          use: v.exactOptional(v.picklist(['snapshot', 'clone'])),
+          snapshot: v.exactOptional(Name),
+        }),
+      ),
     }),
     result: v.void(),
     handle: (order, context) => context.fleet.checkpoints.send(peerOf(context), order, context.signal),

@@ -2,6 +2,8 @@ import { IMAGE_OPERATIONS } from '../kinds/machines/operations/image-operations.
 import { IMAGE_PEER_OPERATIONS, IMAGE_UPGRADE_OPERATIONS } from '../kinds/machines/operations/image-upgrades.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from '../kinds/machines/operations/off-operations.js'
 import { ORDER_OPERATIONS } from '../kinds/machines/operations/order-operations.js'
+import { SNAPSHOT_OPERATIONS } from '../kinds/machines/operations/snapshot-operations.js'
+import { SNAPSHOT_PEER_OPERATIONS } from '../kinds/machines/operations/snapshot-steps.js'
 import { ENV_OPERATIONS, ENV_PEER_OPERATIONS } from '../kinds/programs/operations/env-operations.js'
 import { OBJECT_OPERATIONS } from '../kinds/programs/operations/object-operations.js'
 import { COPY_OPERATIONS, COPY_PEER_OPERATIONS } from './copy-operations.js'
@@ -37,6 +39,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...ORDER_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
+    ...SNAPSHOT_OPERATIONS,
     ...LOSS_OPERATIONS,
     ...COPY_OPERATIONS,
     ...FLEET_OPERATIONS,
@@ -54,6 +57,7 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({
     ...PEER_OPERATIONS,
     ...DISK_PEER_OPERATIONS,
+    ...SNAPSHOT_PEER_OPERATIONS,
     ...IMAGE_PEER_OPERATIONS,
     ...ENV_PEER_OPERATIONS,
     ...LOG_PEER_OPERATIONS,

@@ -9,6 +9,7 @@ import { inspectHost, isBefore, type MachineHost } from './host.js'
 import { definitionOf, isImageName } from './image-definition.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
+import { readWithOwnPorts } from './own-ports.js'
 import { readOffer } from './processor-offers.js'
 import { type Launch, livingPid } from './qemu-process.js'
 import { asSent, asStored } from './recorded-settings.js'
@@ -46,7 +47,7 @@ export class MachineSite {
 
   /** This node's definition of a name, as it is now. */
   read(name: unknown): Promise<MachineDefinition> {
-    return definitionOf(this.#definitions, name)
+    return readWithOwnPorts(name, (plain) => definitionOf(this.#definitions, plain))
   }
 
   /** Whether a machine is starting, arriving or running in its directory. */

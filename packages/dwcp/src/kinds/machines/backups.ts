@@ -41,7 +41,7 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
         .filter(({ node }) => answered.has(node))
         .map((one) => ({ node: one.node, isNewest: newest.includes(one), isOff: one.isOff, isStopped: one.isStopped }))
     },
-    async restore(workload, archives, signal, inPlace) {
+    async restore(workload, archives, signal, inPlace, original = workload) {
       const store = kinds.require(MACHINE_KIND).archives
       if (store === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${self} restores no backups`)
       const { all, answered, newest } = await disks.survey(workload)
@@ -51,7 +51,8 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       // The list is cut off when it gets long, so the disks that exist come first.
       const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
-      const notes = await store.restore(workload, archives, { replaces, signal, ...(inPlace && { inPlace: { noteFor } }) })
+      const clone = original !== workload && disks.heardOf(original).all.length > 0 ? {} : undefined
+      const notes = await store.restore(workload, archives, { replaces, signal, clone, ...(inPlace && { inPlace: { noteFor } }) })
       await disks.local.read(workload)
       return notes
     },

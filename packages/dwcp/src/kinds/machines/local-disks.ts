@@ -24,9 +24,10 @@ import type { Migrator } from '@dwcp/migration'
 import * as v from 'valibot'
 import { Broadcast } from '../../broadcast.js'
 import { type DiskRecord, DiskRecordSchema } from '../../fleet/disk-records.js'
-import type { Needs } from '../../fleet/fleet-messages.js'
+import type { ArchiveRequest, Needs } from '../../fleet/fleet-messages.js'
 import type { Room } from '../../fleet/room.js'
 import type { WorkloadTable } from '../../workloads/workload-table.js'
+import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
 import { type Note, noteText, parseNote } from './wanted-note.js'
 
@@ -217,10 +218,15 @@ export class LocalDisks implements Disposable {
     await this.read(workload)
   }
 
-  /** Gives `sink` the archive of a workload, on or off. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
-  async archive(workload: WorkloadId, sink: ArchiveSink, options: ArchiveOptions): Promise<void> {
+  /** Gives `sink` the archive of a workload, on or off, or of its `snapshot`. @throws `ERR_CORE_DISKS` while it moves, or if it is not here */
+  async archive(workload: WorkloadId, sink: ArchiveSink, { snapshot, ...options }: ArchiveOptions & ArchiveRequest): Promise<void> {
     const { kinds, migrator, options: own, table } = this.#parts
     const refusal = (why: string): DwcpError => new DwcpError('ERR_CORE_DISKS', why, { details: { workload } })
+    if (snapshot !== undefined) {
+      const snapshots = kinds.require(MACHINE_KIND).archives?.snapshots
+      if (snapshots === undefined) throw refusal(`${own.id} keeps no snapshots`)
+      return snapshots.read(workload, snapshot, sink, { isRestore: options.use !== 'clone', signal: options.signal })
+    }
     if (migrator.phase(workload) !== undefined) throw refusal('it is being sent to another node')
     const running = table.find(workload)
     if (running?.archive !== undefined) return running.archive(sink, options)

@@ -1,6 +1,6 @@
 // The archive of a machine, as a backup keeps it. docs/wire/backup.md describes the bytes.
 import { withoutUndefined } from '@dwcp/base'
-import type { ArchiveBytes, ArchiveReport, DurableSettings, RunSender, StoredBytes } from '@dwcp/interface'
+import type { ArchiveBytes, ArchiveReport, DurableSettings, RunSender, Snapshot, StoredBytes } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { type FileExtent, hasFileHashes } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
@@ -12,6 +12,13 @@ import { type ArchiveInput, FileInput, invalid, openInput } from './archive-inpu
 /** A part of a file or a disk. One without bytes holds zeros. */
 export interface Piece extends DiskRange {
   readonly bytes?: Uint8Array
+  /** Takes back what the snapshots before this one have there, so that the base shows again. Only a stored snapshot has such pieces. */
+  readonly isUnwritten?: boolean
+}
+
+/** A piece of a disk, with the offset of its bytes in the archive in place of those. */
+export interface PlacedPiece extends Omit<Piece, 'bytes'> {
+  readonly atBytes?: number
 }
 
 /** What is read of a file or a disk in one step. */
@@ -60,15 +67,20 @@ export interface ArchiveHead {
   readonly files: readonly ArchivedFile[]
   readonly disks: readonly ArchivedDisk[]
   readonly leftOut: readonly string[]
+  /** Set in a stored snapshot. */
+  readonly snapshot?: Pick<Snapshot, 'workload' | 'description' | 'takenMs' | 'identity'> | undefined
+  /** The bytes of all its pieces, if they were known beforehand. */
+  readonly contentBytes?: number | undefined
 }
 
 /** The length of the longest piece. */
 export const PIECE_BYTES: number = 1 << 20
 const MAGIC = 'DWCPmac1'
 const MAX_HEAD_BYTES = 1 << 20
-const RECORD = { end: 0, bytes: 1, zeros: 2 } as const
+const RECORD = { end: 0, bytes: 1, zeros: 2, unwritten: 3 } as const
 const RECORD_BYTES = 15
 const DIGEST_BYTES = 16
+const HASH_STEP_BYTES = 64 << 20
 
 const Size = v.pipe(v.number(), v.safeInteger(), v.minValue(0))
 const Path = v.pipe(v.string(), v.regex(/^[^\0]+$/))
@@ -95,6 +107,8 @@ const Head = v.pipe(
       }),
     ),
     leftOut: v.array(v.string()),
+    snapshot: v.optional(v.object({ workload: v.string(), description: Maybe, takenMs: Size, identity: v.string() })),
+    contentBytes: v.optional(Size),
   }),
 )
 
@@ -158,13 +172,20 @@ function* recordsOf(entry: number, pieces: Pieces): Generator<ArchiveStep> {
     yield Buffer.concat(pieces.flatMap((piece) => [recordOf(entry, piece), ...(piece.bytes ? [piece.bytes] : [])]))
 }
 
-function recordOf(entry: number, { bytes, lengthBytes, offsetBytes }: Piece): Buffer {
+function recordOf(entry: number, { bytes, isUnwritten, lengthBytes, offsetBytes }: Piece): Buffer {
   const record = Buffer.alloc(RECORD_BYTES)
-  record.writeUInt8(bytes ? RECORD.bytes : RECORD.zeros)
+  record.writeUInt8(bytes ? RECORD.bytes : isUnwritten ? RECORD.unwritten : RECORD.zeros)
   record.writeUInt16BE(entry, 1)
   record.writeBigUInt64BE(BigInt(offsetBytes), 3)
   record.writeUInt32BE(lengthBytes, 11)
   return record
+}
+
+function rangeOf(record: Buffer, entry: { readonly sizeBytes: number } | undefined, lastKind: number): DiskRange {
+  const range = { offsetBytes: Number(record.readBigUInt64BE(3)), lengthBytes: record.readUInt32BE(11) }
+  if (record.readUInt8() > lastKind || range.lengthBytes > PIECE_BYTES || range.offsetBytes + range.lengthBytes > (entry?.sizeBytes ?? -1))
+    throw invalid('a piece lies outside its file')
+  return range
 }
 
 /** Writes pages in the place of their pieces. It is called in the order of the archive, between the pieces that are yielded. */
@@ -176,8 +197,10 @@ export class ArchiveReader implements AsyncDisposable {
   readonly #input: ArchiveInput
   /** The record that was read too far. */
   #next: Buffer | undefined
+  readonly #headBytes: number
 
-  private constructor(head: ArchiveHead, input: ArchiveInput) {
+  private constructor(head: ArchiveHead, input: ArchiveInput, headBytes: number) {
+    this.#headBytes = headBytes
     this.head = head
     this.#input = input
   }
@@ -190,7 +213,7 @@ export class ArchiveReader implements AsyncDisposable {
       if (start.toString('latin1', 0, MAGIC.length) !== MAGIC || length > MAX_HEAD_BYTES) throw invalid('it is none, or of a later version')
       const head = v.safeParse(Head, String(await input.read(length)))
       if (!head.success) throw invalid('its head is malformed')
-      return new ArchiveReader(head.output, input)
+      return new ArchiveReader(head.output, input, start.length + length)
     } catch (error) {
       await input.close()
       throw error
@@ -207,6 +230,31 @@ export class ArchiveReader implements AsyncDisposable {
   async *diskPieces(carry?: Carry): AsyncGenerator<{ readonly disk: number; readonly piece: Piece }, void, undefined> {
     for await (const { index, piece } of this.#between(this.head.files.length, Number.POSITIVE_INFINITY, carry))
       yield { disk: index, piece }
+  }
+
+  /** Yields where the pieces of a stored snapshot are, and reads as few of their bytes as it can. Call it before any other method. */
+  async *placedPieces(isVerified: boolean): AsyncGenerator<{ readonly disk: number; readonly piece: PlacedPiece }, void, undefined> {
+    let hashedBytes = 0
+    // It ends with the archive at the latest.
+    for (let atBytes = this.#headBytes + RECORD_BYTES; ; atBytes += RECORD_BYTES) {
+      const record = Buffer.from(await this.#input.read(RECORD_BYTES))
+      const kind = record.readUInt8()
+      if (kind === RECORD.end) return void (this.#next = record)
+      const disk = record.readUInt16BE(1)
+      const range = rangeOf(record, this.head.disks[disk], RECORD.unwritten)
+      yield { disk, piece: kind === RECORD.bytes ? { ...range, atBytes } : { ...range, isUnwritten: kind === RECORD.unwritten } }
+      if (kind !== RECORD.bytes) continue
+      await this.#skip(range.lengthBytes)
+      atBytes += range.lengthBytes
+      // Hashing all at the end could not be interrupted.
+      if (!isVerified || !(this.#input instanceof FileInput) || atBytes - hashedBytes < HASH_STEP_BYTES) continue
+      await this.#input.catchUp()
+      hashedBytes = atBytes
+    }
+  }
+
+  async #skip(lengthBytes: number): Promise<void> {
+    await (this.#input instanceof FileInput ? this.#input.skip(lengthBytes) : this.#input.read(lengthBytes))
   }
 
   /** Reads the records up to those of the entry `last`. Indexes count from the entry `first`, and earlier ones are passed over. */
@@ -228,15 +276,9 @@ export class ArchiveReader implements AsyncDisposable {
       const entry = record.readUInt16BE(1)
       this.#next = kind === RECORD.end || entry > last ? record : undefined
       if (this.#next !== undefined) return await flush()
-      const range = { offsetBytes: Number(record.readBigUInt64BE(3)), lengthBytes: record.readUInt32BE(11) }
-      if (
-        kind > RECORD.zeros ||
-        range.lengthBytes > PIECE_BYTES ||
-        range.offsetBytes + range.lengthBytes > (entries[entry]?.sizeBytes ?? -1)
-      )
-        throw invalid('a piece lies outside its file')
+      const range = rangeOf(record, entries[entry], RECORD.zeros)
       if (entry < first) {
-        if (kind === RECORD.bytes) await (file?.skip(range.lengthBytes) ?? this.#input.read(range.lengthBytes))
+        if (kind === RECORD.bytes) await this.#skip(range.lengthBytes)
         continue
       }
       const firstPage = range.offsetBytes / PAGE_BYTES

@@ -15,6 +15,8 @@ import { describeMachine, readNamedFile } from './named-files.js'
 const SINCE = `${OWN_PREFIX}since-`
 /** Each of them is updated by every write. So many schedules can build on theirs. */
 const MAX_STATES = 4
+/** Begins the name of the one bitmap that records the writes since the last snapshot. */
+const SINCE_SNAPSHOT = `${OWN_PREFIX}snapshot-`
 
 /** Takes the archives of one running machine, one at a time. */
 export class LiveBackups {
@@ -34,14 +36,16 @@ export class LiveBackups {
     this.#isMoving = isMoving
   }
 
-  take(sink: ArchiveSink, { signal, since }: ArchiveOptions): Promise<void> {
+  take(sink: ArchiveSink, { signal, ...options }: ArchiveOptions): Promise<void> {
     const interrupted = this.#interrupted.signal
     return this.#turns.run(async () => {
       const machine = this.#machine()
       using ending = new LinkedAbort(signal, interrupted, machine.qemu.qmp.closed)
       ending.signal.throwIfAborted()
       if (this.#isMoving()) throw isMoving()
-      await this.#take(machine, sink, since, ending.signal).catch((error: unknown) => Promise.reject(ending.signal.reason ?? error))
+      await this.#take(machine, sink, { ...options, signal: ending.signal }).catch((error: unknown) =>
+        Promise.reject(ending.signal.reason ?? error),
+      )
     })
   }
 
@@ -74,16 +78,18 @@ export class LiveBackups {
     }
   }
 
-  async #take(machine: Running, sink: ArchiveSink, wanted: string | undefined, signal: AbortSignal): Promise<void> {
+  async #take(machine: Running, sink: ArchiveSink, { signal, since: wanted, use }: ArchiveOptions): Promise<void> {
     const { definition, files, qemu } = machine
     const disks = await readDisks(qemu.qmp, definition)
     const added = await addedDrives(machine, this.#id)
-    const described = await describeMachine(files, { id: this.#id, definition }, disks)
+    const described = await describeMachine(files, { id: this.#id, definition, use }, disks)
+    const [prefix, maxStates] = use === 'snapshot' ? [SINCE_SNAPSHOT, 1] : [SINCE, MAX_STATES]
     // The bitmap's name covers the files and the sizes, so after a change of those the next archive is whole.
-    const bitmapOf = (state: string): string => SINCE + hash('sha256', JSON.stringify([state, described.files, described.disks]))
+    const bitmapOf = (state: string): string => prefix + hash('sha256', JSON.stringify([state, described.files, described.disks]))
     const isKnown = wanted !== undefined && disks.length > 0 && disks.every(({ writtenBytes }) => writtenBytes.has(bitmapOf(wanted)))
-    // A whole archive that was asked for as changes is stored as a delta, on which no later one builds.
-    const state = wanted === undefined && disks.length > 0 ? randomUUID() : undefined
+    // A whole backup that was asked for as changes is stored as a delta, on which no later one builds.
+    const isBuiltOn = use === undefined ? wanted === undefined : use === 'snapshot'
+    const state = isBuiltOn && disks.length > 0 ? randomUUID() : undefined
     if (state !== undefined) await addBitmap(qemu.qmp, definition, bitmapOf(state))
     const head: ArchiveHead = {
       ...described,
@@ -96,7 +102,7 @@ export class LiveBackups {
     const writing = { threads: 0, signal }
     const batches = readDisksAtOneMoment(machine, { disks, since: isKnown ? bitmapOf(wanted) : undefined, whileStopped, writing, signal })
     const filled = (isKnown ? this.#filled.get(bitmapOf(wanted))?.copy() : undefined) ?? FilledSpace.before(head.disks, isKnown)
-    const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(SINCE))
+    const former = [...(disks[0]?.writtenBytes.keys() ?? [])].filter((name) => name.startsWith(prefix))
     let unused = state === undefined ? [] : [bitmapOf(state)]
     try {
       await sink(
@@ -105,7 +111,7 @@ export class LiveBackups {
       )
       if (state === undefined) return
       this.#filled.set(bitmapOf(state), filled)
-      unused = former.slice(MAX_STATES - 1)
+      unused = former.slice(maxStates - 1)
       for (const name of unused) this.#filled.delete(name)
     } finally {
       // A sink that has failed may have left the passes unfinished.

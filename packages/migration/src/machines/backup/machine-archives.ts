@@ -21,6 +21,7 @@ import { livingPid } from '../qemu-process.js'
 import { ArchiveReader, type Batch, reportOf, writeArchive } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
 import { FilledSpace } from './filled-space.js'
+import { MachineSnapshots } from './machine-snapshots.js'
 import { describeMachine, readNamedFile } from './named-files.js'
 import { restoreMachine } from './restore-machine.js'
 
@@ -28,6 +29,7 @@ const Info = v.pipe(v.string(), v.parseJson(), v.object({ 'virtual-size': v.numb
 
 /** Takes the archives of machines that are off, and restores archives. */
 export class MachineArchives implements ArchiveStore {
+  readonly snapshots: MachineSnapshots
   readonly #site: MachineSite
   readonly #folder: string
 
@@ -35,10 +37,11 @@ export class MachineArchives implements ArchiveStore {
   constructor(site: MachineSite, definitions: string) {
     this.#folder = resolve(definitions)
     this.#site = site
+    this.snapshots = new MachineSnapshots(site.directory)
   }
 
   /** Takes no lock: a start or a move meanwhile fails the backup. */
-  async take(id: WorkloadId, sink: ArchiveSink, { signal }: ArchiveOptions): Promise<void> {
+  async take(id: WorkloadId, sink: ArchiveSink, { signal, use }: ArchiveOptions): Promise<void> {
     const files = this.#site.filesOf(id)
     const { definition } = await files.readRecord()
     const paths = files.disksOf(definition)
@@ -50,7 +53,7 @@ export class MachineArchives implements ArchiveStore {
       return Promise.all(paths.map(stampOf))
     }
     const stamps = await look()
-    const head = { ...(await describeMachine(files, { id, definition }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
+    const head = { ...(await describeMachine(files, { id, definition, use }, await Promise.all(paths.map(inspectDisk)))), isOff: true }
     const writing = { threads: 0, signal }
     async function* batches(): AsyncGenerator<Batch> {
       for (const [disk, { base, sizeBytes }] of head.disks.entries()) {

@@ -2,6 +2,7 @@
 import { existsSync } from 'node:fs'
 import { open, stat } from 'node:fs/promises'
 import { basename, dirname, isAbsolute, relative, resolve, sep } from 'node:path'
+import type { ArchiveOptions } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { createFileHash, fileSource } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES, PIPED_PAGES, pageRange } from '../../engine/pages/page-lists.js'
@@ -29,7 +30,7 @@ export function within(folder: string, path: string): string | undefined {
 /** Describes a machine for its archive. The disks are taken as they are, since their user may have resized or rebased them. */
 export async function describeMachine(
   files: MachineFiles,
-  { definition: recorded, id }: { readonly definition: MachineDefinition; readonly id: string },
+  { definition: recorded, id, use }: { readonly definition: MachineDefinition; readonly id: string } & Pick<ArchiveOptions, 'use'>,
   found: readonly Pick<DiskStatus, 'base' | 'sizeBytes'>[],
 ): Promise<Omit<ArchiveHead, 'isOff'>> {
   const asFound = recorded.disks.map(({ role }, index) => {
@@ -57,7 +58,8 @@ export async function describeMachine(
     else if (DRIVE_OPTIONS.test(option)) leftOut.push(`the drive "${option} ${value}" of ${id}, which is not among its "disks"`)
   }
   const named: ArchivedFile[] = []
-  for (const path of paths) {
+  // Only a backup may be restored where these files are missing.
+  for (const path of use === undefined ? paths : []) {
     const status = await stat(path).catch(() => undefined)
     if (status?.isFile()) named.push({ path: nameOf(path), sizeBytes: status.size, digest: await digestOfFile(path) })
     else leftOut.push(`${path}, which ${id} names and which is no file on its node`)

@@ -3,7 +3,7 @@ import { existsSync } from 'node:fs'
 import { mkdir, rename, rm, stat } from 'node:fs/promises'
 import { basename, dirname, join, resolve } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
+import { disposable, messageOf, replaceFile, withoutUndefined, writeAll } from '@dwcp/base'
 import { type ArchiveChain, type ArchiveRestoreOptions, DwcpError, type WorkloadId } from '@dwcp/interface'
 import { fileSink } from '@dwcp/native-rdma/pipe'
 import * as v from 'valibot'
@@ -11,7 +11,7 @@ import { durableSettings } from '../../replication/settings.js'
 import { type MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
-import { nextGeneration, writeLineage } from '../disks/lineage.js'
+import { type Lineage, nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
 import { asFlat } from '../durable-definition.js'
 import { machineError } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
@@ -21,11 +21,20 @@ import type { MachineSite } from '../machine-site.js'
 import { withSizes } from '../recorded-settings.js'
 import { copyPieces, pipeRefusal } from './archive-file.js'
 import { type ArchivedDisk, type ArchivedFile, type ArchiveHead, ArchiveReader } from './archive-format.js'
+import { nameOfClone, renewSeed } from './clone-identity.js'
 import { settleSwap, stageOf, swapDisks } from './disk-swap.js'
 import { within } from './named-files.js'
 import { writeDisks } from './write-disks.js'
 
+/** What a machine keeps when its disks go back to a snapshot. */
+interface Present {
+  readonly lineage: Lineage
+  readonly durable: MachineDefinition['durable']
+}
+
 const BUSY_MS = 5_000
+/** The stages that this process is writing. */
+const staging = new Set<string>()
 const Format = v.pipe(v.string(), v.parseJson(), v.object({ format: v.string() }))
 
 /**
@@ -40,14 +49,13 @@ export async function restoreMachine(
   archives: ArchiveChain,
   options: ArchiveRestoreOptions,
 ): Promise<string[]> {
-  const { inPlace, replaces } = options
-  // A keeper is still putting its copy into the directory for a moment after the machine has stopped.
-  for (const lateMs = performance.now() + BUSY_MS; inPlace && site.isInUse(id) && performance.now() < lateMs; )
-    await sleep(50, undefined, { signal: options.signal })
-  using _claim = site.claim(id)
+  const { clone, inPlace, replaces } = options
   const own = site.filesOf(id)
-  if (inPlace) await settleSwap(own)
   const files = inPlace ? stageOf(own) : own
+  const takeOver = inPlace?.takeOver
+  using _stage = inPlace && claimStage(files, id)
+  using _claim = takeOver ? undefined : await claim(site, id, inPlace ? BUSY_MS : 0)
+  if (inPlace) await settleSwap(own)
   if (files.hasDisks && !(await files.readMark())?.isArriving)
     throw machineError('ERR_MACHINE_DISKS', `this node has disks of ${id}: delete them first (dwcp delete-disks ${id})`)
   const [whole, ...changes] = archives
@@ -59,16 +67,20 @@ export async function restoreMachine(
     ([path, copy]) => `${path} ${existsSync(path) ? 'differs and stays as it is' : 'is missing'}, so that of the backup is in ${copy}`,
   )
   // A trial needs no definition that suits this host.
-  const definition = options.isTrial ? undefined : await definitionFor(archive.head, site)
+  const definition = options.isTrial ? undefined : await definitionFor(archive.head, site, clone)
+  if (clone && definition?.ports?.length) notes.push(`the ports of ${id} are ${definition.ports.join(', ')}`)
   const partOf = ({ name }: ArchivedDisk): string => join(files.directory, `${name}.part`)
   using room = new DiskRoom(id, files.directory)
+  let taken: Disposable | undefined
+  using _taken = disposable(() => taken?.[Symbol.dispose]())
   try {
     await files.create()
     // What a crash leaves must not boot.
     await files.writeMark({ disks: 'copy', isArriving: true })
     for (const path of files.presentDisks()) await rm(path)
-    // The length of a stream is not known, so that reserves as it goes.
-    if (whole.filePath !== undefined)
+    // A stream whose length is not known reserves as it goes.
+    if (archive.head.contentBytes !== undefined) await room.reserve(archive.head.contentBytes)
+    else if (whole.filePath !== undefined)
       await room.reserve(archive.head.files.reduce((rest, { sizeBytes }) => rest - sizeBytes, (await stat(whole.filePath)).size))
     for (const disk of archive.head.disks) {
       // A trial reads back only what it writes. A base may build on a file at a path that only its own host has.
@@ -89,8 +101,17 @@ export async function restoreMachine(
       head = await writeDisks(later, partOf, room, options)
     }
     for (const disk of head.disks) await rename(partOf(disk), join(files.directory, disk.name))
-    if (definition !== undefined)
-      await adopt(files, id, definition, inPlace ? { ...head, note: inPlace.noteFor(head.note) } : head, replaces)
+    if (clone && definition?.disks.some(({ role }) => role === 'cloud-init'))
+      await renewSeed(join(files.directory, 'cloud-init.qcow2'), id, options.signal)
+    let present: Present | undefined
+    if (takeOver) {
+      await takeOver()
+      taken = await claim(site, id, BUSY_MS)
+      present = await presentOf(own, id)
+    }
+    const note = inPlace ? inPlace.noteFor(present?.lineage.note ?? head.note) : head.note
+    const lineage = { id, ...nextGeneration(present?.lineage, replaces), ...withoutUndefined({ note }) }
+    if (definition !== undefined) await adopt(files, present ? { ...definition, durable: present.durable } : definition, head, lineage)
   } catch (error) {
     for (const path of files.presentDisks()) await rm(path)
     await files.remove()
@@ -100,9 +121,31 @@ export async function restoreMachine(
   return notes
 }
 
+/** A keeper is still putting its copy into the directory for a moment after the machine has stopped, so this waits up to `waitMs`. */
+async function claim(site: MachineSite, id: WorkloadId, waitMs: number): Promise<Disposable> {
+  for (const lateMs = performance.now() + waitMs; site.isInUse(id) && performance.now() < lateMs; ) await sleep(50)
+  return site.claim(id)
+}
+
+function claimStage({ directory }: MachineFiles, id: WorkloadId): Disposable {
+  if (staging.has(directory)) throw machineError('ERR_MACHINE_STATE', `${id} is being restored already: wait for that`)
+  staging.add(directory)
+  return disposable(() => void staging.delete(directory))
+}
+
+async function presentOf(files: MachineFiles, id: WorkloadId): Promise<Present> {
+  const [lineage, mark, record] = await Promise.all([readLineage(files), files.readMark(), files.readRecord().catch(() => undefined)])
+  if (lineage === undefined || mark !== undefined) throw machineError('ERR_MACHINE_DISKS', `${id} has left this node while it was restored`)
+  return { lineage, durable: record?.definition.durable }
+}
+
 /** This node's definition, with what the machine had from its start. */
-async function definitionFor({ durable, isFlat, machine }: ArchiveHead, site: MachineSite): Promise<MachineDefinition> {
-  const { definition } = await site.plan(machine)
+async function definitionFor(
+  { durable, isFlat, machine }: ArchiveHead,
+  site: MachineSite,
+  clone: ArchiveRestoreOptions['clone'],
+): Promise<MachineDefinition> {
+  const { definition } = await site.plan(clone ? await nameOfClone(await site.read(machine), clone.ports) : machine)
   return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
 }
 
@@ -143,20 +186,14 @@ async function baseFor({ base, name }: ArchivedDisk, files: MachineFiles, defini
   )
 }
 
-/** Makes the disks the machine's own, under a new identity. */
-async function adopt(
-  files: MachineFiles,
-  id: string,
-  read: MachineDefinition,
-  head: ArchiveHead,
-  replaces: readonly string[],
-): Promise<void> {
+/** Makes the disks the machine's own. */
+async function adopt(files: MachineFiles, read: MachineDefinition, head: ArchiveHead, lineage: Omit<Lineage, 'machine'>): Promise<void> {
   const sizes = files.disksOf(read).map((path) => head.disks.find(({ name }) => name === basename(path))?.sizeBytes ?? 0)
   // A disk that was added to the definition is made at the next boot, so the record must not take it for lost.
   const disks = withSizes(read, sizes).disks.filter((_, index) => sizes[index] !== 0)
   const definition = { ...read, disks, cpu: head.cpu }
-  await files.writeRecord({ id, run: randomUUID(), definition })
-  await writeLineage(files, { id, machine: head.machine, ...nextGeneration(undefined, replaces), ...withoutUndefined({ note: head.note }) })
+  await files.writeRecord({ id: lineage.id, run: randomUUID(), definition })
+  await writeLineage(files, { ...lineage, machine: definition.name })
   await files.removeMark()
 }
 

@@ -46,8 +46,8 @@ const Boot = v.optional(
     isForced: false,
   },
 )
-/** The directories in which a move or an image is prepared, beside that of its machine. */
-const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image)$/
+/** The directories in which a move, an image or a snapshot is prepared, beside that of its machine. */
+const SCRATCH = /^[0-9a-f]{16}\.(trial|arriving|image|snapshot)$/
 
 /**
  * Creates the driver for QEMU virtual machines, of kind `qemu`. A spec names its definition as `machine`. A machine outlives the process

@@ -11,6 +11,7 @@ import type { RunOptions, StartedWorkload } from '../../../scheduling/run-option
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
 import type { MachineSpec } from '../../run-spec.js'
 import { isEqualCopy } from '../off-copies.js'
+import { deleteSnapshots, previewSnapshotDeletion } from './snapshot-operations.js'
 
 type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
 
@@ -28,13 +29,18 @@ const DISKS = { node: Text, isNewest: v.boolean(), isUnrelated: v.boolean(), isE
 /** The operation that deletes disks, on all nodes that have some. */
 export const DISK_OPERATIONS: Operations = {
   'delete-disks': operation({
-    summary: 'Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node.',
+    summary:
+      'Deletes the disks of a virtual machine that is off, with their old copies and its snapshots, or only the disks `on` one node.',
     ...DEPLOY,
     tenants: 'confined',
     args: v.object({ workload: Text, on: v.optional(Text) }),
-    result: v.object({ deleted: v.array(v.object(DISKS)), kept: v.array(v.object({ ...DISKS, reason: Text })) }),
+    result: v.object({
+      deleted: v.array(v.object(DISKS)),
+      kept: v.array(v.object({ ...DISKS, reason: Text })),
+      snapshots: v.optional(v.array(v.object({ name: Text, node: Text, reason: v.optional(Text) }))),
+    }),
     async preview({ workload, on }, context) {
-      return (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent, ...one }) => {
+      const disks = (await chooseDisks(workload, on, context)).map(({ disks: { node, sizeBytes }, isNewest, isSilent, ...one }) => {
         const which = isNewest
           ? 'the newest disks'
           : one.isUnrelated
@@ -46,6 +52,7 @@ export const DISK_OPERATIONS: Operations = {
         const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
         return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
       })
+      return [...disks, ...(on === undefined ? await previewSnapshotDeletion(workload, context) : [])]
     },
     handle: ({ workload, on }, context) => deleteDisks(workload, on, context),
   }),
@@ -168,7 +175,11 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
     if (ended !== undefined && keepers !== undefined) await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
     await context.context.rules.forgetDisks(workload)
   }
+  // They go last, so that they are still there if the disks are.
+  const isGone = on === undefined && outcomes.every(({ isNewest, reason }) => !isNewest || reason === undefined)
+  const snapshots = isGone ? await deleteSnapshots(workload, context) : []
   return {
+    ...(snapshots.length > 0 && { snapshots }),
     deleted: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [one] : [])),
     kept: outcomes.flatMap(({ reason, ...one }) => (reason === undefined ? [] : [{ ...one, reason }])),
   }

@@ -1,0 +1,204 @@
+import { messageOf } from '@dwcp/base'
+import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
+import * as v from 'valibot'
+import type { NodeDisks } from '../../../fleet/disk-records.js'
+import { findOwner } from '../../../operations/entry/forwarding.js'
+import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
+import { Count, Text } from '../../../operations/entry/schemas.js'
+import { callAsTenant } from '../../../rulebook.js'
+import { MACHINE_KIND } from '../../kind-names.js'
+import { findSnapshot, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from '../snapshots.js'
+import { stepOn } from './snapshot-steps.js'
+
+const MAX_SNAPSHOTS = 64
+/** No quota bounds the disks of a tenant, so its snapshots are few. */
+const MAX_SNAPSHOTS_OF_TENANT = 8
+const SnapshotName = v.pipe(v.string(), v.regex(/^\w[\w.-]{0,63}$/, 'it may have up to 64 letters, digits, dots, hyphens and underscores'))
+const Chosen = v.object({ workload: Text, name: SnapshotName, on: v.optional(Text) })
+const Notes = v.array(v.string())
+const Listed = v.object({
+  workload: Text,
+  name: Text,
+  node: Text,
+  time: Text,
+  storedBytes: Count,
+  description: v.optional(v.string()),
+  isOfFormerDisks: v.boolean(),
+  problem: v.optional(v.string()),
+})
+
+/** The operations on the snapshots of machines. Any node takes them, and has the nodes with the disks and the snapshots do the work. */
+export const SNAPSHOT_OPERATIONS: Operations = {
+  'snapshot.take': operation({
+    summary:
+      'Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It stores what has changed since the last one, on the node that has that. `name` defaults to the time. Events `{ readBytes }` show the progress.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: v.object({ workload: Text, name: v.optional(SnapshotName), description: v.optional(v.pipe(v.string(), v.maxLength(256))) }),
+    result: v.object({ ...Listed.entries, notes: Notes }),
+    handle: ({ description, name, workload }, context) =>
+      confined(workload, context, () => take({ workload, description, name: name ?? nameOfTime(context.context.clock.nowMs()) }, context)),
+  }),
+
+  'snapshot.list': operation({
+    summary:
+      'Lists the snapshots of one virtual machine or of all, the oldest first. `unanswered` has the nodes that have not said what they have.',
+    ...VIEW,
+    tenants: 'confined',
+    args: v.object({ workload: v.optional(Text) }),
+    result: v.object({ snapshots: v.array(Listed), unanswered: v.array(Text) }),
+    async handle({ workload }, context) {
+      const tenant = context.role && context.tenant
+      const survey = (): ReturnType<typeof surveySnapshots> => surveySnapshots(workload, context)
+      const { snapshots, unanswered } = await (workload === undefined ? survey() : confined(workload, context, survey))
+      return { snapshots: snapshots.filter((one) => tenant === undefined || one.workload.startsWith(`${tenant}/`)).map(listed), unanswered }
+    },
+  }),
+
+  'snapshot.restore': operation({
+    summary:
+      'Gives a virtual machine the disks of a snapshot, and loses what it has written since. One that runs has its plug pulled when they are whole, and boots from them. `on` chooses among snapshots of one name. Events `{ readBytes }` show the progress.',
+    ...DEPLOY,
+    tenants: 'confined',
+    audited: ['workload', 'name', 'on'],
+    args: Chosen,
+    result: v.object({ node: Text, time: Text, isRunning: v.boolean(), notes: Notes }),
+    preview: (args, context) =>
+      confined(args.workload, context, async () => {
+        const { machine, snapshot } = await planRestore(args, context)
+        const power = machine.isOff ? 'It stays off' : 'Its plug would be pulled, and it would boot from them'
+        return [`${args.workload} on ${machine.node} would get the disks of ${snapshotInWords(snapshot)}. ${power}`]
+      }),
+    handle: (args, context) =>
+      confined(args.workload, context, async () => {
+        const { name, workload } = args
+        const { machine, snapshot } = await planRestore(args, context)
+        const { isRunning = false, notes } = await stepOn(machine.node, { step: 'restore', workload, name, from: snapshot.node }, context)
+        return { node: machine.node, time: listed(snapshot).time, isRunning, notes }
+      }),
+  }),
+
+  'snapshot.delete': operation({
+    summary: 'Deletes a snapshot of a virtual machine. Its other snapshots stay whole. `on` chooses among snapshots of one name.',
+    ...DEPLOY,
+    tenants: 'confined',
+    args: Chosen,
+    result: v.object({ node: Text, notes: Notes }),
+    preview: (args, context) =>
+      confined(args.workload, context, async () => [`${snapshotInWords(await findSnapshot(args, context))} would be deleted`]),
+    handle: (args, context) =>
+      confined(args.workload, context, async () => {
+        const { name, node, workload } = await findSnapshot(args, context)
+        return { node, notes: (await stepOn(node, { step: 'delete', workload, name }, context)).notes }
+      }),
+  }),
+
+  'snapshot.clone': operation({
+    summary:
+      'Makes the virtual machine `as` from the snapshot `name` of another, or from its present disks, and starts it. It gets these `ports` or else free ones on loopback, and an identity of its own for cloud-init. Events `{ readBytes }` show the progress.',
+    ...DEPLOY,
+    audited: ['workload', 'name', 'on', 'as', 'ports'],
+    args: v.object({
+      workload: Text,
+      as: v.pipe(v.string(), v.regex(/^\w[\w./-]{0,127}$/, 'it may have up to 128 letters, digits and any of . / - _')),
+      name: v.optional(SnapshotName),
+      on: v.optional(Text),
+      ports: v.optional(v.pipe(v.array(v.pipe(v.string(), v.maxLength(64))), v.maxLength(32))),
+    }),
+    result: v.object({ node: Text, isRunning: v.boolean(), notes: Notes }),
+    async handle({ as, name, on, ports, workload }, context) {
+      const snapshot = name === undefined ? undefined : await findSnapshot({ workload, name, on }, context)
+      // The machine's node has its definition. A snapshot outlives that node.
+      const node = await findMachine(workload, context).then(
+        (machine) => machine.node,
+        (error: unknown) => snapshot?.node ?? Promise.reject(error),
+      )
+      const order = { step: 'clone', workload, as, name, ports, from: snapshot?.node ?? node } as const
+      const { isRunning = false, notes } = await stepOn(node, order, context)
+      return { node, isRunning, notes }
+    },
+  }),
+}
+
+/** Says what {@link deleteSnapshots} would do. */
+export async function previewSnapshotDeletion(workload: WorkloadId, context: OperationContext): Promise<readonly string[]> {
+  const { snapshots } = await surveySnapshots(workload, context)
+  return snapshots.map((one) => `${snapshotInWords(one)} would be deleted`)
+}
+
+/** Deletes all snapshots of a machine on the nodes that answer. @returns them, each with the reason if it is still there */
+export async function deleteSnapshots(
+  workload: WorkloadId,
+  context: OperationContext,
+): Promise<readonly { readonly name: string; readonly node: NodeId; readonly reason?: string | undefined }[]> {
+  const { snapshots } = await surveySnapshots(workload, context)
+  const reasons = new Map<NodeId, string | undefined>()
+  for (const node of new Set(snapshots.map((one) => one.node)))
+    reasons.set(node, await stepOn(node, { step: 'delete', workload }, context).then(() => undefined, messageOf))
+  return snapshots.map(({ name, node }) => ({ name, node, reason: reasons.get(node) }))
+}
+
+async function take(
+  { description, name, workload }: { readonly workload: WorkloadId; readonly name: string; readonly description: string | undefined },
+  context: OperationContext,
+): Promise<v.InferOutput<typeof Listed> & { readonly notes: readonly string[] }> {
+  const { identity, node: from } = await findMachine(workload, context)
+  const { snapshots } = await surveySnapshots(workload, context)
+  const namesake = snapshots.find((one) => one.name === name)
+  if (namesake !== undefined) throw snapshotError(workload, `there is ${snapshotInWords(namesake)}: delete it, or choose another name`)
+  const most = context.role && context.tenant ? MAX_SNAPSHOTS_OF_TENANT : MAX_SNAPSHOTS
+  if (snapshots.length >= most)
+    throw snapshotError(workload, `${workload} has ${snapshots.length} snapshots, and ${most} are allowed: delete one first`)
+  const { rules } = context.context
+  await rules.refresh(workload, context.signal)
+  const nodes = context.fleet.view.nodes()
+  // A node that is being emptied may be gone tomorrow.
+  const takesMore = (node: NodeId): boolean =>
+    node === from || (rules.whyNotOn(workload, node) === undefined && !nodes.some(({ id, isDraining }) => id === node && isDraining))
+  const [parent] = snapshots
+    .filter(({ isOfFormerDisks, node, problem }) => !isOfFormerDisks && problem === undefined && takesMore(node))
+    .sort((one, other) => other.usedMs - one.usedMs)
+  const node = parent?.node ?? from
+  const order = { step: 'take', workload, from, name, identity, description, parent: parent?.name } as const
+  const { notes } = await stepOn(node, order, context).catch((cause: unknown) => {
+    // The causes speak of "it", and a silent node may have finished.
+    if (!isDwcpError(cause) || context.signal.aborted || cause.code === 'ERR_CORE_NO_ANSWER') throw cause
+    throw new DwcpError(cause.code, `no snapshot of ${workload} was taken: ${cause.message}`, { cause, details: { workload, node } })
+  })
+  return { ...listed({ ...(await findSnapshot({ workload, name, on: node }, context)), isOfFormerDisks: false }), notes }
+}
+
+async function planRestore(
+  args: v.InferOutput<typeof Chosen>,
+  context: OperationContext,
+): Promise<{ readonly machine: NodeDisks; readonly snapshot: PlacedSnapshot }> {
+  const { name, workload } = args
+  const snapshot = await findSnapshot(args, context)
+  const machine = await findMachine(workload, context).catch((cause: unknown) => {
+    if (!isDwcpError(cause, 'ERR_CORE_UNKNOWN_WORKLOAD') && !isDwcpError(cause, 'ERR_CORE_DISKS')) throw cause
+    const advice = `A snapshot also makes a new machine: dwcp snapshot clone ${workload} NAME --from ${name}`
+    throw new DwcpError(cause.code, `${cause.message}. ${advice}`, { cause, details: { workload } })
+  })
+  return { machine, snapshot }
+}
+
+/** The newest disks of a machine that is on or off. */
+async function findMachine(workload: WorkloadId, context: OperationContext): Promise<NodeDisks> {
+  const isHere = context.runtime.table.has(workload)
+  const node = isHere ? context.node.id : await findOwner(workload, context, true)
+  const { all } = await context.fleet.disks.survey(workload)
+  const disks = all.find((one) => one.node === node && one.kind === MACHINE_KIND && (one.sizeBytes > 0 || one.isIncomplete))
+  if (disks !== undefined) return disks
+  throw new DwcpError('ERR_CORE_UNSUPPORTED', `snapshots are for virtual machines with disks, and ${workload} is none`, {
+    details: { workload },
+  })
+}
+
+const confined = <T>(workload: WorkloadId, { role, tenant }: OperationContext, call: () => Promise<T>): Promise<T> =>
+  callAsTenant(role && tenant, workload, call)
+
+const nameOfTime = (nowMs: number): string => new Date(nowMs).toISOString().slice(0, 19).replaceAll(':', '-')
+
+function listed({ identity: _identity, takenMs, usedMs: _usedMs, ...rest }: PlacedSnapshot): v.InferOutput<typeof Listed> {
+  return { ...rest, time: new Date(takenMs).toISOString() }
+}

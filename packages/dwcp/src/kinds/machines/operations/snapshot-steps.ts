@@ -1,0 +1,259 @@
+// What one node does for an order about snapshots. It fetches the archive that it needs from the node that has it, as a backup does.
+import { randomUUID } from 'node:crypto'
+import { Deferred, messageOf, sleep, withoutUndefined } from '@dwcp/base'
+import {
+  type ArchiveStore,
+  DwcpError,
+  isDwcpError,
+  type NodeId,
+  type SnapshotStore,
+  type StoredBytes,
+  type WorkloadId,
+} from '@dwcp/interface'
+import * as v from 'valibot'
+import { giveUpState } from '../../../durable/give-up-state.js'
+import type { ArchiveRequest } from '../../../fleet/fleet-messages.js'
+import { Name } from '../../../links/message-parser.js'
+import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
+import { Count } from '../../../operations/entry/schemas.js'
+import { MACHINE_KIND } from '../../kind-names.js'
+import { noteText, parseNote } from '../local-disks.js'
+import { ownSnapshots, SnapshotSchema, snapshotError } from '../snapshots.js'
+
+/** `from` is the node with the machine or the snapshot that is read. */
+type Step = { readonly workload: WorkloadId } & (
+  | {
+      readonly step: 'take'
+      readonly from: NodeId
+      readonly name: string
+      readonly identity: string
+      readonly description?: string | undefined
+      readonly parent?: string | undefined
+    }
+  | { readonly step: 'restore'; readonly from: NodeId; readonly name: string }
+  | {
+      readonly step: 'clone'
+      readonly from: NodeId
+      readonly as: WorkloadId
+      readonly name?: string | undefined
+      readonly ports?: readonly string[] | undefined
+    }
+  | { readonly step: 'delete'; readonly name?: string | undefined }
+)
+
+interface Outcome {
+  /** What the user has to know. */
+  readonly notes: readonly string[]
+  readonly isRunning?: boolean | undefined
+}
+
+/** A step that is under way. */
+interface Work extends OperationContext {
+  readonly progress: { readBytes: number }
+}
+
+const PROGRESS_MS = 500
+const Maybe = v.optional(v.string())
+const Subject = { workload: Name, from: Name }
+const StepSchema = v.variant('step', [
+  v.object({ step: v.literal('take'), ...Subject, name: Name, identity: Name, description: Maybe, parent: Maybe }),
+  v.object({ step: v.literal('restore'), ...Subject, name: Name }),
+  v.object({ step: v.literal('clone'), ...Subject, as: Name, name: Maybe, ports: v.optional(v.array(v.string())) }),
+  v.object({ step: v.literal('delete'), workload: Name, name: Maybe }),
+])
+const OutcomeSchema = v.object({ notes: v.array(v.string()), isRunning: v.optional(v.boolean()) })
+/** The steps of this process, by the random tickets of their orders. */
+const underWay = new Map<string, Work['progress']>()
+
+/** The calls with which nodes look after snapshots together, by their names on the wire. */
+export const SNAPSHOT_PEER_OPERATIONS: Operations = {
+  snapshots: operation({
+    summary: 'Lists the snapshots that this node keeps, of one machine or of all.',
+    right: 'view',
+    args: v.object({ workload: v.optional(Name) }),
+    result: v.array(SnapshotSchema),
+    handle: ({ workload }, context) => ownSnapshots(workload, context),
+  }),
+
+  'snapshot-step': operation({
+    summary: 'Stores or deletes a snapshot on this node, or makes the disks of a machine or of a clone here.',
+    right: 'deploy',
+    args: v.object({ ticket: Name, order: StepSchema }),
+    result: OutcomeSchema,
+    handle: ({ order, ticket }, context) => carryOut(order, ticket, context),
+  }),
+
+  'snapshot-progress': operation({
+    summary: 'Says how many bytes such a step has read.',
+    right: 'view',
+    args: v.object({ ticket: Name }),
+    result: Count,
+    handle: async ({ ticket }) => underWay.get(ticket)?.readBytes ?? 0,
+  }),
+}
+
+/** Has a node carry a step out, and emits its progress. */
+export async function stepOn(node: NodeId, order: Step, call: OperationContext): Promise<Outcome> {
+  const { context, emit, fleet, principal, signal } = call
+  const { workload } = order
+  for (const one of [node, ...('from' in order ? [order.from] : [])])
+    if (one !== call.node.id && !fleet.view.supports(one, 'snapshots')) {
+      const message = `${workload} is on ${one}, whose older version has no snapshots: upgrade it, or move the machine`
+      throw new DwcpError('ERR_CORE_OLDER_NODE', message, { details: { node: one, workload } })
+    }
+  const ticket = randomUUID()
+  const isHere = node === call.node.id
+  const done = new AbortController()
+  const follow = async (): Promise<void> => {
+    // Ends with the step.
+    for (;;) {
+      await sleep(context.clock, PROGRESS_MS, done.signal)
+      const ask = (): Promise<unknown> => fleet.calls.call(node, { kind: 'snapshot-progress', ticket }, done.signal).catch(() => undefined)
+      const readBytes = isHere ? underWay.get(ticket)?.readBytes : await ask()
+      if (v.is(Count, readBytes) && readBytes > 0 && !done.signal.aborted) emit({ readBytes })
+    }
+  }
+  follow().catch(() => undefined)
+  try {
+    if (isHere) return await carryOut(order, ticket, call)
+    const origin = withoutUndefined({ onBehalfOf: principal })
+    const request = { kind: 'snapshot-step', workload, ticket, order: withoutUndefined(order), ...origin } as const
+    return v.parse(OutcomeSchema, await fleet.calls.call(node, request, signal))
+  } finally {
+    done.abort()
+  }
+}
+
+async function carryOut(order: Step, ticket: string, call: OperationContext): Promise<Outcome> {
+  const signal = AbortSignal.any([call.signal, call.context.closing])
+  const work = { ...call, signal, progress: { readBytes: 0 } }
+  const { workload } = order
+  underWay.set(ticket, work.progress)
+  try {
+    if (order.step === 'restore') return await restore(order, work)
+    if (order.step === 'clone') return await clone(order, work)
+    const { snapshots } = storeOf(work)
+    if (order.step === 'delete') return { notes: [(await snapshots.delete(workload, order.name, signal)) ?? []].flat() }
+    const read = <T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>): Promise<T> =>
+      withArchive(order, { use: 'snapshot', ...withoutUndefined({ since }) }, work, keep)
+    return { notes: await snapshots.take(workload, { ...order, read, signal }) }
+  } finally {
+    underWay.delete(ticket)
+  }
+}
+
+/**
+ * The guest runs until the restored disks are whole, so a full disk, a damaged snapshot or a cancellation costs nothing. They become the
+ * next generation of its disks, as if the guest had written them, so all other copies are old ones.
+ */
+async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): Promise<Outcome> {
+  const { context, fleet, node, runtime, signal } = work
+  const { local } = fleet.disks
+  const { workload } = order
+  const notes: string[] = []
+  const gone = (): Error => snapshotError(workload, `${workload} has left ${node.id} meanwhile: run the command again`)
+  let former: { readonly isOff: boolean; readonly isStopped: boolean } | undefined
+  const takeOver = async (): Promise<void> => {
+    const record = await local.read(workload)
+    if (record?.standing !== 'own') throw gone()
+    signal.throwIfAborted()
+    former = record
+    // A clean shutdown would only serve disks that are about to be replaced. The stop also keeps the control loop away.
+    await callAsNode('stop', { workload, timeoutMs: 0 }, work)
+    if ((await fleet.disks.findOff(workload))?.node !== node.id) throw gone()
+    const { ended, keepers } = runtime.ownership.known(workload) ?? {}
+    if (ended === undefined || keepers === undefined) return
+    // The replicas count as equal to the machine's disks for as long as its last epoch is the newest.
+    await giveUpState(runtime.ownership, { workload, ending: ended }, context)
+    if (former.isOff && keepers.length > 1) notes.push(`${workload} has no replica until it starts`)
+  }
+  const noteFor = (present: string | undefined): string =>
+    noteText({ ...parseNote(MACHINE_KIND, present), isStopped: former?.isStopped ?? false })
+  try {
+    const write = (archive: StoredBytes): Promise<readonly string[]> =>
+      storeOf(work).restore(workload, [archive], { replaces: [], signal, inPlace: { noteFor, takeOver } })
+    notes.push(...(await withArchive(order, { snapshot: order.name }, work, write)))
+  } catch (error) {
+    if (former === undefined || context.closing.aborted) throw error
+    // Best effort: the first error says more.
+    await local.setStopped(workload, former.isStopped).catch(() => undefined)
+    if (!former.isOff) await boot(workload, work)
+    throw error
+  }
+  await local.read(workload)
+  const failure = former?.isOff ? undefined : await boot(workload, work)
+  return { notes: [...notes, ...(failure ? [failure] : [])], isRunning: !former?.isOff && failure === undefined }
+}
+
+async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promise<Outcome> {
+  const { context, fleet, node, signal } = work
+  const { as, name, ports } = order
+  await context.rules.refresh(as, signal)
+  const why = context.rules.whyNotOn(as, node.id)
+  if (why !== undefined) throw snapshotError(as, `${as} may not be on ${node.id}: ${why}`)
+  const { all } = await fleet.disks.survey(as)
+  const holder = all[0]?.node ?? (await fleet.names.find(as))?.node ?? (work.runtime.table.has(as) ? node.id : undefined)
+  if (holder !== undefined) throw snapshotError(as, `the name ${as} is in use on ${holder}: choose another one for the clone`)
+  if (context.rules.declaredOf(as) !== undefined) throw snapshotError(as, `a spec declares ${as}: choose another name for the clone`)
+  const notes = await withArchive(order, { use: 'clone', ...withoutUndefined({ snapshot: name }) }, work, (archive) =>
+    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports } }),
+  )
+  await fleet.disks.local.read(as)
+  const failure = await boot(as, work)
+  return { notes: [...notes, ...(failure ? [failure] : [])], isRunning: failure === undefined }
+}
+
+/** Starts a machine of this node with what it last needed. @returns why it is off, if it is */
+async function boot(workload: WorkloadId, work: Work): Promise<string | undefined> {
+  const { fleet, runtime } = work
+  const { kind: _, ...needs } = fleet.disks.local.needsOf(workload) ?? {}
+  try {
+    await callAsNode('run-machine', { machine: workload, ...needs }, work)
+  } catch (error) {
+    // The control loop may be quicker, and starts it from the same disks.
+    const isTaken = isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') && (runtime.table.has(workload) || work.context.rules.declaredOf(workload))
+    if (!isTaken) return `${workload} has its disks, but is off: ${messageOf(error)}`
+  }
+  return undefined
+}
+
+/** These calls are not cancelled with the order, since that would leave the machine off. */
+const callAsNode = (name: string, args: Record<string, unknown>, { context, node }: Work): Promise<unknown> =>
+  node.operations.call(name, args, { signal: context.closing, user: `node:${node.id}` })
+
+/** Gives an archive to `use`. Its sender is done when the last byte is read, since it would not wait for a long sync or a stop. */
+async function withArchive<T>(
+  { from, workload }: { readonly from: NodeId; readonly workload: WorkloadId },
+  archive: ArchiveRequest,
+  { fleet, progress, signal }: Work,
+  use: (archive: StoredBytes) => Promise<T>,
+): Promise<T> {
+  const drained = new Deferred()
+  async function* counted(bytes: StoredBytes): AsyncGenerator<Uint8Array> {
+    for await (const piece of bytes) {
+      signal.throwIfAborted()
+      progress.readBytes += piece.length
+      yield piece
+    }
+    drained.resolve()
+  }
+  let result: Promise<T> | undefined
+  const sink = async (bytes: StoredBytes): Promise<void> => {
+    result = use(counted(bytes))
+    await Promise.race([result, drained.promise])
+  }
+  try {
+    await fleet.checkpoints.fetch(from, workload, sink, { archive, signal })
+  } catch (error) {
+    // An archive that was whole is used, whatever its sender says afterwards.
+    return await (result ?? Promise.reject(error)).catch(() => Promise.reject(error))
+  }
+  if (result === undefined) throw snapshotError(workload, `${from} has sent no archive of ${workload}`)
+  return result
+}
+
+function storeOf({ context, node }: OperationContext): Pick<ArchiveStore, 'restore'> & { readonly snapshots: SnapshotStore } {
+  const store = context.kinds.require(MACHINE_KIND).archives
+  if (store?.snapshots === undefined) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver of machines on ${node.id} has no snapshots`)
+  return { snapshots: store.snapshots, restore: (...order) => store.restore(...order) }
+}

@@ -1,0 +1,160 @@
+// Snapshots and clones of real QEMU machines.
+import { existsSync } from 'node:fs'
+import { readdir, readFile, rename, writeFile } from 'node:fs/promises'
+import { dirname, join } from 'node:path'
+import { eventually } from '@dwcp/compliance'
+import { machineDirectory } from '@dwcp/migration/qemu'
+import { reservePort } from '@dwcp/sim'
+import { expect, onTestFinished, test } from 'vitest'
+import type { OperationCaller } from '../../src/index.ts'
+import { answer, expectSameDisks, killHost, openTrio, SOON, whole } from './kept-sites.ts'
+import { byteOf, DISK, runAndWrite, start, stop, twoSites } from './off-sites.ts'
+import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
+
+interface Listed {
+  readonly name: string
+  readonly node: string
+  readonly storedBytes: number
+  readonly isOfFormerDisks: boolean
+}
+
+const OPTIONS = { timeout: 180_000, skip: host.problem !== undefined }
+const MIB = 1 << 20
+
+const call = <Result = Listed>(site: Site, verb: string, args: object = {}, caller?: OperationCaller): Promise<Result> =>
+  site.node.operations.call(`snapshot.${verb}`, { workload: 'vm', ...args }, caller) as Promise<Result>
+const list = async (site: Site): Promise<readonly Listed[]> => (await call<{ snapshots: Listed[] }>(site, 'list')).snapshots
+
+async function write(site: Site, byte: number): Promise<void> {
+  await site.onDisk(`write -P ${byte} 64k 4k`)
+  await site.onDisk('flush')
+}
+
+test('later snapshots store only the changes, after a move and a stop too, and each is restored from any node', OPTIONS, async () => {
+  const [a, b] = await twoSites()
+  await runAndWrite(a, 1)
+  const pid = await a.pid()
+  const taken = [await call(b, 'take', { name: 'one' })]
+  await write(a, 2)
+  taken.push(await call(a, 'take', { name: 'two' }))
+  expect(await a.pid()).toBe(pid)
+  await a.expectRunning()
+  await a.node.fleet.migrate('vm', 'b')
+  await write(b, 3)
+  taken.push(await call(b, 'take', { name: 'three' }))
+  await write(b, 4)
+  await stop(b)
+  taken.push(await call(a, 'take', { name: 'four' }))
+  expect(taken.map(({ node, storedBytes }) => [node, Math.floor(storedBytes / 4096)])).toEqual([256, 1, 1, 1].map((pages) => ['a', pages]))
+  await expect(call(b, 'take', { name: 'one' })).rejects.toThrow('delete it, or choose another name')
+
+  await call(b, 'delete', { name: 'one' })
+  expect(await call(a, 'restore', { name: 'three' })).toMatchObject({ node: 'b', isRunning: false })
+  expect([byteOf(b), b.node.fleet.off()[0]?.isStopped]).toEqual([3, true])
+  await start(a)
+  expect(await call(a, 'restore', { name: 'two' })).toMatchObject({ node: 'b', isRunning: true, notes: [] })
+  await b.expectRunning()
+  expect(byteOf(b)).toBe(2)
+  expect((await call(b, 'take', { name: 'five' })).storedBytes).toBeLessThan(4096)
+  // The old copy on a is in the way of nothing.
+  await b.node.fleet.migrate('vm', 'a')
+  expect(byteOf(a)).toBe(2)
+
+  await stop(a)
+  expect(await a.node.operations.call('delete-disks', { workload: 'vm', dryRun: true })).toMatchObject({
+    effects: expect.arrayContaining([expect.stringMatching(/snapshot five of vm .* would be deleted/)]),
+  })
+  await b.node.operations.call('delete-disks', { workload: 'vm' })
+  expect([await list(b), await readdir(join(dirname(a.directory), '.snapshots'))]).toEqual([[], []])
+})
+
+test('a restore that fails or is cancelled leaves the guest running, and a tenant reaches no foreign snapshot', OPTIONS, async () => {
+  const a = await openSite('a', { definition: { disks: [DISK] } })
+  await runAndWrite(a, 1)
+  await call(a, 'take', { name: 'one' })
+  await write(a, 2)
+  const pid = await a.pid()
+  await a.define({ disks: [] })
+  await expect(call(a, 'restore', { name: 'one' })).rejects.toThrow('does not list the disk')
+  await a.define({ disks: [DISK] })
+  const cancel = new AbortController()
+  const restoring = call(a, 'restore', { name: 'one' }, { signal: cancel.signal })
+  const watch = setInterval(() => existsSync(`${a.directory}.restoring`) && cancel.abort(new Error('cancelled')), 1)
+  await expect(restoring.finally(() => clearInterval(watch))).rejects.toThrow('cancelled')
+  expect([await a.pid(), byteOf(a), existsSync(`${a.directory}.restoring`)]).toEqual([pid, 2, false])
+
+  const tenant = { role: 'deployer', tenant: 'shop' } as const
+  for (const verb of ['take', 'list', 'restore', 'delete'])
+    await expect(call(a, verb, verb === 'list' ? {} : { name: 'one' }, tenant)).rejects.toThrow('there is no workload vm')
+  expect(await a.node.operations.call('snapshot.list', {}, tenant)).toMatchObject({ snapshots: [] })
+  await expect(call(a, 'clone', { as: 'shop/vm' }, tenant)).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
+  await expect(call(a, 'take', {}, { role: 'caller' })).rejects.toMatchObject({ code: 'ERR_CORE_DENIED' })
+
+  await stop(a)
+  await a.node.operations.call('delete-disks', { workload: 'vm', on: 'a' })
+  await runAndWrite(a, 3)
+  expect(await list(a)).toMatchObject([{ name: 'one', isOfFormerDisks: true }])
+})
+
+test('a clone runs beside its original, with its own port and cloud-init identity', OPTIONS, async () => {
+  const port = await reservePort()
+  const a = await openSite('a', { definition: { disks: [{ ...DISK, base: 'base.raw' }], ports: [`${port}:80`], cloudInit: {} } })
+  await writeFile(join(a.definitions, 'base.raw'), Buffer.alloc(2 * MIB, 7))
+  const directoryOf = (id: string): string => machineDirectory(dirname(a.directory), id)
+  onTestFinished(async () => {
+    for (const workload of ['then', 'now']) await a.node.operations.call('stop', { workload, timeoutMs: 0 }).catch(() => undefined)
+  })
+  await runAndWrite(a, 1)
+  await call(a, 'take', { name: 'one' })
+  await write(a, 2)
+  expect(await call(a, 'clone', { as: 'then', name: 'one' })).toMatchObject({ isRunning: true })
+  const given = await reservePort()
+  expect(await call(a, 'clone', { as: 'now', ports: [`${given}:80`] })).toMatchObject({ notes: [`the ports of now are ${given}:80`] })
+  await expect(call(a, 'clone', { as: 'now' })).rejects.toThrow('the name now is in use on a')
+
+  expect(byteOf({ disk: join(directoryOf('then'), 'disk-0.qcow2') })).toBe(1)
+  await expectSameDisks(a, directoryOf('now'))
+  const doors = (await a.node.operations.call('status')) as { doors: { ports: { port: number; problem?: string }[] }[] }
+  const open = doors.doors.flatMap(({ ports }) => ports.filter(({ problem }) => problem === undefined).map((one) => one.port))
+  expect(new Set(open).size).toBe(3)
+  const seeds = new Map<string, string>()
+  for (const id of ['vm', 'then', 'now']) {
+    const raw = join(a.definitions, 'seed.raw')
+    await qemuImg('convert', '-U', join(directoryOf(id), 'cloud-init.qcow2'), raw)
+    const seed = JSON.parse(/\{"instance-id".*?\}/.exec(await readFile(raw, 'latin1'))?.[0] ?? '')
+    seeds.set(seed['instance-id'], seed['local-hostname'])
+  }
+  expect([...seeds.values()]).toEqual(['vm', 'then', 'now'])
+})
+
+test('a durable machine is restored after a failover, and no replica brings back what it had before', OPTIONS, async () => {
+  const trio = await openTrio()
+  const [a, b, c] = trio.sites
+  await eventually(() => start(a, { durable: { replicas: 2, whenFewer: 'go on' } }))
+  await whole(a)
+  await write(a, 1)
+  await call(c, 'take', { name: 'one' })
+  await a.node.fleet.migrate('vm', 'b')
+  await whole(b)
+  await write(b, 2)
+  await answer(b)
+  await killHost(b)
+  const ownerOf = (): Site | undefined => [a, c].find(({ node }) => node.workload('vm', 'qemu') !== undefined)
+  await expect.poll(() => ownerOf()?.node.workloads()[0]?.state, SOON).toBe('running')
+  const [owner, other] = ownerOf() === a ? [a, c] : [c, a]
+  expect(await call(other, 'restore', { name: 'one' })).toMatchObject({ node: owner.node.id, isRunning: true })
+  expect(byteOf(owner)).toBe(1)
+  await expect.poll(() => owner.node.workloads()[0]?.durable?.keepers.length, SOON).toBe(2)
+  await write(owner, 3)
+  await stop(owner)
+  await expect.poll(() => owner.node.fleet.off()[0]?.copies?.keepers.length, SOON).toBe(2)
+  expect(byteOf(other)).toBe(3)
+
+  // The copy was equal, and would be booted in place of disks that are gone.
+  expect(await call(other, 'restore', { name: 'one' })).toMatchObject({ notes: ['vm has no replica until it starts'] })
+  await rename(owner.disk, `${owner.disk}.aside`)
+  await expect(start(other)).rejects.toThrow(/has lost/)
+  await rename(`${owner.disk}.aside`, owner.disk)
+  await start(other)
+  expect([ownerOf()?.node.id, byteOf(owner)]).toEqual([owner.node.id, 1])
+})

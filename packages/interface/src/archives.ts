@@ -1,3 +1,4 @@
+import type { WorkloadDisks } from './disks.js'
 import type { WorkloadId } from './ownership.js'
 import type { StoredBytes } from './stored-bytes.js'
 
@@ -48,10 +49,10 @@ export interface ArchiveRestoreOptions {
      * Makes them the next generation of the disks that are here, whose workload may run while they are written. It is called when they are
      * whole, and must turn that off.
      */
-    takeOver?(): Promise<void>
+    readonly takeOver?: () => Promise<void>
   }
-  /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else free ones. */
-  readonly clone?: { readonly ports?: readonly string[] | undefined } | undefined
+  /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else some that none of the `others` has. */
+  readonly clone?: { readonly ports?: readonly string[] | undefined; readonly others: readonly Pick<WorkloadDisks, 'fields'>[] } | undefined
   /** Whether it is only a drill, which reads back what it writes. @defaultValue false */
   readonly isTrial?: boolean
   readonly signal: AbortSignal
@@ -78,7 +79,7 @@ export interface SnapshotOrder extends Pick<Snapshot, 'name' | 'description' | '
   /** The name of the snapshot to build on. */
   readonly parent?: string | undefined
   /** Gets the workload's archive, with only the changes since that state if its node still knows them, and resolves as `keep` does. */
-  read<T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>): Promise<T>
+  readonly read: <T>(since: string | undefined, keep: (archive: StoredBytes) => Promise<T>) => Promise<T>
   readonly signal: AbortSignal
 }
 

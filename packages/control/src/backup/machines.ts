@@ -39,7 +39,9 @@ export async function restoreMachine(
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const { node } = parts
-  const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal, undefined, part.name.slice(workloadPart('').length))
+  const notes = isThere
+    ? []
+    : await node.backups.machines.restore(id, archives, signal, undefined, part.name.slice(workloadPart('').length))
   if (part.isOff) return notes
   const { machine, ...needs } = await node.backups.machines.startOf(id)
   const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })

@@ -25,6 +25,11 @@ const call = <Result = Listed>(site: Site, verb: string, args: object = {}, call
   site.node.operations.call(`snapshot.${verb}`, { workload: 'vm', ...args }, caller) as Promise<Result>
 const list = async (site: Site): Promise<readonly Listed[]> => (await call<{ snapshots: Listed[] }>(site, 'list')).snapshots
 
+async function doorsOf({ node }: Site): Promise<readonly number[]> {
+  const { doors } = (await node.operations.call('status')) as { doors: { ports: { port: number; problem?: string }[] }[] }
+  return doors.flatMap(({ ports }) => ports.filter(({ problem }) => problem === undefined).map(({ port }) => port))
+}
+
 async function write(site: Site, byte: number): Promise<void> {
   await site.onDisk(`write -P ${byte} 64k 4k`)
   await site.onDisk('flush')
@@ -102,7 +107,7 @@ test('a clone runs beside its original, with its own port and cloud-init identit
   await writeFile(join(a.definitions, 'base.raw'), Buffer.alloc(2 * MIB, 7))
   const directoryOf = (id: string): string => machineDirectory(dirname(a.directory), id)
   onTestFinished(async () => {
-    for (const workload of ['then', 'now']) await a.node.operations.call('stop', { workload, timeoutMs: 0 }).catch(() => undefined)
+    for (const workload of ['then', 'now', 'third']) await a.node.operations.call('stop', { workload, timeoutMs: 0 }).catch(() => undefined)
   })
   await runAndWrite(a, 1)
   await call(a, 'take', { name: 'one' })
@@ -114,9 +119,7 @@ test('a clone runs beside its original, with its own port and cloud-init identit
 
   expect(byteOf({ disk: join(directoryOf('then'), 'disk-0.qcow2') })).toBe(1)
   await expectSameDisks(a, directoryOf('now'))
-  const doors = (await a.node.operations.call('status')) as { doors: { ports: { port: number; problem?: string }[] }[] }
-  const open = doors.doors.flatMap(({ ports }) => ports.filter(({ problem }) => problem === undefined).map((one) => one.port))
-  expect(new Set(open).size).toBe(3)
+  expect(new Set(await doorsOf(a)).size).toBe(3)
   const seeds = new Map<string, string>()
   for (const id of ['vm', 'then', 'now']) {
     const raw = join(a.definitions, 'seed.raw')
@@ -125,6 +128,12 @@ test('a clone runs beside its original, with its own port and cloud-init identit
     seeds.set(seed['instance-id'], seed['local-hostname'])
   }
   expect([...seeds.values()]).toEqual(['vm', 'then', 'now'])
+
+  // The port of a clone that is off stays its own.
+  await a.node.operations.call('stop', { workload: 'then', timeoutMs: 0 })
+  await eventually(() => expect(doorsOf(a)).resolves.toHaveLength(2))
+  await call(a, 'clone', { as: 'third' })
+  await a.node.operations.call('start', { workload: 'then' })
 })
 
 test('a durable machine is restored after a failover, and no replica brings back what it had before', OPTIONS, async () => {

@@ -51,7 +51,7 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
       // The list is cut off when it gets long, so the disks that exist come first.
       const replaces = [...new Set([...all.map((one) => one.identity), ...all.flatMap((one) => one.replaces)])]
       const noteFor = (archived: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, archived), ...inPlace })
-      const clone = original !== workload && disks.heardOf(original).all.length > 0 ? {} : undefined
+      const clone = original !== workload && disks.heardOf(original).all.length > 0 ? { others: disks.newest() } : undefined
       const notes = await store.restore(workload, archives, { replaces, signal, clone, ...(inPlace && { inPlace: { noteFor } }) })
       await disks.local.read(workload)
       return notes

@@ -1,11 +1,13 @@
 // What a clone does not share with its original: its ports, and what cloud-init knows it by.
 import { randomUUID } from 'node:crypto'
 import { createServer } from 'node:net'
+import type { ArchiveRestoreOptions } from '@dwcp/interface'
 import * as v from 'valibot'
-import { BUILT_IN_BYTES, type MachineDefinition } from '../definition.js'
+import { BUILT_IN_BYTES } from '../definition.js'
 import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
+import type { MachineSite } from '../machine-site.js'
 import { PORT_FORMS, parsePort } from '../network/addresses.js'
 import { withOwnPorts } from '../own-ports.js'
 
@@ -16,12 +18,21 @@ const ENTRY_BYTES = 32
 const MetaData = v.pipe(v.string(), v.parseJson(), v.looseObject({ 'instance-id': v.string() }))
 
 /** The name of a definition that differs from this one only in its ports. @throws `ERR_MACHINE_DEFINITION`, `ERR_MACHINE_HOST` */
-export async function nameOfClone({ file, name, ports: former }: MachineDefinition, given: readonly string[] | undefined): Promise<string> {
+export async function nameOfClone(
+  site: MachineSite,
+  name: string,
+  { others, ports: given }: NonNullable<ArchiveRestoreOptions['clone']>,
+): Promise<string> {
+  const { file, ports: former } = await site.read(name)
   const wrong = given?.find((port) => parsePort(port) === undefined)
   if (wrong !== undefined) throw machineError('ERR_MACHINE_DEFINITION', `${JSON.stringify(wrong)} is not ${PORT_FORMS}`)
   if (former === undefined && given?.length)
     throw machineError('ERR_MACHINE_DEFINITION', `${file} has no "ports", so its clone can have none either`)
-  const ports = given?.length ? given : await freePortsFor(former ?? [])
+  // A machine that is off does not listen on its ports.
+  const reserved: string[] = []
+  for (const other of new Set(others.map(({ fields }) => fields['machine'])))
+    reserved.push(...((await site.read(other).catch(() => undefined))?.ports ?? []))
+  const ports = given?.length ? given : await freePortsFor(former ?? [], reserved)
   if (String(ports) === String(former ?? [])) return name
   if (!isImageName(name)) return withOwnPorts(name, ports)
   const pairs = ports.map((port) => `,port=${port}`).join('')
@@ -54,10 +65,9 @@ export async function renewSeed(path: string, id: string, signal: AbortSignal): 
 }
 
 /** Each is the next free one on loopback, since no firewall expects the original's data on another port. */
-async function freePortsFor(former: readonly string[]): Promise<readonly string[]> {
+async function freePortsFor(former: readonly string[], reserved: readonly string[]): Promise<readonly string[]> {
   const published = former.flatMap((text) => parsePort(text) ?? [])
-  // The original may be off.
-  const taken = new Set(published.map(({ port }) => port))
+  const taken = new Set([...former, ...reserved].map((text) => parsePort(text)?.port))
   const next = async (above: number): Promise<number> => {
     for (let tries = 0; tries < MAX_TRIES; tries++) {
       const port = above + 1 + tries < 2 ** 16 ? Math.max(above + 1, 1024) + tries : above - 1 - tries

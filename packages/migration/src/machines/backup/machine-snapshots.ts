@@ -183,7 +183,8 @@ export class MachineSnapshots implements SnapshotStore {
     await reserve(0)
     await mkdir(scratch, { recursive: true, mode: 0o700 })
     await using file = await open(part, 'w', 0o600)
-    let [writtenBytes, syncedBytes] = [0, 0]
+    let writtenBytes = 0
+    let syncedBytes = 0
     for await (const bytes of streamOf(head, batches)) {
       signal.throwIfAborted()
       await writeAll(file, bytes)

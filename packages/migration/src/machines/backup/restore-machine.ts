@@ -145,7 +145,7 @@ async function definitionFor(
   site: MachineSite,
   clone: ArchiveRestoreOptions['clone'],
 ): Promise<MachineDefinition> {
-  const { definition } = await site.plan(clone ? await nameOfClone(await site.read(machine), clone.ports) : machine)
+  const { definition } = await site.plan(clone ? await nameOfClone(site, machine, clone) : machine)
   return { ...(isFlat ? asFlat(definition) : definition), ...(durable && { durable: durableSettings(durable) }) }
 }
 

@@ -196,7 +196,7 @@ async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promi
   if (holder !== undefined) throw snapshotError(as, `the name ${as} is in use on ${holder}: choose another one for the clone`)
   if (context.rules.declaredOf(as) !== undefined) throw snapshotError(as, `a spec declares ${as}: choose another name for the clone`)
   const notes = await withArchive(order, { use: 'clone', ...withoutUndefined({ snapshot: name }) }, work, (archive) =>
-    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports } }),
+    storeOf(work).restore(as, [archive], { replaces: [], signal, clone: { ports, others: fleet.disks.newest() } }),
   )
   await fleet.disks.local.read(as)
   const failure = await boot(as, work)

@@ -75,6 +75,11 @@ const NEED_ONE: Readonly<Record<string, string>> = {
   pause: WEB,
   resume: WEB,
   'grow-disk': `${WEB} 1GiB`,
+  'snapshot take': WEB,
+  'snapshot list': WEB,
+  'snapshot restore': `${WEB} one --yes`,
+  'snapshot delete': `${WEB} one --yes`,
+  'snapshot clone': `${WEB} twin`,
   migrate: `${WEB} --to b`,
   prefetch: `${WEB} --to b`,
   'peer reclaim': WEB,
@@ -148,7 +153,7 @@ test('each operation does so too, and a tenant learns only of its own', LONG, as
     'copies.list': {},
     'copies.verify': {},
   }
-  const needed = { to: 'b', sizeBytes: 1, data: 'eA==', digest: '0'.repeat(64) }
+  const needed = { to: 'b', name: 'one', as: 'twin', sizeBytes: 1, data: 'eA==', digest: '0'.repeat(64) }
   const as = (who: string) => createApiClient(api.url, { token: tokens[who] ?? '' })
   const operations = node.operations.list().filter(({ args }) => 'workload' in ((args as { entries?: object }).entries ?? {}))
   // The commands have tried backups, and `revive` has a test of its own.

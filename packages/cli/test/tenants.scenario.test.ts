@@ -148,6 +148,10 @@ const TRIES: Readonly<Record<string, (aim: Aim) => readonly object[]>> = {
   'logs.read': ({ name }) => [{ workload: name }, { workload: `${name}~1` }, { workload: name, follow: true }],
   'run-machine': ({ name }) => [{ machine: 'db', id: name }, { machine: name }],
   'delete-disks': ({ name }) => [{ workload: name }, { workload: name, dryRun: true }, { workload: name, on: 'a' }],
+  'snapshot.take': ({ name }) => [{ workload: name }],
+  'snapshot.list': ({ name }) => [{}, { workload: name }],
+  'snapshot.restore': ({ name }) => [false, true].map((dryRun) => ({ workload: name, name: 'one', dryRun })),
+  'snapshot.delete': ({ name }) => [false, true].map((dryRun) => ({ workload: name, name: 'one', dryRun })),
   losses: ({ name }) =>
     ['end', 'delete', 'revive', 'revert', 'force-disks', 'blank-disks', 'delete-disks'].map((step) => ({ workload: name, step })),
   'console.type': ({ name }) => [{ workload: name, data: btoa('ls') }],

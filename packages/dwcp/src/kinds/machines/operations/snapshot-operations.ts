@@ -7,8 +7,8 @@ import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from 
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { MACHINE_KIND } from '../../kind-names.js'
-import { findSnapshot, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from '../snapshots.js'
 import { stepOn } from './snapshot-steps.js'
+import { findSnapshot, type PlacedSnapshot, snapshotError, snapshotInWords, surveySnapshots } from './snapshot-survey.js'
 
 const MAX_SNAPSHOTS = 64
 /** No quota bounds the disks of a tenant, so its snapshots are few. */

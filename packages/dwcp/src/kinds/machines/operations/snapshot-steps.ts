@@ -18,7 +18,7 @@ import { type OperationContext, type Operations, operation } from '../../../oper
 import { Count } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { noteText, parseNote } from '../local-disks.js'
-import { ownSnapshots, SnapshotSchema, snapshotError } from '../snapshots.js'
+import { ownSnapshots, SnapshotSchema, snapshotError } from './snapshot-survey.js'
 
 /** `from` is the node with the machine or the snapshot that is read. */
 type Step = { readonly workload: WorkloadId } & (

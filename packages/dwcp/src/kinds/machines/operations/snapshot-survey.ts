@@ -2,9 +2,9 @@
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { OperationContext } from '../../operations/entry/operation.js'
-import { Count, Text } from '../../operations/entry/schemas.js'
-import { MACHINE_KIND } from '../kind-names.js'
+import type { OperationContext } from '../../../operations/entry/operation.js'
+import { Count, Text } from '../../../operations/entry/schemas.js'
+import { MACHINE_KIND } from '../../kind-names.js'
 
 /** A snapshot, and the node that keeps it. */
 export interface PlacedSnapshot extends Snapshot {

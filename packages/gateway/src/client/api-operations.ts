@@ -70,8 +70,18 @@ export interface ApiOperations {
   'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
   /** Resumes a stopped program with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`. */
   'start': { args: { workload: string; isDeclared?: boolean }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "started" | "was running" } }
-  /** Deletes the disks of a virtual machine that is off, with their old copies, or only those `on` one node. */
-  'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number; reason: string }> } }
+  /** Deletes the disks of a virtual machine that is off, with their old copies and its snapshots, or only the disks `on` one node. */
+  'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number; reason: string }>; snapshots?: ReadonlyArray<{ name: string; node: string; reason?: string }> } }
+  /** Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It stores what has changed since the last one, on the node that has that. `name` defaults to the time. Events `{ readBytes }` show the progress. */
+  'snapshot.take': { args: { workload: string; name?: string; description?: string }; result: { workload: string; name: string; node: string; time: string; storedBytes: number; description?: string; isOfFormerDisks: boolean; problem?: string; notes: ReadonlyArray<string> } }
+  /** Lists the snapshots of one virtual machine or of all, the oldest first. `unanswered` has the nodes that have not said what they have. */
+  'snapshot.list': { args: { workload?: string }; result: { snapshots: ReadonlyArray<{ workload: string; name: string; node: string; time: string; storedBytes: number; description?: string; isOfFormerDisks: boolean; problem?: string }>; unanswered: ReadonlyArray<string> } }
+  /** Gives a virtual machine the disks of a snapshot, and loses what it has written since. One that runs has its plug pulled when they are whole, and boots from them. `on` chooses among snapshots of one name. Events `{ readBytes }` show the progress. */
+  'snapshot.restore': { args: { workload: string; name: string; on?: string; dryRun?: boolean }; result: { node: string; time: string; isRunning: boolean; notes: ReadonlyArray<string> } }
+  /** Deletes a snapshot of a virtual machine. Its other snapshots stay whole. `on` chooses among snapshots of one name. */
+  'snapshot.delete': { args: { workload: string; name: string; on?: string; dryRun?: boolean }; result: { node: string; notes: ReadonlyArray<string> } }
+  /** Makes the virtual machine `as` from the snapshot `name` of another, or from its present disks, and starts it. It gets these `ports` or else free ones on loopback, and an identity of its own for cloud-init. Events `{ readBytes }` show the progress. */
+  'snapshot.clone': { args: { workload: string; as: string; name?: string; on?: string; ports?: ReadonlyArray<string> }; result: { node: string; isRunning: boolean; notes: ReadonlyArray<string> } }
   /** Says what a `step` would lose of a workload, and names its newest copy and backup. `on` is the node whose disks the step is about. There is no `notice` if it would lose no stored state. */
   'losses': { args: { workload: string; step: "end" | "delete" | "revive" | "revert" | "force-disks" | "blank-disks" | "delete-disks"; on?: string }; result: { notice?: string } }
   /** Lists each copy of a workload with its shards, of the workloads of a spec, or of all, with its node, its age and when it was last verified, and its newest backup or the last one in each place. `unanswered` has the nodes that have not said what they have. */
@@ -195,6 +205,8 @@ export type PreviewedOperation =
   | 'secret.set'
   | 'secret.delete'
   | 'delete-disks'
+  | 'snapshot.restore'
+  | 'snapshot.delete'
   | 'group.reconfigure'
   | 'group.bury'
   | 'group.recover'

@@ -16,6 +16,8 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'stop': ['isDeclared'],
   'start': ['isDeclared'],
   'delete-disks': ['dryRun'],
+  'snapshot.restore': ['dryRun'],
+  'snapshot.delete': ['dryRun'],
   'group.reconfigure': ['dryRun'],
   'group.bury': ['dryRun'],
   'group.recover': ['dryRun'],

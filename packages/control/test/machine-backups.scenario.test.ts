@@ -51,13 +51,15 @@ test('a machine is backed up on and off, later by its changes, and comes back wh
   expect(partOf(third).storedBytes).toBeLessThan(MIB / 4)
   await expect(call(a, 'restore', { from: to, workload: 'db' })).rejects.toThrow('b has disks of db')
   await call(a, 'restore', { from: to, workload: 'db', as: 'copy' })
-  expect(contentOn(a, 'copy')).toEqual(contentOn(b, 'db'))
+  // It is a clone, so its seed has another identity.
+  const cloned = contentOn(a, 'copy')
+  expect(contentOn(b, 'db').map((digest, index) => digest === cloned[index])).toEqual([true, true, false])
   expect(a.node.fleet.off()).toContainEqual(expect.objectContaining({ id: 'copy', node: 'a' }))
   // The copy takes a definition of its own, and keeps its disks.
   writeFileSync(join(a.folder, 'copy.json'), readFileSync(join(a.folder, 'db.json')))
   await a.node.run({ machine: 'copy' })
   await a.node.operations.call('stop', { workload: 'copy', timeoutMs: 0 })
-  expect(contentOn(a, 'copy')).toEqual(contentOn(b, 'db'))
+  expect(contentOn(a, 'copy')).toEqual(cloned)
 
   // Another base under the same name is neither used nor overwritten.
   const fresh = new Members('c')

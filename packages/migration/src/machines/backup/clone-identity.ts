@@ -8,7 +8,7 @@ import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
 import type { MachineSite } from '../machine-site.js'
-import { PORT_FORMS, parsePort } from '../network/addresses.js'
+import { hostnameOf, PORT_FORMS, parsePort } from '../network/addresses.js'
 import { withOwnPorts } from '../own-ports.js'
 
 /** How many ports above its original's a clone tries. */
@@ -52,8 +52,7 @@ export async function renewSeed(path: string, id: string, signal: AbortSignal): 
     const start = clusters + (seed.readUInt16LE(entry + 26) - 2) * seed.readUInt8(13) * SECTOR_BYTES
     const former = v.safeParse(MetaData, seed.toString('utf8', start, start + seed.readUInt32LE(entry + 28)))
     if (!former.success) break
-    const hostname = id.replaceAll(/[^A-Za-z0-9-]/g, '-').slice(0, 63)
-    const text = JSON.stringify({ ...former.output, 'instance-id': randomUUID(), 'local-hostname': hostname })
+    const text = JSON.stringify({ ...former.output, 'instance-id': randomUUID(), 'local-hostname': hostnameOf(id) })
     if (Buffer.byteLength(text) > SECTOR_BYTES) break
     seed.fill(' ', start, start + SECTOR_BYTES).write(text, start)
     seed.writeUInt32LE(SECTOR_BYTES, entry + 28)

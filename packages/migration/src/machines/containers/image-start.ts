@@ -11,6 +11,7 @@ import { imageDefinition, imageName, isImageName, restartOf } from '../image-def
 import { isFree, type Mount, mountsOf, parseVolumes, planVolumes, ROOTS, splitVolumes, type Volume, volumesText } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
+import { hostnameOf } from '../network/addresses.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { readDisk, writeDisk, zeroDisk } from './disk-access.js'
@@ -142,6 +143,8 @@ export class ImageStart implements AsyncDisposable {
       ...withChange(withGiven(former), { secrets: await secretsOf?.(this.#spec.id, former.secrets) }),
       ...(former.restart !== undefined && { restart }),
       volumes: this.#volumes,
+      // The disk of a clone has the name of its original.
+      hostname: hostnameOf(this.#spec.id),
     }))
     if (given !== undefined) await this.#emptyFreeDisks(qemu, this.#volumes)
     if (given === undefined || versions === undefined || this.#upgrade === undefined) return
@@ -209,10 +212,9 @@ export class ImageStart implements AsyncDisposable {
 
   async #writeContent(image: Image): Promise<void> {
     const { definition } = await this.#site.plan(this.name)
-    const hostname = this.#spec.id.replaceAll(/[^A-Za-z0-9-]/g, '-').slice(0, 63)
     const settings = {
       id: image.id,
-      hostname,
+      hostname: hostnameOf(this.#spec.id),
       config: image.config,
       root: this.#volumes && 0,
       volumes: this.#volumes,

@@ -54,6 +54,9 @@ export function addressIn({ count, first }: Range, name: string): number {
   return first + ((Buffer.from(name).reduce((hash, byte) => Math.imul(hash ^ byte, 0x01000193), 0x811c9dc5) >>> 0) % count)
 }
 
+/** The host name of a guest, by the name of its workload. */
+export const hostnameOf = (id: string): string => id.replaceAll(/[^A-Za-z0-9-]/g, '-').slice(0, 63)
+
 /** Reads an entry of "ports". It is undefined for any other text. */
 export function parsePort(text: string): PublishedPort | undefined {
   const [, six, four = '127.0.0.1', outer, inner] = PORT.exec(text) ?? []

@@ -17,7 +17,7 @@ import { Name } from '../../../links/message-parser.js'
 import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
-import { noteText, parseNote } from '../local-disks.js'
+import { type Note, noteText, parseNote } from '../wanted-note.js'
 import { ownSnapshots, SnapshotSchema, snapshotError } from './snapshot-survey.js'
 
 /** `from` is the node with the machine or the snapshot that is read. */
@@ -167,8 +167,13 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
     await giveUpState(runtime.ownership, { workload, ending: ended }, context)
     if (former.isOff && keepers.length > 1) notes.push(`${workload} has no replica until it starts`)
   }
-  const noteFor = (present: string | undefined): string =>
-    noteText({ ...parseNote(MACHINE_KIND, present), isStopped: former?.isStopped ?? false })
+  // A machine that ran is wanted again with its restored disks, so it also boots if this process ends before it has done that.
+  const asBefore = (): Partial<Note> => ({
+    isStopped: former?.isStopped ?? false,
+    isToStart: former?.isOff ? undefined : true,
+    given: undefined,
+  })
+  const noteFor = (present: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, present), ...asBefore() })
   try {
     const write = (archive: StoredBytes): Promise<readonly string[]> =>
       storeOf(work).restore(workload, [archive], { replaces: [], signal, inPlace: { noteFor, takeOver } })
@@ -176,7 +181,7 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
   } catch (error) {
     if (former === undefined || context.closing.aborted) throw error
     // Best effort: the first error says more.
-    await local.setStopped(workload, former.isStopped).catch(() => undefined)
+    await local.amend(workload, asBefore).catch(() => undefined)
     if (!former.isOff) await boot(workload, work)
     throw error
   }

@@ -24,3 +24,14 @@ export function listenForInterruption({ isWatching }: { readonly isWatching?: bo
   if (isWatching) process.stdout.on('error', loseReader)
   return Object.assign(controller.signal, disposable(stopListening))
 }
+
+/** Turns SIGPWR, which says that the host is going down, into an abort. It does not count as a first signal, since SIGTERM follows it. */
+export function listenForHostShutdown(): AbortSignal & Disposable {
+  const controller = new AbortController()
+  const abort = (): void => controller.abort(cliError('ERR_CLI_INTERRUPTED', 'interrupted by SIGPWR'))
+  process.on('SIGPWR', abort)
+  return Object.assign(
+    controller.signal,
+    disposable(() => void process.off('SIGPWR', abort)),
+  )
+}

@@ -11,7 +11,7 @@ import { usageError } from '../errors.js'
 import { parseAddress, parsePairs, parsePath, parseResources } from '../flag-values.js'
 import { addGatewayFlags, type GatewayFlags, readGateways } from '../gateway/gateway-flags.js'
 import { addProtocolFlags, type ProtocolFlags, readOperators } from '../group/operators.js'
-import { listenForInterruption } from '../interruption.js'
+import { listenForHostShutdown, listenForInterruption } from '../interruption.js'
 import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
 import { attendImage, prepareKernel } from '../machines/start-image.js'
 import { LOG_LEVELS, type LogLevel, outputTo } from '../node-log.js'
@@ -48,6 +48,7 @@ export interface NodeFlags
   readonly successorOf?: string
   readonly federation?: Address
   readonly drainTimeout?: number
+  readonly shutdownTimeout?: number
   readonly logLevel: LogLevel
   readonly log?: 'text' | 'json'
   readonly relay?: boolean
@@ -148,6 +149,11 @@ export function nodeFlags(command: Command): Command {
       'how long durable workloads may take to move away when the node is stopped; 0s keeps them here (default: 60s)',
       parseDuration,
     )
+    .parsed(
+      '--shutdown-timeout <duration>',
+      'how long a virtual machine may take to shut down when the host does, which SIGPWR tells the node (default: 90s)',
+      parseShutdownTimeout,
+    )
     .option('--machines <folder>', 'run and accept the virtual machines that are defined in this folder', parsePath)
     .option(
       '--baseline-space <size>',
@@ -196,6 +202,7 @@ export async function startForeground(
   if (flags.federation && (flags.group === undefined || flags.identity === undefined))
     throw usageError('--federation needs --group and --identity, since clusters know each other by their authorities')
   using signal = listenForInterruption()
+  using hostDown = listenForHostShutdown()
   const security = await readSecurity(flags)
   const id = checkNodeId(
     flags.nodeId ?? (flags.identity === undefined ? undefined : certifiedName(security)) ?? defaultNodeId(flags, program),
@@ -232,10 +239,11 @@ export async function startForeground(
     ...(flags.identity === undefined ? {} : { membership: resolve(flags.identity) }),
     ...(flags.invite === true ? { invitation: await openInvitation(flags.identity, output) } : {}),
     ...(flags.identity !== undefined && { enroll: admitTo(resolve(flags.identity), output) }),
-    signal: AbortSignal.any([signal, detached.signal]),
+    signal: AbortSignal.any([signal, detached.signal, hostDown]),
+    hostDown,
     ...(flags.listen === undefined ? {} : { listen: parseAddress(flags.listen, '--listen') }),
     ...withoutUndefined({ flags: flags.flags, federation: flags.federation, drainTimeoutMs: flags.drainTimeout, jsonLog }),
-    ...withoutUndefined({ group: await groupOf(flags, security), program, attend }),
+    ...withoutUndefined({ group: await groupOf(flags, security), program, attend, shutdownTimeoutMs: flags.shutdownTimeout }),
   })
 }
 
@@ -269,6 +277,13 @@ async function groupOf(flags: NodeFlags, security: Security): Promise<NodeGroupO
 }
 
 const parseMembers = (text: string): readonly string[] => (text === '-' ? [] : text.split(',').map(checkNodeId))
+
+function parseShutdownTimeout(text: string): number {
+  const timeoutMs = parseDuration(text, '--shutdown-timeout')
+  // The node would refuse it only when the host goes down.
+  if (timeoutMs > 86_400_000) throw usageError(`--shutdown-timeout ${text}: give at most a day`)
+  return timeoutMs
+}
 
 function parseCarriers(text: string): typeof CARRIERS {
   const names = text

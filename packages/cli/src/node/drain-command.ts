@@ -20,6 +20,11 @@ interface DrainFlags extends DirectoryFlags {
   readonly undo?: boolean
 }
 
+const NOT_SHUT_DOWN = {
+  'plug pulled': 'did not shut down in time, so its plug was pulled',
+  left: 'could not be shut down, and loses its power with the host',
+} as const
+
 export function addDrainCommand(program: Command): void {
   addDirectoryFlag(program.command('drain'))
     .summary('move all workloads away from a node')
@@ -112,6 +117,10 @@ export async function showDrain(
   for (const stay of report.stayed) {
     output.line(`${stay.workload} ${yellow('stays')} ${stay.isDurable ? 'on this disk' : 'here'}: ${stay.reason}`)
     output.record(stamped('warn', { event: 'stayed', ...stay }))
+  }
+  for (const { workload, outcome } of report.shutDown ?? []) {
+    output.line(outcome === 'shut down' ? `${green('✓')} ${workload} has shut down` : `${workload} ${yellow(NOT_SHUT_DOWN[outcome])}`)
+    output.record(stamped(outcome === 'shut down' ? 'info' : 'warn', { event: 'shutdown', workload, outcome }))
   }
   for (const workload of report.copies) output.line(`the copy of ${workload} ${yellow('stays')} on this disk: no other member has taken it`)
   for (const workload of report.degraded ?? []) {

@@ -1,5 +1,5 @@
 import { disposable, isAddressInUse, messageOf, unlessAborted, withoutUndefined, writeAddress } from '@dwcp/base'
-import type { DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
+import type { DrainOptions, DurableOptions, DwcpNode, NodeOptions, RunOptions, StartedWorkload } from '@dwcp/core'
 import { type Address, DwcpError, isDwcpError, type Logger, type NetworkMode } from '@dwcp/interface'
 import { requireNoLiveNode } from '../control/control-socket.js'
 import { asUsageError } from '../errors.js'
@@ -41,6 +41,10 @@ export interface ForegroundOptions extends ServiceOptions {
   readonly attend?: (node: DwcpNode, log: NodeLog, signal: AbortSignal) => Promise<Attended>
   /** How long durable workloads may take to move away after `signal` has aborted. With 0 they stay. @defaultValue 60 s */
   readonly drainTimeoutMs?: number
+  /** Aborts, together with `signal` or after it, if the host is going down. The machines that do not move are shut down then. */
+  readonly hostDown?: AbortSignal
+  /** How long a guest may take for that. @defaultValue 90 s */
+  readonly shutdownTimeoutMs?: number
   readonly output: Output
   /** @defaultValue 'info' */
   readonly logLevel?: LogLevel
@@ -50,12 +54,21 @@ export interface ForegroundOptions extends ServiceOptions {
 }
 
 const DRAIN_TIMEOUT_MS = 60_000
+const SHUTDOWN_TIMEOUT_MS = 90_000
 /** An SDK of OpenTelemetry, which the user loads with `NODE_OPTIONS`, registers itself under this name. */
 const OPEN_TELEMETRY = Symbol.for('opentelemetry.js.api.1')
 
 /** Runs a node until `signal` aborts. It answers other shells, and prints what happens to workloads and links. */
 export async function runForeground(options: ForegroundOptions): Promise<void> {
-  const { output, signal, directory, program, drainTimeoutMs = DRAIN_TIMEOUT_MS } = options
+  const {
+    output,
+    signal,
+    directory,
+    hostDown,
+    program,
+    drainTimeoutMs = DRAIN_TIMEOUT_MS,
+    shutdownTimeoutMs = SHUTDOWN_TIMEOUT_MS,
+  } = options
   const { palette } = output
   // Errors of the command line are reported before the node begins to listen.
   await requireNoLiveNode(directory)
@@ -90,7 +103,10 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   await untilStopped(node, signal)
   await following
   await attended?.finish?.()
-  if (drainTimeoutMs > 0) await showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress }))
+  const drain = (more?: DrainOptions): Promise<unknown> =>
+    showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress, ...more }))
+  if (drainTimeoutMs > 0 && !hostDown?.aborted) await drain()
+  if (hostDown?.aborted) await drain({ shutdownTimeoutMs })
   const here = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
   const lost = here.flatMap((one) => (one.outlivesNode ? [] : [one.id]))
   const staying = here.flatMap((one) => (one.outlivesNode ? [one.id] : []))

@@ -24,7 +24,7 @@ export function unitText(command: readonly string[]): string {
 [Unit]
 Description=DWCP node
 Wants=network-online.target
-After=network-online.target
+After=network-online.target remote-fs.target
 StartLimitIntervalSec=0
 
 [Service]
@@ -36,7 +36,13 @@ Restart=on-failure
 RestartSec=2
 # Virtual machines outlive their node, which adopts them at its next start.
 KillMode=process
-TimeoutStopSec=90
+# They do not outlive the host. This tells the node that it has to move them, or shut them down.
+ExecStop=+/bin/sh -c '[ -z "$$MAINPID" ] || [ "$$(systemctl is-system-running)" != stopping ] || kill -s PWR "$$MAINPID"'
+# Longer than --drain-timeout and --shutdown-timeout together.
+TimeoutStopSec=210
+# Each QEMU is a process of this unit. One that runs out of memory must not stop the node, nor their threads use up one limit.
+OOMPolicy=continue
+TasksMax=infinity
 LimitNOFILE=65536
 
 [Install]

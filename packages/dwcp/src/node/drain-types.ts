@@ -12,6 +12,11 @@ export interface DrainOptions {
   readonly toUntrusted?: boolean
   /** After this time the migrations in progress are cancelled, and the report lists what has stayed. @defaultValue no limit */
   readonly timeoutMs?: number
+  /**
+   * Says that the host is going down, and how long each guest gets to shut down before it is powered off, up to a day. The virtual
+   * machines that do not move are shut down, and start again with the node. Close the node afterwards. @defaultValue they keep running
+   */
+  readonly shutdownTimeoutMs?: number
   /** Cancels the drain. What has moved stays where it is, and the node accepts workloads again if it did before. */
   readonly signal?: AbortSignal
   readonly onProgress?: (progress: DrainProgress) => void
@@ -33,6 +38,8 @@ export interface DrainReport {
   readonly copies: readonly WorkloadId[]
   /** The workloads that have lost their copy on this disk, and have got none in its place. Absent if there are none. */
   readonly degraded?: readonly WorkloadId[]
+  /** Present with `shutdownTimeoutMs`: what has become of each machine that has not moved. One is `left` if its move cannot be settled. */
+  readonly shutDown?: readonly { readonly workload: WorkloadId; readonly outcome: 'shut down' | 'plug pulled' | 'left' }[]
   /** The machines with open connections through this node, if there are any. Those end when the node closes. */
   readonly doors?: readonly PublishedPortStatus[]
 }

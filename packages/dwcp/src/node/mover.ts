@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { withoutUndefined } from '@dwcp/base'
+import { disposable, LinkedAbort, withoutUndefined } from '@dwcp/base'
 import { type Address, DwcpError, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import type { MigrateOptions, MigrationReport, PrefetchOptions, PrefetchReport } from '@dwcp/migration'
 import type { Reputation } from '@dwcp/security/reputation'
@@ -36,6 +36,7 @@ const GREETING_WAIT_MS = 5_000
 export class Mover {
   readonly #parts: MoverParts
   readonly #self: NodeId
+  readonly #moves = new Set<{ readonly workload: WorkloadId; readonly abort: AbortController }>()
 
   constructor(self: NodeId, parts: MoverParts) {
     this.#self = self
@@ -80,6 +81,11 @@ export class Mover {
     return this.#onOrOff(workload, options, (here, each) => this.#moveAway(here, each, failed, staysTrusted))
   }
 
+  /** Cancels the migration of a workload as its caller could, whoever that is. */
+  cancel(workload: WorkloadId, reason: unknown): void {
+    for (const move of this.#moves) if (move.workload === workload) move.abort.abort(reason)
+  }
+
   /** @throws `ERR_CORE_UNKNOWN_WORKLOAD` */
   localWorkload(workload: WorkloadId): HostedWorkload {
     const { table, view } = this.#parts
@@ -93,18 +99,27 @@ export class Mover {
   }
 
   /** Calls `move` with a workload of this node, which is opened for that if it is off. */
-  #onOrOff(
+  async #onOrOff(
     workload: WorkloadId,
-    options: MigrateOptions,
+    given: MigrateOptions,
     move: (here: HostedWorkload, options: MigrateOptions) => Promise<NodeMigrationReport>,
   ): Promise<NodeMigrationReport> {
-    const { signal } = options
-    return this.#parts.disks.whileOpen(workload, { open: (launch) => this.#parts.starter.open(launch, signal), signal }, async (isOff) => {
-      const here = this.localWorkload(workload)
-      if (isOff) return move(here, { ...options, exceedDowntime: true })
-      const condition = here.stoppedBy ? 'stopped' : here.condition?.name
-      return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
-    })
+    using abort = new LinkedAbort(given.signal)
+    const { signal } = abort
+    const options = { ...given, signal }
+    const entry = { workload, abort }
+    this.#moves.add(entry)
+    using _listed = disposable(() => void this.#moves.delete(entry))
+    return await this.#parts.disks.whileOpen(
+      workload,
+      { open: (launch) => this.#parts.starter.open(launch, signal), signal },
+      async (isOff) => {
+        const here = this.localWorkload(workload)
+        if (isOff) return move(here, { ...options, exceedDowntime: true })
+        const condition = here.stoppedBy ? 'stopped' : here.condition?.name
+        return { ...(await move(here, options)), ...withoutUndefined({ condition }) }
+      },
+    )
   }
 
   async #moveAway(

@@ -18,6 +18,7 @@ import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { traitsOf } from '../workloads/owned-programs.js'
 import { shardCountOf, shardedModule } from '../workloads/shard-count.js'
 import { notNowError } from '../workloads/stopped.js'
+import type { DrainReport } from './drain-types.js'
 import { fleetOrders } from './fleet-orders.js'
 import { checkDrainOptions, checkForecast, checkListening, checkRunOptions, checkTarget, refuseDryRun } from './node-arguments.js'
 import type { FleetParts } from './node-fleet.js'
@@ -227,8 +228,10 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const wasDraining = room.isDraining
       setDraining(true)
       try {
-        const { Drain } = await import('./drain.js')
-        return await new Drain({ ...context, ...parts.runtime, ...parts.fleet }, options).run()
+        const all = { ...context, ...parts.runtime, ...parts.fleet }
+        const [{ Drain }, { HostShutdown }] = await Promise.all([import('./drain.js'), import('./host-shutdown.js')])
+        const drain = (): Promise<DrainReport> => new Drain(all, options).run()
+        return await (options.shutdownTimeoutMs === undefined ? drain() : new HostShutdown(all, options).run(drain))
       } catch (error) {
         setDraining(wasDraining)
         throw error

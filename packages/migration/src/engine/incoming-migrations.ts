@@ -120,6 +120,11 @@ export class IncomingMigrations {
     }
   }
 
+  /** Cancels the migrations whose workloads this node does not own yet. */
+  cancel(reason: unknown): void {
+    for (const each of [...this.#incoming.values(), ...this.#preparing.values()]) each.cancel(reason)
+  }
+
   /** Cancels what can still be cancelled. Resolves when all sources know the outcome, or when they had time to ask for it. */
   async close(reason: unknown): Promise<void> {
     const incoming = [...this.#incoming.values(), ...this.#prefetches.values()]

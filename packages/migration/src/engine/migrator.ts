@@ -111,6 +111,8 @@ export interface Migrator extends AsyncDisposable {
    * is none.
    */
   arrival(workload: WorkloadId): Promise<void> | undefined
+  /** Cancels the incoming migrations that have not reached their switchover. Their workloads go on running on their sources. */
+  cancelArrivals(reason: unknown): void
   /**
    * Asks the node that got a workload from this one where the workload is now, or why it has ended.
    * @throws `ERR_MIGRATION_UNANSWERED`, or `ERR_MIGRATION_REFUSED` if that node cannot say.
@@ -266,6 +268,7 @@ export function createMigrator(options: MigratorOptions): Migrator {
     arriving: () => incoming.workloads(),
     isBusy: () => outgoing.size > 0 || incoming.isBusy,
     arrival: (workload) => incoming.finished(workload),
+    cancelArrivals: (reason) => incoming.cancel(reason),
     whereabouts: (given) => askWhereabouts(context, given),
     close,
     [Symbol.asyncDispose]: close,

@@ -43,6 +43,7 @@ test.each<[string, Facts, Step]>([
   ['has gone off in an upgrade', { order: UPGRADE, wasCutOff: false }, START],
   ['was ended in a reboot', { order: REBOOT, ...ended('ordered') }, {}],
   ['was about to start after a stop', { isToStart: true, ...ended('stopped') }, { action: 'boot', isPending: true }],
+  ['was ended right after its start', { isToStart: true, isInherited: false, ...ended('ordered') }, { action: 'note-started' }],
   ['was refused its start', { isToStart: true, ...ended('not-started') }, {}],
   ['has shut itself down', ended('exited'), {}],
   ['has shut itself down while its node was away', { wasCutOff: false }, {}],
@@ -63,7 +64,7 @@ test.each<[string, Facts, Step]>([
 test.each<[string, Facts, Action | number | undefined]>([
   ['has no order', {}, undefined],
   ['has just started', { isToStart: true }, 'note-started'],
-  ['is left of a start that was cut short', { isToStart: true, ...ended('stopped') }, undefined],
+  ['is left of a start that was cut short', { isToStart: true, isInherited: true, ...ended('stopped') }, undefined],
   ['was stopped by an older version, which was killed at that', { isStopped: true }, undefined],
   ['has failed over during its stop', { wasBeingStopped: true }, 'note-stop'],
   ['is to stop', { order: STOP, secretsInMs: 0 }, 'press'],

@@ -83,10 +83,12 @@ export function nextStep(wanted: Wanted, actual: Actual, progress: Progress): St
   const { order } = wanted
   const { guest } = actual
   if (actual.isBusy) return { waitMs: POLL_MS }
+  // A start of this process is over by now, whatever has become of it.
+  const hasStarted = !progress.isInherited || (guest !== undefined && isOwn(actual.last))
+  if (wanted.isToStart && order === undefined && hasStarted) return { action: 'note-started' }
   if (guest === undefined) return whileOff(wanted, actual, progress)
   if (order?.to === 'stop') return toStop(order.timeoutMs, guest, progress)
   if (guest.power === 'ended') return { waitMs: POLL_MS }
-  if (order === undefined && wanted.isToStart && isOwn(actual.last)) return { action: 'note-started' }
   if (actual.wasBeingStopped) return { action: 'note-stop' }
   if (order?.to === 'grow') return { action: 'grow' }
   // The guest reads them when it boots, so they come before a reboot.

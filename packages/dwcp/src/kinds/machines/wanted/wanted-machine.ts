@@ -1,5 +1,5 @@
 import { Deferred, LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { DwcpError, decodeEnding, encodeEnding, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
 import type { ShownState, StoredMachine } from '../local-disks.js'
 import { type Order, orderIn } from '../wanted-note.js'
 import { GuestSteps } from './guest-steps.js'
@@ -36,6 +36,8 @@ export class WantedMachine {
   readonly #turns = new SerialQueue()
   /** The identity of the disks that were found at the node's start. */
   #inherited: string | undefined
+  /** What ran then. */
+  readonly #survivor: HostedWorkload | undefined
   #order: Order | undefined
   #caller: Deferred<unknown> | undefined
   /** How many orders wait for their turn. */
@@ -52,6 +54,7 @@ export class WantedMachine {
     this.#id = id
     this.#parts = parts
     this.#inherited = inherited
+    this.#survivor = inherited === undefined ? undefined : parts.table.find(id)
     this.shown = inherited === undefined ? {} : undefined
   }
 
@@ -66,6 +69,9 @@ export class WantedMachine {
 
   /** Call this when anything about the machine may have changed. */
   review(): void {
+    // A run may be over before the next turn sees it.
+    const found = this.#parts.table.find(this.#id)
+    if (found !== undefined && found !== this.#survivor && !found.isOff) this.#inherited = undefined
     if (this.#wake === undefined) void this.#follow()
     else this.#wake.abort()
   }
@@ -240,6 +246,7 @@ export class WantedMachine {
 
   async #giveSecrets(guest: GuestSteps): Promise<void> {
     const { clock, giveSecrets } = this.#parts
+    if (this.#givers > 0) return
     this.#hurry = new AbortController()
     guest.secretsAtMs = undefined
     try {

@@ -69,7 +69,7 @@ test.for(shareOf('power loss in the move of a machine', CASES, 10))(
     })
     const [home, other] = isOwn(a) ? [a, b] : [b, a]
     if (isOn) {
-      await expect.poll(() => home.node.workloads('vm')[0]?.status, { timeout: 60_000 }).toBe('running')
+      await expect.poll(() => home.node.workloads('vm')[0]?.status, { timeout: 45_000 }).toBe('running')
       await stop(home)
     }
     expect(await eventually(() => start(other))).toMatchObject({ owner: home.node.id })

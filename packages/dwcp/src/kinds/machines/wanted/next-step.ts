@@ -22,7 +22,7 @@ export interface Actual {
   readonly last: { readonly isHere: boolean; readonly cause: EndCause | undefined } | undefined
   /** Whether that run was ended from outside, as by a power cut. */
   readonly wasCutOff: boolean
-  /** Whether another node has newer disks, or runs a machine of this name. */
+  /** Whether another node has newer disks. For a machine without any: whether another node runs one of this name. */
   readonly isSuperseded: boolean
   /** Whether it has failed over from a node that was stopping it. */
   readonly wasBeingStopped: boolean

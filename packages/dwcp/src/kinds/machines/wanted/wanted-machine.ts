@@ -162,7 +162,11 @@ export class WantedMachine {
         : await disks.local.stored(this.#id).catch((error) => (this.#order ? undefined : Promise.reject(error)))
       const order = guest?.unstored ? guest.unstored.order : stored ? orderIn(stored.note, stored.disks, self) : this.#order
       if (guest !== undefined) this.#show(order)
-      const actual = { ...this.#actual(stored), isBusy, guest: await guest?.look(isBusy ? undefined : order) }
+      const seen = {
+        guest: await guest?.look(isBusy ? undefined : order),
+        isSuperseded: guest === undefined && stored !== undefined && (await this.#isSuperseded(stored)),
+      }
+      const actual = { ...this.#actual(stored), ...seen, isBusy }
       const isSimplyOn = guest !== undefined && order === undefined && isOwn(actual.last)
       if (!isBusy && (isSimplyOn || stored?.disks.identity !== this.#inherited)) this.#inherited = undefined
       const progress: Progress = { ...(guest?.progress() ?? UNTOUCHED), isInherited: this.#inherited !== undefined }
@@ -201,24 +205,30 @@ export class WantedMachine {
     return table.has(id) || names.isStarting(id) || migrator.arrival(id) !== undefined
   }
 
-  #actual(stored: StoredMachine | undefined): Omit<Actual, 'guest' | 'isBusy'> {
-    const { disks, isInformed, ownership, room, rules, self, view } = this.#parts
+  #actual(stored: StoredMachine | undefined): Omit<Actual, 'guest' | 'isBusy' | 'isSuperseded'> {
+    const { disks, isInformed, ownership, room, rules, self } = this.#parts
     const id = this.#id
     const grant = ownership.known(id)
     const { run } = stored?.note ?? {}
-    const { all, newest } = disks.heardOf(id)
-    const isOld = stored?.disks.standing !== 'own' || (stored.disks.sizeBytes > 0 && !newest.some(({ node }) => node === self))
+    const { all } = disks.heardOf(id)
     return {
       last: grant && {
         isHere: grant.owner === self,
         cause: grant.ended === undefined ? undefined : decodeEnding(grant.ended).cause,
       },
       wasCutOff: stored?.disks.wasCutOff === true,
-      isSuperseded: isOld || view.holders(id).some(({ node }) => node !== self),
       wasBeingStopped: run !== undefined && grant?.keepers !== undefined && all.some((one) => one.node !== self && one.stoppingRun === run),
       isDeclared: rules.declaredOf(id) !== undefined,
       mayStart: isInformed() && !room.isDraining,
     }
+  }
+
+  async #isSuperseded({ disks: { sizeBytes, standing } }: StoredMachine): Promise<boolean> {
+    const { disks, names, self, view } = this.#parts
+    if (sizeBytes > 0) return standing !== 'own' || !disks.heardOf(this.#id).newest.some(({ node }) => node === self)
+    // What a node has published before its power cut may be out of date, so it is asked.
+    const holder = view.holders(this.#id).length > 0 ? await names.find(this.#id) : undefined
+    return holder !== undefined && view.isAlive(holder.node)
   }
 
   async #take(action: Action, stored: StoredMachine | undefined): Promise<unknown> {

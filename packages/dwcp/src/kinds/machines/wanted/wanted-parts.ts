@@ -1,7 +1,8 @@
-import type { Clock, HostedWorkload, Logger, NodeId, OwnershipLedger, WorkloadId } from '@dwcp/interface'
+import type { Clock, HostedWorkload, Logger, NodeId, OwnershipLedger } from '@dwcp/interface'
 import type { Migrator } from '@dwcp/migration'
 import type { FleetView } from '../../../fleet/fleet-view.js'
 import type { Room } from '../../../fleet/room.js'
+import type { WorkloadNames } from '../../../fleet/workload-names.js'
 import type { Rulebook } from '../../../rulebook.js'
 import type { RunOptions } from '../../../scheduling/run-options.js'
 import type { WorkloadTable } from '../../../workloads/workload-table.js'
@@ -18,7 +19,7 @@ export interface WantedParts {
   readonly rules: Rulebook
   readonly disks: FleetDisks
   readonly view: FleetView
-  readonly names: { isStarting(workload: WorkloadId): boolean }
+  readonly names: Pick<WorkloadNames, 'find' | 'isStarting'>
   readonly starter: { run(what: Runnable, options: RunOptions): Promise<unknown> }
   /** Present on a member of a group. */
   readonly group: { readonly recovered: Promise<unknown> } | undefined

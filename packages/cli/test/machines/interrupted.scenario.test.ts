@@ -25,7 +25,7 @@ test.runIf(canBoot)('an image gets the version and the secret that are wanted of
   let a = await open()
   const succeeds = async (...words: string[]) => expect(await a.dwcp(...words)).toMatchObject({ status: 0 })
 
-  // The stop takes the disk away from the boot, which is no failure.
+  // A stop during the first boot is no failure, and leaves disks that boot.
   await succeeds('start', '--image', image('one'), '--id', 'app')
   await expect.poll(said, { ...WAIT, interval: 10 }).toContain('unpacking the image')
   await succeeds('stop', 'app')

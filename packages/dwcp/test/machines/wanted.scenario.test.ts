@@ -82,10 +82,10 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
     const a = await politeSite()
     const pid = await a.pid()
     const interrupt = async (name: string, cancel: () => unknown, signal?: AbortSignal) => {
-      const failed = expect(order(a, name, {}, signal)).rejects.toThrow()
+      const answer = order(a, name, {}, signal).catch(() => 'none')
       await expect.poll(() => isPressed(a), SOON).toBe(true)
       await cancel()
-      await failed
+      expect(await answer).toBe('none')
     }
     await interrupt('reboot', () => a.node.close())
     await lives(a, 'BS')
@@ -130,10 +130,10 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
     const [a] = sites
     await a.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'vm', durable: { replicas: 1 } })
     const replica = named((await whole(a))[0])
-    const failed = expect(order(a, 'stop')).rejects.toThrow()
+    const answer = order(a, 'stop').catch(() => 'none')
     await expect.poll(() => replica.node.fleet.workloads()[0]?.status, SOON).toBe('stopping')
     await killHost(a)
-    await failed
+    expect(await answer).toBe('none')
     await expect.poll(() => replica.node.workloads('vm')[0], SOON).toMatchObject({ owner: replica.node.id, status: 'stopping' })
   })
 })

@@ -106,6 +106,14 @@ const PACKAGES = [
     without: 'the test of metrics, alerts and the dashboard with Prometheus',
     service: 'prometheus',
   },
+  { name: 'skopeo', for: ['test'], present: () => onPath('skopeo'), without: 'images from a registry' },
+  {
+    name: 'docker-registry',
+    for: ['test'],
+    present: () => onPath('docker-registry'),
+    without: 'the test of images from a registry',
+    service: 'docker-registry',
+  },
   { name: 'golang-go', for: ['bench'], present: () => onPath('go'), without: 'the comparison with hashicorp/raft' },
   ...['raft', 'raft-boltdb'].map((name) => ({
     name: `golang-github-hashicorp-${name}-dev`,

@@ -14,6 +14,8 @@ export {
   type MachineHost,
   machineDirectory,
   openImage,
+  type PullOptions,
+  pullImage,
   type QemuDriverOptions,
   readOffer,
   type SecretsOf,

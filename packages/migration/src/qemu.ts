@@ -17,3 +17,4 @@ export {
 } from './machines/libvirt/libvirt-relay.js'
 export { machineDirectory } from './machines/machine-files.js'
 export { type ImageReach, imageReach, readOffer } from './machines/processor-offers.js'
+export { type PullOptions, pullImage } from './machines/registry/pull-image.js'

@@ -6,6 +6,7 @@ import type { Command } from '../command.js'
 import { type ConfirmFlags, confirmLoss } from '../confirm.js'
 import { usageError } from '../errors.js'
 import { wholeNumber } from '../units.js'
+import { obtainImage } from './pull-image.js'
 
 export interface ImageFlags {
   readonly image?: string
@@ -19,11 +20,14 @@ export interface ImageFlags {
   readonly restart?: string
 }
 
-export type OpenedImage = ImageSpec & { readonly image: WorkloadImage }
+export type OpenedImage = ImageSpec & { readonly image: WorkloadImage & Disposable }
 
 export function addImageFlags(command: Command): Command {
   return command
-    .option('--image <path[:tag]>', 'run a container image as a virtual machine: an OCI layout, or the tar file of "docker save"')
+    .option(
+      '--image <path[:tag]>',
+      'run a container image as a virtual machine: docker://NAME, an OCI layout, or the tar file of "docker save"',
+    )
     .repeated('--port <[[host:]port:]port>', 'publish a port of the image; can be repeated (default: those that it exposes, on 127.0.0.1)')
     .repeated(
       '--allow <host:port>',
@@ -34,7 +38,10 @@ export function addImageFlags(command: Command): Command {
     .parsed('--cpus <count>', 'its processors (default: 1)', wholeNumber(1, 255))
     .option('--cpu <model>', 'its processor, such as x86-64-v3 or host (default: its own, or the best that its hosts share)')
     .option('--disk <size>', 'its disk, which takes only the room that is used (default: 8GiB)')
-    .repeated('--volume <name:path[:size]>', 'a disk at this path that outlives the image; NAME:delete deletes one; can be repeated (default: 8GiB for each VOLUME)')
+    .repeated(
+      '--volume <name:path[:size]>',
+      'a disk at this path that outlives the image; NAME:delete deletes one; can be repeated (default: 8GiB for each VOLUME)',
+    )
     .option('--restart <policy>', 'start its command again when it ends: on-failure[:count], always or unless-stopped (default: no)')
 }
 
@@ -59,12 +66,12 @@ export async function readImageFlags(flags: ImageFlags & ConfirmFlags, words: re
   }
   const deleted = volume.flatMap((text) => /^([^:]+):delete$/.exec(text)?.[1] ?? [])
   if (deleted.length > 0) await confirmLoss(flags, { question: `Delete all files of the volume ${deleted.join(' and of ')}?` })
-  const { openImage } = await import('@dwcp/core/machines')
-  return { image: await openImage(image), ...options, ...(words.length > 0 && { command: words }) }
+  return { image: await obtainImage(image), ...options, ...(words.length > 0 && { command: words }) }
 }
 
-/** The name of an image's workload, unless its user gives one: `redis` for `./redis-oci`, `redis.tar.gz` and `redis:7`. */
+/** The name of an image's workload, unless its user gives one: `redis` for `./redis-oci`, `redis.tar.gz`, `redis:7` and `docker://host:5000/redis:7`. */
 export function nameOfImage(source: string): string {
+  if (source.startsWith('docker://')) return basename(source).replace(/[:@].*/, '')
   const name = basename(resolve(source.replace(/:.*/, '')))
   return name.replace(/([-._]oci)?(\.(tar|tgz)(\.\w+)?)?$/i, '') || 'image'
 }

@@ -7,9 +7,8 @@ import { printNotice } from '../output.js'
 import type { ReachedNode } from '../state-directory.js'
 import { formatBytes } from '../units.js'
 import type { OpenedImage } from './image-flags.js'
+import { everyFewSeconds } from './pull-image.js'
 import { explainOldNode } from './reach-machine.js'
-
-const PROGRESS_MS = 5000
 
 /** Uploads an image to a running node, and starts it. @returns the node's answer */
 export async function startImage(
@@ -40,22 +39,19 @@ export async function uploadImage(caller: ControlCaller, image: WorkloadImage): 
 
 /** Returns a function that prints every few seconds how far an upload has come. */
 export function uploadNotices(): (sentBytes: number, lengthBytes: number) => void {
-  let toldMs: number | undefined
-  return (sentBytes, lengthBytes) => {
-    toldMs ??= performance.now()
-    if (performance.now() - toldMs < PROGRESS_MS) return
-    toldMs = performance.now()
-    printNotice(`uploaded ${formatBytes(sentBytes)} of ${formatBytes(lengthBytes)}`)
-  }
+  const tell = everyFewSeconds()
+  return (sentBytes, lengthBytes) => tell(`uploaded ${formatBytes(sentBytes)} of ${formatBytes(lengthBytes)}`)
 }
 
 /** Runs an image on a node in the foreground. It is shut down with that node, as a program would end, unless a keeper can take it. */
 export async function attendImage(
   node: DwcpNode,
-  spec: ImageSpec,
+  spec: ImageSpec & { readonly image: Disposable },
   options: RunOptions & { readonly id: string; readonly signal: AbortSignal },
   logger: Logger,
 ): Promise<AsyncDisposable & { finish(): Promise<void> }> {
+  // The node keeps running, and needs the image no longer.
+  using _image = spec.image
   const { id, durable, signal } = options
   const here = (): WorkloadStatus | undefined => node.workloads().find((one) => one.id === id && one.state === 'running')
   const hasKeeper = (): boolean => here()?.durable?.keepers.some((keeper) => keeper !== node.id) === true

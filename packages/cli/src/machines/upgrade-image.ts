@@ -9,6 +9,7 @@ import { usageError } from '../errors.js'
 import { type Output, printNotice } from '../output.js'
 import { type EnvFlags, readEnv } from '../settings/env-flags.js'
 import { formatBytes, parseDuration, wholeNumber } from '../units.js'
+import { obtainImage } from './pull-image.js'
 import { explainOldNode } from './reach-machine.js'
 import { uploadImage } from './start-image.js'
 
@@ -22,7 +23,10 @@ export interface ImageUpgradeFlags {
 
 export function addImageUpgradeFlags(command: Command): Command {
   return command
-    .option('--image <path[:tag]>', 'the new version of a machine’s container image; words after -- take the place of its command')
+    .option(
+      '--image <path[:tag]>',
+      'the new version of a machine’s container image, as for start; words after -- take the place of its command',
+    )
     .parsed(
       '--health-port <port>',
       'the guest’s port on which it must listen, or 0 (default: any that is published)',
@@ -50,9 +54,8 @@ export async function upgradeImage(
 ): Promise<void> {
   if (flags.dryRun) throw usageError('--dry-run is for programs: an image is tried on its machine, and rolled back if it fails')
   const env = await readEnv(flags)
-  const { openImage } = await import('@dwcp/core/machines')
-  const image = await openImage(flags.image)
   using taker = await findOrderTaker('upgrade-image', workload, flags.dir)
+  using image = await obtainImage(flags.image)
   const tooOld = explainOldNode('upgrade --image', taker)
   const digest = await uploadImage(taker.caller, image).catch(tooOld)
   const health = withoutUndefined({ port: flags.healthPort, healthyMs: flags.healthyFor, deadlineMs: flags.healthDeadline })
@@ -74,7 +77,8 @@ export function imageLines({ id: workload, image }: WorkloadStatus): readonly st
   return [
     `${workload}: ${parts.join('; ')}`,
     ...volumes.map(
-      ({ disk, name, path, sizeBytes }) => `${workload}: volume ${name} ${path ? `at ${path}` : 'is not mounted'}, ${formatBytes(sizeBytes)} on disk ${disk}`,
+      ({ disk, name, path, sizeBytes }) =>
+        `${workload}: volume ${name} ${path ? `at ${path}` : 'is not mounted'}, ${formatBytes(sizeBytes)} on disk ${disk}`,
     ),
   ]
 }

@@ -91,7 +91,7 @@ export function addNodeCommands(program: Command): void {
     .action((flags: NodeFlags) => startForeground(flags, NODE_PORT))
 }
 
-async function runImage(image: ImageSpec, flags: RunFlags): Promise<void> {
+async function runImage(image: ImageSpec & { readonly image: Disposable }, flags: RunFlags): Promise<void> {
   if (flags.seed !== undefined || flags.shards || flags.upgrade) throw usageError('--seed, --shards and --upgrade are for programs')
   const id = flags.id ?? nameOfImage(flags.image ?? '')
   const durable = readDurable(flags)
@@ -167,7 +167,7 @@ export function nodeFlags(command: Command): Command {
     )
     .repeated(
       '--allow-fetch <hosts>',
-      'the hosts that classes may fetch from, such as example.com,*.example.org,127.0.0.1:8080; can be repeated (default: none)',
+      'the hosts that classes may fetch from and machines may name in --allow, such as example.com,*.example.org,127.0.0.1:8080; can be repeated (default: none)',
       (text) => text.split(',').map((host) => host.trim()),
     )
     .option('--flags <file>', 'a JSON file with feature flags; it is read again when it changes')

@@ -3,6 +3,7 @@ import type { Command } from '../command.js'
 import type { DryRunFlags } from '../control/dry-run.js'
 import type { DirectoryFlags } from '../control/node-flags.js'
 import { cliError } from '../errors.js'
+import { pullImage } from '../machines/pull-image.js'
 import { formatTable } from '../table.js'
 import { wholeNumber } from '../units.js'
 import { addControlFlags, withControl } from './reach-control.js'
@@ -47,7 +48,7 @@ export function addHistoryCommands(program: Command): void {
 }
 
 async function diff(file: string, flags: DirectoryFlags & { readonly check?: boolean }): Promise<void> {
-  const specs = await (await import('@dwcp/control/client')).readSpecs(file)
+  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage })
   await withControl(flags, async (control, output) => {
     const changes = await control.diff(specs)
     const differing = changes.filter(({ change }) => change !== 'unchanged')

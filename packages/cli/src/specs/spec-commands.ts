@@ -4,6 +4,7 @@ import type { DirectoryFlags } from '../control/node-flags.js'
 import { shownState } from '../control/shown-state.js'
 import { toneOf } from '../dashboard/spec-tones.js'
 import { firstOfEach, moreLines, tallyText } from '../large-lists.js'
+import { pullImage } from '../machines/pull-image.js'
 import { uploadNotices } from '../machines/start-image.js'
 import type { Output } from '../output.js'
 import { formatTable } from '../table.js'
@@ -71,7 +72,7 @@ export function addSpecCommands(program: Command): void {
 
 async function apply(file: string, flags: WaitFlags & { readonly dryRun?: boolean; readonly retry?: boolean }): Promise<void> {
   const { dryRun = false, retry } = flags
-  const specs = await (await import('@dwcp/control/client')).readSpecs(file)
+  const specs = await (await import('@dwcp/control/client')).readSpecs(file, { pull: pullImage })
   await withControl(flags, async (control, output) => {
     await followChanges(control, await control.apply(specs, { dryRun, retry, onUpload: uploadNotices() }), flags, output)
   })

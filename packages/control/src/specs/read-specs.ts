@@ -1,7 +1,7 @@
 import { access } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
-import { decodeText } from '@dwcp/interface'
+import { decodeText, isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import type { Spec } from './spec.js'
@@ -17,9 +17,13 @@ const HINTS: Readonly<Record<string, string>> = {
  * Reads the specs of a YAML or JSON file, or of the standard input for `-`. The programs that it names are read or built, and its
  * images opened, with paths relative to the file. Each document of the file is one spec or a list of them.
  *
+ * @param options - `pull` gets each image that begins with `docker://`. By default it is `pullImage` of `@dwcp/core/machines`.
  * @throws `ERR_CONTROL_SPEC` with the file and line of each mistake.
  */
-export async function readSpecs(file: string): Promise<readonly Spec[]> {
+export async function readSpecs(
+  file: string,
+  options: { readonly pull?: (source: string) => Promise<WorkloadImage> } = {},
+): Promise<readonly Spec[]> {
   checkString('file', file)
   const name = file === '-' ? 'stdin' : file
   const bytes = await (file === '-' ? readStreamLimited(process.stdin, name, LIMIT) : readFileLimited(file, LIMIT)).catch(
@@ -30,12 +34,21 @@ export async function readSpecs(file: string): Promise<readonly Spec[]> {
   const { placeOf, values } = await parse(decodeText(bytes).replaceAll(/\r\n?/g, '\n'), name)
   if (values.length === 0) throw refusal([`${name} has no spec`])
   const modules = new Map<string, Uint8Array>()
+  const images = new Map<string, WorkloadImage>()
   const specs: Spec[] = []
   for (const [index, spec] of checkSpecs(values, placeOf).entries()) {
     if (spec.kind === 'workload' && typeof spec.image === 'string' && !isDigest(spec.image)) {
-      const { openImage } = await import('@dwcp/core/machines')
-      const refuse = (error: unknown): Promise<never> => Promise.reject(refusal([`${placeOf([index, 'image'])}: ${messageOf(error)}`]))
-      specs.push({ ...spec, image: await openImage(resolve(dirname(file), spec.image)).catch(refuse) })
+      const { openImage, pullImage } = await import('@dwcp/core/machines')
+      const { pull = pullImage } = options
+      const open = (source: string): Promise<WorkloadImage> =>
+        (source.startsWith('docker://') ? pull(source) : openImage(resolve(dirname(file), source))).catch((error: unknown) => {
+          // A pull that its caller has ended is no mistake in the file.
+          if (isDwcpError(error) && !error.code.startsWith('ERR_MACHINE_')) throw error
+          throw refusal([`${placeOf([index, 'image'])}: ${messageOf(error)}`])
+        })
+      const image = images.get(spec.image) ?? (await open(spec.image))
+      images.set(spec.image, image)
+      specs.push({ ...spec, image })
       continue
     }
     if (spec.kind !== 'workload' || typeof spec.program !== 'string' || isDigest(spec.program) || isBundled(spec.program)) {

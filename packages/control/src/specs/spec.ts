@@ -14,7 +14,7 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly program?: Program | undefined
   /** The name of a virtual machine that the nodes have a definition of. */
   readonly machine?: string | undefined
-  /** A container image: what `openImage` returns, or `sha256:` and the digest of an uploaded tar file. In a file it may also be a path. */
+  /** A container image: what `openImage` returns, or `sha256:` and the digest of an uploaded tar file. A file may have a path or `docker://NAME`. */
   readonly image?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
   /** The published ports of an image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
   readonly ports?: readonly string[] | undefined

@@ -55,7 +55,7 @@ export async function checkImages({ node }: Parts, specs: readonly Spec[]): Prom
   for (const spec of specs) {
     if (spec.kind !== 'workload' || spec.image === undefined) continue
     if (typeof spec.image !== 'string' || !isDigest(spec.image))
-      throw refusal([`${spec.name}: "image" must be sha256: and the digest of an uploaded one; a node reads no file`])
+      throw refusal([`${spec.name}: "image" must be sha256: and the digest of an uploaded one; a node reads no file and pulls nothing`])
     await node.images
       .check(machineOptionsOf(spec))
       .catch((error: unknown) => Promise.reject(refusal([`${spec.name}: ${messageOf(error)}`])))

@@ -124,7 +124,7 @@ test.skipIf(spawnSync('zstd', ['--version']).status !== 0)('reads a layer in zst
 })
 
 test.each<[string, () => string, string]>([
-  ['the name of a registry', () => 'docker.io/library/redis:7', 'Nothing is ever pulled'],
+  ['the name of a registry', () => 'docker.io/library/redis:7', 'write docker://NAME'],
   ['a folder of other files', () => kernel, 'neither the index.json'],
   ['a file that is no tar', () => join(kernel, 'initrd'), 'it is no tar file'],
   ['a tar file that is cut off', (path = tar(saved())) => (truncateSync(path, 2100), path), 'cut off'],

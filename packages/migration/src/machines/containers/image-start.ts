@@ -173,7 +173,8 @@ export class ImageStart implements AsyncDisposable {
   /** A new volume gets a disk that a deletion or a failed start has left, and that must then have its size. */
   async #fitNewVolumes(former: readonly Volume[]): Promise<void> {
     for (const [disk, { size }] of imageDefinition(this.#scratch, String(this.name)).disks.entries()) {
-      const [had, volume] = [former[disk - ROOTS], this.#volumes?.[disk - ROOTS]]
+      const had = former[disk - ROOTS]
+      const volume = this.#volumes?.[disk - ROOTS]
       if (volume === undefined || isFree(volume) || this.#contents.has(disk)) continue
       if (!(had === undefined ? await this.#isEmpty(disk) : isFree(had))) continue
       await runTool('qemu-img', ['resize', '-q', '--shrink', '-f', 'qcow2', this.#files.disk(disk), `${size}`])

@@ -4,7 +4,7 @@ import { checkString, messageOf } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
 import { badImage, filesOfFolder, filesOfTar, rangeOf, tarOf } from './archive.js'
 import { compressionOf } from './compression.js'
-import { readImage } from './read-image.js'
+import { type Image, readImage } from './read-image.js'
 
 /**
  * Opens a container image for `node.run({ image })`: the folder of an OCI layout, or a tar file of one or of `docker save`, which may be
@@ -26,7 +26,11 @@ export async function openImage(source: string): Promise<WorkloadImage> {
     if (tag === undefined) return whole
     throw badImage(`${path} is compressed, so no tag can be chosen in it: decompress it first`)
   }
-  const { configFile, id, layers } = await readImage(status.isFile() ? await filesOfTar(path) : filesOfFolder(path), tag)
+  return tarOfImage(await readImage(status.isFile() ? await filesOfTar(path) : filesOfFolder(path), tag))
+}
+
+/** The tar file that nodes get. It has only this image, and the same bytes each time. */
+export function tarOfImage({ configFile, id, layers }: Image): WorkloadImage {
   const named = layers.map((layer) => [layer.digest === undefined ? `${layer.diffId}.tar` : layer.name, layer] as const)
   const manifest = Buffer.from(JSON.stringify([{ Config: `${id}.json`, Layers: named.map(([name]) => name) }]))
   return tarOf(new Map<string, WorkloadImage | Uint8Array>([['manifest.json', manifest], [`${id}.json`, configFile], ...named]))
@@ -40,6 +44,6 @@ async function locate(source: string): Promise<{ path: string; status: Stats; ta
     const status = await stat(path).catch((error: unknown) => void (failure ??= error))
     if (status !== undefined) return { path, status, tag: source.slice(end + 1) || undefined }
   }
-  const advice = 'Nothing is ever pulled: write the image to a file first, as with "docker save -o image.tar NAME"'
+  const advice = 'For an image in a registry, write docker://NAME in a command or a spec, or call pullImage'
   throw badImage(`${source} is no folder or file that can be read (${messageOf(failure)}). ${advice}`, failure)
 }

@@ -161,7 +161,7 @@ const blobName = (digest: string): string => `blobs/sha256/${hexOf(digest)}`
 
 async function blobOf(files: ImageFiles, name: string): Promise<Blob> {
   const file = await files(name)
-  if (file === undefined) throw badImage(`it lacks its file ${name.slice(0, 200)}, and nothing is ever pulled`)
+  if (file === undefined) throw badImage(`it lacks its file ${name.slice(0, 200)}`)
   // Podman names a layer "<its digest>.tar" whether it is compressed or not, so only its diff ID is verified.
   const [, ofBlob, ofConfig] = /^(?:blobs\/sha256\/([0-9a-f]{64})|([0-9a-f]{64})\.json)$/.exec(name) ?? []
   return { ...file, name, digest: ofBlob ?? ofConfig }

@@ -107,7 +107,11 @@ export async function prepareRoot(
 export async function installVersion(
   { files, qemu }: { readonly files: MachineFiles; readonly qemu: QemuProcess },
   prepared: PreparedRoot,
-  { health, signal, ...own }: Pick<ImageVersion, 'command' | 'label' | 'mounts' | 'settings'> & { health: Health | undefined; signal?: AbortSignal },
+  {
+    health,
+    signal,
+    ...own
+  }: Pick<ImageVersion, 'command' | 'label' | 'mounts' | 'settings'> & { health: Health | undefined; signal?: AbortSignal },
 ): Promise<void> {
   const { good, settings, state } = await readVersions(files)
   const next = (from: ImageSettings): ImageSettings => askFor(from, { ...prepared, ...own }, good, health)

@@ -45,6 +45,7 @@ export { authorityFault, chainFault, credentialsOf, credentialWarnings } from '.
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
 export { invariant } from './invariant.js'
 export { isRecord } from './is-record.js'
+export { isZeros } from './is-zeros.js'
 export { parseJsonText } from './json-text.js'
 export { LatestQueue } from './latest-queue.js'
 export { Listeners, reportThrown } from './listeners.js'

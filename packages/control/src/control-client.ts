@@ -5,9 +5,15 @@ import type { Explanation, SpecStatus } from './operations/read-status.js'
 import type { AwaitedSpec } from './operations/wait-for-specs.js'
 import type { ApplyReport, SpecChange } from './operations/write-specs.js'
 import { checkSpecs, refusal } from './specs/check-specs.js'
+import { imageIn } from './specs/image-specs.js'
 import { digestOf, digestOfImage, PROGRAM_BYTES_MAX, requireModule, sendParts } from './specs/modules.js'
 import type { Spec } from './specs/spec.js'
 import type { AuditRecord, AuditReport } from './store/audit-log.js'
+
+interface Upload {
+  readonly image: WorkloadImage
+  readonly isDisk: boolean
+}
 
 /** Calls an operation of a node, as `node.operations.call` does. */
 export type CallOperation = (
@@ -97,13 +103,15 @@ export class ControlClient {
         return isStored
       })
     }
-    const images = new Map<string, WorkloadImage>()
+    const images = new Map<string, Upload>()
     const specs: Spec[] = []
     for (const spec of checked) {
-      if (spec.kind === 'workload' && typeof spec.image === 'object') {
-        const digest = await digestOfImage(spec.image)
-        images.set(digest, spec.image)
-        specs.push({ ...spec, image: `sha256:${digest}` })
+      const image = spec.kind === 'workload' ? imageIn(spec) : undefined
+      if (spec.kind === 'workload' && typeof image === 'object') {
+        const digest = await digestOfImage(image)
+        const isDisk = spec.diskImage !== undefined
+        images.set(digest, { image, isDisk })
+        specs.push({ ...spec, [isDisk ? 'diskImage' : 'image']: `sha256:${digest}` })
       } else specs.push(spec.kind === 'workload' ? { ...spec, program: digests.get(spec.program) ?? spec.program } : spec)
     }
     const report = await this.#withImages(images, options, () =>
@@ -187,7 +195,7 @@ export class ControlClient {
 
   /** Uploads an image only when `apply` asks for it, since the group has most of them already. */
   async #withImages(
-    images: Map<string, WorkloadImage>,
+    images: Map<string, Upload>,
     { onUpload, signal }: ApplyOptions,
     apply: () => Promise<ApplyReport>,
   ): Promise<ApplyReport> {
@@ -196,14 +204,16 @@ export class ControlClient {
       try {
         return await apply()
       } catch (error) {
-        const [digest, image] = [...images].find(([one]) => codeOf(error) === 'ERR_CORE_NO_IMAGE' && messageOf(error).includes(one)) ?? []
-        if (digest === undefined || image === undefined) throw error
+        const [digest, upload] = [...images].find(([one]) => codeOf(error) === 'ERR_CORE_NO_IMAGE' && messageOf(error).includes(one)) ?? []
+        if (digest === undefined || upload === undefined) throw error
         images.delete(digest)
-        await (await import('@dwcp/core/machines')).uploadImage(image, async (args) => {
+        const { image, isDisk } = upload
+        const call = async (args: Record<string, unknown>): Promise<unknown> => {
           const answer = await this.#call<{ readonly receivedBytes: number }>('image.upload', args, { signal })
           onUpload?.(answer.receivedBytes, image.lengthBytes)
           return answer
-        })
+        }
+        await (await import('@dwcp/core/machines')).uploadImage(image, call, { isDisk })
       }
     }
   }

@@ -384,7 +384,7 @@ export type { UpgradedWorkload, UpgradeOptions } from './kinds/programs/calls/up
 export type { EnvEntry, EnvReport, NodeEnv } from './kinds/programs/settings/env-types.js'
 export { SECRETS_PREFIX } from './kinds/programs/settings/secret-shelf.js'
 export { hasUpgradedMethod } from './kinds/programs/upgraded-method.js'
-export type { ImageSpec, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
+export type { ImageSpec, MachineOptions, MachineSpec, Runnable, RunSpec } from './kinds/run-spec.js'
 export type { LinkStatus } from './links/link-monitor.js'
 export { formatAddress, parseAddress } from './links/peer-directory.js'
 export type { LogLine, LogOptions } from './logs/log-types.js'

@@ -13,6 +13,7 @@ export {
   type LibvirtSockets,
   type MachineHost,
   machineDirectory,
+  openDiskImage,
   openImage,
   type PullOptions,
   pullImage,

@@ -29,6 +29,8 @@ export interface DeclaredWorkload {
   readonly healthMethod?: string | undefined
   /** Whether it is a container image. Only the loop changes its version, and may stop it for that. */
   readonly isImage?: boolean | undefined
+  /** Present if it is made from a disk image: what the driver of machines gets at each start, as the field `inline`. */
+  readonly inline?: Readonly<Record<string, unknown>> | undefined
 }
 
 /** What the specs say about the `env` of a workload. */

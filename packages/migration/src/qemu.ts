@@ -7,6 +7,7 @@ export { openImage } from './machines/containers/open-image.js'
 export { createQemuDriver, type QemuDriverOptions } from './machines/driver/qemu-driver.js'
 export type { MachineErrorCode } from './machines/errors.js'
 export { inspectHost, type MachineHost } from './machines/host.js'
+export { openDiskImage } from './machines/inline/disk-image.js'
 export {
   type CarryOptions,
   type LibvirtProgress,

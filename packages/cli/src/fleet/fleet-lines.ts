@@ -167,6 +167,7 @@ function workloadRow({
   condition,
   restarts,
   whyEmulated,
+  pending,
 }: FleetWorkload): readonly string[] {
   const notes = [
     status,
@@ -174,6 +175,7 @@ function workloadRow({
     whyEmulated && 'emulated',
     condition?.name === status ? undefined : condition?.name,
     restartsText(restarts),
+    pending && 'change pending',
     durable && `copies ${copiesText(durable)}`,
     migration && `to ${migration.to}: ${migration.phase === 'stopped' ? 'last round' : migration.phase}`,
   ]

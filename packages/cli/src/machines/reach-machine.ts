@@ -13,11 +13,11 @@ export async function reachMachine(operation: string, machine: string, directori
   return findOrderTaker(operation, machine, directories)
 }
 
-/** Finds a node that can start a machine. Among several, any will do for one that is off, since its start goes where its disks are. */
+/** Finds a node that can start a machine. Among several, any will do for one that exists, since its start goes where its disks are. */
 export function reachForStart(machine: string, directories: readonly string[]): Promise<ReachedNode> {
   return findOnlyNode(directories, 'on which one to start it').catch(async (error: unknown) => {
     const member = isDwcpError(error, 'ERR_CLI_USAGE') ? await reachFleet(directories).catch(() => undefined) : undefined
-    if (member?.view.off?.some(({ id }) => id === machine)) return member
+    if (member && [...(member.view.off ?? []), ...member.view.workloads].some(({ id }) => id === machine)) return member
     member?.caller.close()
     throw error
   })

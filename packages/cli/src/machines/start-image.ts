@@ -27,14 +27,15 @@ export async function startImage(
 }
 
 /** Sends a node what it lacks of an image. @returns the digest by which a start names it */
-export async function uploadImage(caller: ControlCaller, image: WorkloadImage): Promise<string> {
+export async function uploadImage(caller: ControlCaller, image: WorkloadImage, isDisk = false): Promise<string> {
   const machines = await import('@dwcp/core/machines')
   const tell = uploadNotices()
-  return machines.uploadImage(image, async (args) => {
+  const call = async (args: Record<string, unknown>): Promise<unknown> => {
     const answer = answerWith<{ receivedBytes: number }>(await caller.call('image.upload', args), 'receivedBytes')
     tell(answer.receivedBytes, image.lengthBytes)
     return answer
-  })
+  }
+  return machines.uploadImage(image, call, { isDisk })
 }
 
 /** Returns a function that prints every few seconds how far an upload has come. */

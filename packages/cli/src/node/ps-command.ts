@@ -76,6 +76,7 @@ function print(
     }
     output.lines(formatTable(['workload', 'status', right('epoch'), ...(hasCopies ? ['copies'] : []), ''], rows), '  ')
     output.lines(workloads.flatMap(imageLines), '  ')
+    for (const { id: name, pending } of workloads) if (pending) output.line(`  ${name} has a pending change: ${pending}`)
     for (const { id: name, warnings = [] } of workloads) for (const text of warnings) output.line(yellow(`  ${name}: ${text}`))
   }
   if (doors.length > 0) {

@@ -20,9 +20,10 @@ import { findOnlyNode, statusOf } from '../control/running-node.js'
 import { usageError, versionMismatch } from '../errors.js'
 import { parsePairs, parseResources } from '../flag-values.js'
 import { tellOfMissingMajority } from '../group/members.js'
-import { addImageFlags, type ImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
-import { reachForStart } from '../machines/reach-machine.js'
-import { startImage } from '../machines/start-image.js'
+import { addImageFlags, nameOfImage, readImageFlags } from '../machines/image-flags.js'
+import { addMachineFlags, type MachineFlags, readMachineFlags } from '../machines/machine-flags.js'
+import { explainOldNode, reachForStart } from '../machines/reach-machine.js'
+import { startImage, uploadImage } from '../machines/start-image.js'
 import { defaultName, isClassFile, loadProgram, programArguments } from '../program-source.js'
 import { addEnvFlags, type EnvFlags, readEnv } from '../settings/env-flags.js'
 import type { ReachedNode } from '../state-directory.js'
@@ -38,27 +39,22 @@ interface StartFlags
     ConfirmFlags,
     DurableFlags,
     EnvFlags,
-    ImageFlags,
+    MachineFlags,
     Pick<RunOptions, 'shards' | 'on' | 'demand' | 'nodeLabels' | 'domain'> {
   readonly id?: string
-  readonly machine?: string
   readonly blankDisks?: boolean
   readonly forceDisks?: boolean
 }
 
 export function addStartCommands(program: Command): void {
-  addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start'))))))
+  addMachineFlags(addImageFlags(addEnvFlags(addShardsFlag(addDurableFlags(addDirectoryFlag(program.command('start')))))))
     .summary('start a program, a virtual machine or a container image on a running node')
     .description(
-      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation. Given only the name of a workload that was stopped, it resumes that with its state.',
+      'Starts a program or a virtual machine on a running node of this user, or with --on anywhere in its fleet. The program is a class in a .ts or .js file, a .wasm module, or one of hash-chain, kv, simulation. Given only the name of a workload that was stopped, it resumes that with its state. A machine that was made from a disk image keeps the options that are left out, and if it is on, it gets the others at its next start.',
     )
     .argument(
       '[file...]',
       'the program, or the name of a stopped workload; with --image, a command in the place of the image’s own, after --',
-    )
-    .option(
-      '--machine <name>',
-      'start the machine of this definition, such as db for db.json in the --machines of its node, or the one of this name that is off',
     )
     .option('--no-durable', 'start a machine without replicas, although it was durable when it last ran')
     .option(
@@ -78,9 +74,10 @@ export function addStartCommands(program: Command): void {
     ])
     .json()
     .action(async (words: readonly string[], flags: StartFlags, { output }: Command) => {
-      const { dir, id, machine, shards, on, demand, nodeLabels, domain } = flags
+      const { dir, id, shards, on, demand, nodeLabels, domain } = flags
       const durable = readDurable(flags)
-      const image = await readImageFlags(flags, words)
+      const { machine, diskImage, ...changes } = (await readMachineFlags(flags)) ?? {}
+      const image = machine === undefined ? await readImageFlags(flags, words) : undefined
       const source = image === undefined ? words[0] : undefined
       if ([source, machine, image].filter((what) => what !== undefined).length !== 1)
         throw usageError('name either a program, or a machine with --machine, or an image with --image')
@@ -103,8 +100,11 @@ export function addStartCommands(program: Command): void {
         const question = `Start ${name} ${useDisks === 'blank' ? 'with empty disks' : 'from these disks, and lose any later writes'}?`
         await confirmLoss(flags, { question, declined: 'nothing was started' })
       }
+      const digest = diskImage && (await uploadImage(caller, diskImage, true).catch(explainOldNode('--disk-image', taker)))
       const given =
-        source === undefined ? { machine, id, useDisks } : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
+        source === undefined
+          ? { machine, id, useDisks, digest, ...changes }
+          : { ...(await programArguments(source, directory)), id: id ?? defaultName(source) }
       const args = {
         ...given,
         env,
@@ -131,6 +131,7 @@ export function addStartCommands(program: Command): void {
         output.line(
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
+      if (status.pending) output.line(`  ${status.pending}`)
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)

@@ -79,7 +79,8 @@ function history(name: string, flags: DirectoryFlags & KindFlag): Promise<void> 
 function rowOf({ changes, isCurrent, number, rollbackTo, spec, time = 'unknown', who = 'unknown' }: SpecRevision): readonly string[] {
   const keys = changes.map((one) => (one.key === 'program' || one.key === 'image' ? one.key : describeDifference(one))).join(', ')
   const text = rollbackTo !== undefined ? `rollback to ${rollbackTo}` : number === 1 ? 'first revision' : keys
-  const source = [spec['machine'], spec['program'], spec['image'], spec['driver']].find((one) => typeof one === 'string') ?? ''
+  const source =
+    [spec['machine'], spec['program'], spec['image'], spec['diskImage'], spec['driver']].find((one) => typeof one === 'string') ?? ''
   const shown = text.length > CHANGES_LENGTH_MAX ? `${text.slice(0, CHANGES_LENGTH_MAX)}…` : text
   return [`${number}${isCurrent ? ' (current)' : ''}`, time, who, source.slice(0, 19), shown]
 }

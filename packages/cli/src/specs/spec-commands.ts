@@ -88,7 +88,7 @@ export function getSpecs(name: string | undefined, flags: ListFlags): Promise<vo
     const rows = named.map((one) => {
       const source =
         one.spec.kind === 'workload'
-          ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.image ?? one.spec.program, one.programs))
+          ? (one.spec.machine ?? one.spec.driver ?? programsOf(one.spec.image ?? one.spec.diskImage ?? one.spec.program, one.programs))
           : undefined
       return [one.kind, one.name, shownState(one) + shareOf(one), one.node ?? '', source ?? '', one.state === 'running' ? '' : one.why]
     })

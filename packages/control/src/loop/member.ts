@@ -1,12 +1,13 @@
 import { LinkedAbort, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
 import { type NodeResources, type NodeRules, programOfShard } from '@dwcp/core'
 import { DEFAULT_DEMAND, type Declared } from '../plan/declared.js'
-import { isMachine } from '../specs/image-specs.js'
+import { inlineOptionsOf, isMachine } from '../specs/image-specs.js'
 import { namesOf } from '../specs/spec.js'
 import { lastBackupOf } from '../store/backup-outcomes.js'
 import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { followInlineSpecs } from './inline-orders.js'
 import { forgetDisks, hadDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
@@ -60,6 +61,7 @@ export class Member {
       every(() => this.#replaceVoter()),
       every(() => this.#tendImages()),
       every(() => this.#noteLosses()),
+      every(followInlineSpecs(this.#parts)),
     ])
   }
 
@@ -189,7 +191,8 @@ export function nodeRules(parts: Parts): NodeRules {
       const { spec } = contents.declared.get(workload) ?? {}
       if (spec === undefined) return undefined
       const { health, image, nodeLabels, replicas, stopped } = spec
-      return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...(image !== undefined && { isImage: true }) }
+      const inline = withoutUndefined({ inline: inlineOptionsOf(spec) })
+      return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...inline, ...(image !== undefined && { isImage: true }) }
     },
     isSplit: (program) =>
       [...contents.handOvers].some(([name, { awayAt, open }]) => programOfShard(name) === program && (awayAt ?? open) !== undefined),

@@ -112,6 +112,7 @@ function reportOf(parts: Parts, said: FleetWorkload): ObservedWorkload['report']
     movingTo: migration?.to,
     demand,
     stoppedBy,
+    ...(said.pending !== undefined && { pending: said.pending }),
   }
   if (parts.contents.declared.get(id)?.spec.image === undefined) return report
   // Which version it has is open until its guest has booted it, and has ended its trial.

@@ -10,6 +10,7 @@ import type { Action } from '../plan/plan-types.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { programsSince, whyNoWayBack, whyUnfit } from './going-back.js'
 import { startImage, upgradeImage } from './image-orders.js'
+import { startInline } from './inline-orders.js'
 import type { Parts } from './parts.js'
 import { settingsNamed } from './released-settings.js'
 
@@ -56,7 +57,8 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   if (order.keepsProgram) return {}
   if (back !== undefined) await requireWayBack(parts, { ...order, back, call }, signal)
   let answer: unknown
-  if (action === 'start') await node.run(await runnableOf(order), options)
+  if (action === 'start' && spec.diskImage !== undefined) await startInline(parts, spec.diskImage, options)
+  else if (action === 'start') await node.run(await runnableOf(order), options)
   else if (action === 'upgrade')
     answer = await call('upgrade', { module: Buffer.from(await order.module()).toString('base64'), isDeclared: true })
   // A longer pause is better than staying on a node that is too full or about to stop.

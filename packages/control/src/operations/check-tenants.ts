@@ -83,7 +83,7 @@ function mistakeIn({ demand, name, rules, spec, tenant }: Declared): string | un
   // Nothing is known of what a driver lets its workloads reach.
   if (spec.driver !== undefined) return `${spec.name}: a tenant can have programs and machines, but no workload of another driver`
   // An image chooses the ports of its host, and the size of its machine.
-  if (spec.image !== undefined) return `${spec.name}: a tenant cannot run images`
+  if ((spec.image ?? spec.diskImage) !== undefined) return `${spec.name}: a tenant cannot run images`
   if (spec.machine !== undefined && !rules.tenant(tenant)?.machines?.includes(spec.machine))
     return `${spec.name}: the spec of the tenant ${tenant} has no ${spec.machine} in "machines"`
   return demand.cpuMilli < CPU_MILLI_MIN

@@ -10,6 +10,7 @@ import { leftBy, specThatLeft } from '../loop/spec-names.js'
 import { declaredBy } from '../plan/declared.js'
 import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
+import { sealCloudInit } from '../specs/cloud-init.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
 import { isMachine } from '../specs/image-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
@@ -75,7 +76,7 @@ const BATCH = 60
 /** The histories of a batch take at most about this much, which leaves room for its specs in one entry of the log. */
 const BATCH_HISTORY_BYTES = 256 << 10
 /** These travel with a workload from its start on. */
-const FIXED = ['machine', 'driver', 'config', 'shards', 'durable', 'whenFewer', 'domain'] as const
+const FIXED = ['machine', 'diskImage', 'driver', 'config', 'shards', 'durable', 'whenFewer', 'domain'] as const
 
 /** Names the workloads that a spec has left behind. */
 export const leftInWords = (left: readonly string[]): string => `no longer declared, and running on until dwcp end: ${some(left)}`
@@ -97,7 +98,10 @@ export async function writeSpecs(
   if (foreign !== undefined) throw refusal([`${foreign.name}: the names of the tenant ${tenant} begin with "${tenant}/"`])
   requireSupport(parts, checked)
   await checkImages(parts, checked)
-  const specs = await withDigests(parts, checked, dryRun, call)
+  if (checked.some((spec) => 'cloudInit' in spec)) await store.sync(signal)
+  const formerOf = ({ kind, name }: Spec): Spec | undefined => contents.spec(kind, name)?.spec
+  const sealed = await sealCloudInit(parts.node, checked, { formerOf, nowMs: store.clock.nowMs(), signal })
+  const specs = await withDigests(parts, sealed.specs, dryRun, call)
   const written = new Set<string>()
   let report: ApplyReport | undefined
   // Repeats until all batches are written. One is tried again if another change has come first.
@@ -110,6 +114,7 @@ export async function writeSpecs(
     await checkTenants(parts, specs, call)
     const changes = changesOf(parts, specs, { dryRun, retry, tenant })
     if (!dryRun && !isRestored) await takeImages(parts, specs, signal)
+    if (!dryRun) await sealed.store()
     const due = changes.filter(({ change, spec }) => change !== 'unchanged' && !written.has(specKey(spec)))
     if (report === undefined || written.size === 0)
       report = {
@@ -373,6 +378,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.health !== undefined) requireFeature(parts, 'health', `${spec.name}: "health"`)
     if (spec.driver !== undefined) requireFeature(parts, 'declared-drivers', `${spec.name}: "driver"`)
     if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
+    if (spec.diskImage !== undefined) requireFeature(parts, 'inline-machines', `${spec.name}: "diskImage"`)
     if (spec.allow !== undefined) requireFeature(parts, 'image-calls', `${spec.name}: "allow"`)
     if (spec.volumes?.some((text) => text.endsWith(':delete'))) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)

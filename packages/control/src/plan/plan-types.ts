@@ -50,6 +50,8 @@ export interface ObservedWorkload {
         readonly hasTrapped?: boolean | undefined
         /** How often the command of an image was started again. */
         readonly restarts?: number | undefined
+        /** The change that waits for the next start of a machine. */
+        readonly pending?: string | undefined
         /** Why it is held up. */
         readonly reason?: string | undefined
         readonly program?: string | undefined

@@ -172,7 +172,8 @@ class Planner {
     this.#idle.set(name, { workload, seen })
     if (workload.isDurable && seen.keepers === undefined)
       this.#tell(name, 'degraded', 'it was started before its spec, and is not durable: end it, and it starts anew')
-    else if (report.condition === 'running') this.#tell(name, 'running', 'it runs as declared')
+    else if (report.condition === 'running')
+      this.#tell(name, 'running', report.pending ? `it runs, and ${report.pending}` : 'it runs as declared')
     else this.#tell(name, 'degraded', `it is ${conditionText(report)}`)
   }
 

@@ -178,6 +178,15 @@ const isImage = (value: unknown): boolean =>
 const Option = textThat((text) => text.length <= 300, 'a short text')
 const Port = v.pipe(v.union([Option, integer(1, 65_535)], must("a port such as 5432 or '8080:80'")), v.transform(String))
 const Argument = textThat((text) => text.length <= 8192 && !text.includes('\0'), 'a text of up to 8192 characters (write it in quotes)')
+/** No message repeats the data. */
+const SeedPart = v.optional(v.string('must be a text, or in a file a path'))
+const SEED_KEYS = { userData: SeedPart, networkConfig: SeedPart }
+const CloudInit = v.pipe(
+  v.custom<unknown>(isRecord, 'must be a mapping such as { userData: db.yaml }'),
+  fields(SEED_KEYS),
+  v.check(({ networkConfig = '', userData = '' }) => userData.length + networkConfig.length <= 65_000, 'has more than 65,000 characters'),
+  v.metadata({ entries: SEED_KEYS }),
+)
 
 /** The schema of each kind of spec. */
 export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>>> = {
@@ -187,6 +196,10 @@ export const KINDS: Readonly<Record<Spec['kind'], v.GenericSchema<unknown, Spec>
     program: v.optional(v.custom<Uint8Array | string>(isProgram, must('the name or the file of a program'))),
     machine: v.optional(Name),
     image: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file or the folder of an image'))),
+    diskImage: v.optional(v.custom<WorkloadImage | string>(isImage, must('the file of a disk image'))),
+    disks: listOf(Option, '"data:100GiB"'),
+    firmware: v.optional(oneOf('bios', 'uefi')),
+    cloudInit: v.optional(CloudInit),
     ports: v.optional(v.pipe(v.array(Port, must('a list such as [5432]')), v.maxLength(256, 'is too long'))),
     allow: listOf(Option, '"example.com:443"'),
     command: listOf(Argument, 'redis-server, --appendonly, "yes"'),
@@ -367,10 +380,12 @@ function contradictions(spec: Spec): readonly Mistake[] {
     return mistakeAt('to', '"node" is missing: say on which machine this directory is')
   if (spec.kind !== 'workload') return []
   if (spec.driver !== undefined || spec.config !== undefined) return driverContradictions(spec)
-  const { image, machine, program, durable = !isMachine(spec) } = spec
+  const { diskImage, image, machine, program, durable = !isMachine(spec) } = spec
   if (program === undefined && !isMachine(spec)) return [{ path: [], message: '"program" or "machine" is missing, or "image"' }]
   if (image !== undefined && (program ?? machine) !== undefined) return mistakeAt('image', 'give one of "program", "machine" and "image"')
-  const stray = strayImageKeys(spec).flatMap((key) => mistakeAt(key, `"${key}" is only for a workload with "image"`))
+  if (diskImage !== undefined && (program ?? machine ?? image) !== undefined)
+    return mistakeAt('diskImage', '"diskImage" takes the place of "program", "machine" and "image"')
+  const stray = strayImageKeys(spec).flatMap(([key, needs]) => mistakeAt(key, `"${key}" is only for a workload with ${needs}`))
   if (stray.length > 0) return stray
   if (spec.health?.start !== undefined && image === undefined) return mistakeAt('health', '"health.start" is only for images')
   if (machine !== undefined && program !== undefined) return mistakeAt('machine', 'give "program" or "machine", not both')
@@ -388,7 +403,7 @@ function contradictions(spec: Spec): readonly Mistake[] {
     ...(durable ? [] : ['replicas', 'whenFewer', 'peers']),
     ...(durable || isMachine(spec) ? [] : ['stopped', 'upgradePause']),
     ...(isMachine(spec) ? ['count', 'shards', 'peers'] : []),
-    ...(machine === undefined ? [] : ['env', 'upgradePause']),
+    ...((machine ?? diskImage) === undefined ? [] : ['env', 'upgradePause']),
   ]
   return Object.entries(spec)
     .filter(([key, value]) => unfit.includes(key) && value !== undefined)

@@ -7,13 +7,29 @@ type Keys = Partial<Readonly<Record<keyof WorkloadSpec, unknown>>>
 
 /** The keys that a machine takes only when it starts. */
 const MACHINE_KEYS = ['ports', 'memory', 'cpus', 'cpu', 'disk', 'volumes', 'restart', 'allow'] as const
+/** The keys of a machine that is made from a disk image. */
+const INLINE_KEYS = ['ports', 'allow', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'firmware', 'cloudInit'] as const
 const PREFIX = 'image:'
 
 /** The version of a machine that no spec has started. */
 export const UNKNOWN_VERSION: string = `${PREFIX}unknown`
 
 /** Whether a spec declares a virtual machine, by a definition or by an image. */
-export const isMachine = ({ image, machine }: Keys): boolean => machine !== undefined || image !== undefined
+export const isMachine = ({ diskImage, image, machine }: Keys): boolean => (machine ?? image ?? diskImage) !== undefined
+
+/** The file that the members keep for a spec: its container image or its disk image. */
+export const imageIn = <Image>(spec: { readonly image?: Image; readonly diskImage?: Image }): Image | undefined =>
+  spec.image ?? spec.diskImage
+
+/** What the driver of machines gets for a spec with `diskImage`. A part of cloud-init's data that is `true` is a secret of the machine. */
+export function inlineOptionsOf(spec: WorkloadSpec): Readonly<Record<string, unknown>> | undefined {
+  const { cloudInit, diskImage } = spec
+  if (typeof diskImage !== 'string') return undefined
+  const given = INLINE_KEYS.flatMap((key) => (spec[key] === undefined ? [] : [[key, spec[key]]]))
+  const parts = Object.entries(cloudInit ?? {}).flatMap(([part, text]) => (text === undefined ? [] : [[part, true]]))
+  const seed = cloudInit && { cloudInit: Object.fromEntries(parts) }
+  return { ...Object.fromEntries(given), ...seed, digest: diskImage.replace(/^sha256:/, ''), isComplete: true }
+}
 
 export const isImageVersion = (program: string): boolean => program.startsWith(PREFIX)
 
@@ -28,6 +44,14 @@ export function programIn(spec: Keys): string | undefined {
   return PREFIX + digestOf(JSON.stringify([image, command, digestOfSettings(env), machineOptionsOf(spec)])).slice(-24)
 }
 
-/** The keys of a spec that need `image`, if it lacks that. */
-export const strayImageKeys = (spec: WorkloadSpec): readonly string[] =>
-  spec.image === undefined ? [...MACHINE_KEYS, 'command' as const].filter((key) => spec[key] !== undefined) : []
+/** The keys of a spec that need `image` or `diskImage`, if it lacks that, each with what it needs. */
+export function strayImageKeys(spec: WorkloadSpec): readonly (readonly [key: string, needs: string])[] {
+  const owners: Readonly<Record<'diskImage' | 'image', readonly (keyof WorkloadSpec)[]>> = {
+    image: [...MACHINE_KEYS, 'command'],
+    diskImage: INLINE_KEYS,
+  }
+  return [...new Set([...owners.image, ...owners.diskImage])].flatMap((key) => {
+    const needs = (['image', 'diskImage'] as const).filter((owner) => owners[owner].includes(key))
+    return spec[key] === undefined || needs.some((owner) => spec[owner] !== undefined) ? [] : [[key, `"${needs.join('" or "')}"`] as const]
+  })
+}

@@ -3,8 +3,9 @@ import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
 import { decodeText, isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
+import { isSealed, SEED_PARTS } from './cloud-init.js'
 import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
-import type { Spec } from './spec.js'
+import type { Spec, WorkloadSpec } from './spec.js'
 
 const LIMIT = { maxBytes: 2 ** 20 }
 /** The usual causes of two errors of the parser. */
@@ -37,6 +38,10 @@ export async function readSpecs(
   const images = new Map<string, WorkloadImage>()
   const specs: Spec[] = []
   for (const [index, spec] of checkSpecs(values, placeOf).entries()) {
+    if (spec.kind === 'workload' && spec.diskImage !== undefined) {
+      specs.push(await openMachine(spec, dirname(file), (...path) => placeOf([index, ...path])))
+      continue
+    }
     if (spec.kind === 'workload' && typeof spec.image === 'string' && !isDigest(spec.image)) {
       const { openImage, pullImage } = await import('@dwcp/core/machines')
       const { pull = pullImage } = options
@@ -68,6 +73,24 @@ export async function readSpecs(
     }
   }
   return specs
+}
+
+/** Opens the disk image of a spec, and reads cloud-init's files. A text of several lines is the data itself. */
+async function openMachine(spec: WorkloadSpec, folder: string, placeOf: (...path: string[]) => string): Promise<WorkloadSpec> {
+  const refuseAt =
+    (...path: string[]) =>
+    (error: unknown): Promise<never> =>
+      Promise.reject(refusal([`${placeOf(...path)}: ${messageOf(error)}`]))
+  const cloudInit = { ...spec.cloudInit }
+  for (const part of SEED_PARTS) {
+    const path = cloudInit[part]
+    if (path === undefined || isSealed(path) || path.includes('\n')) continue
+    cloudInit[part] = await readFileLimited(resolve(folder, path), LIMIT).then(decodeText, refuseAt('cloudInit', part))
+  }
+  let { diskImage } = spec
+  if (typeof diskImage === 'string' && !isDigest(diskImage))
+    diskImage = await (await import('@dwcp/core/machines')).openDiskImage(resolve(folder, diskImage)).catch(refuseAt('diskImage'))
+  return { ...spec, diskImage, ...(spec.cloudInit && { cloudInit }) }
 }
 
 async function load(path: string): Promise<Uint8Array> {

@@ -6,7 +6,7 @@ export interface SpecResources {
   readonly memory?: string | undefined
 }
 
-/** Declares a workload, or several equal ones. It has one of `program`, `machine`, `image` and `driver`. */
+/** Declares a workload, or several equal ones. It has one of `program`, `machine`, `diskImage`, `image` and `driver`. */
 export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly kind: 'workload'
   readonly name: string
@@ -16,7 +16,15 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly machine?: string | undefined
   /** A container image: what `openImage` returns, or `sha256:` and the digest of an uploaded tar file. A file may have a path or `docker://NAME`. */
   readonly image?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
-  /** The published ports of an image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
+  /** The disk image from which a virtual machine is made, given as `image` is; `openDiskImage` opens one. It cannot be changed. */
+  readonly diskImage?: string | (Program extends Uint8Array ? WorkloadImage : never) | undefined
+  /** The further disks of such a machine, each as `NAME:SIZE`. */
+  readonly disks?: readonly string[] | undefined
+  /** @defaultValue 'bios' */
+  readonly firmware?: 'bios' | 'uefi' | undefined
+  /** The texts for its cloud-init, or in a file their paths. They are stored as secrets, and the stored spec has `secret:` and a time. */
+  readonly cloudInit?: { readonly userData?: string | undefined; readonly networkConfig?: string | undefined } | undefined
+  /** The published ports of an image or a disk image, such as `5432` or `0.0.0.0:80:80`. @defaultValue those that it exposes, on loopback */
   readonly ports?: readonly string[] | undefined
   /** The hosts that an image may call, such as `example.com:443`, within the `allowFetch` of its node. @defaultValue none */
   readonly allow?: readonly string[] | undefined
@@ -26,7 +34,7 @@ export interface WorkloadSpec<Program = Uint8Array | string> {
   readonly volumes?: readonly string[] | undefined
   /** When the command of an image is started again, as with `--restart`. @defaultValue 'no' */
   readonly restart?: string | undefined
-  /** The memory of an image's machine. @defaultValue '256MiB' */
+  /** The memory of an image's machine. @defaultValue '256MiB', and '1GiB' with `diskImage` */
   readonly memory?: string | undefined
   /** How many processors it has. @defaultValue 1 */
   readonly cpus?: number | undefined

@@ -107,7 +107,7 @@ export class Contents {
   imageSpecs(): readonly string[] {
     return (this.#ofSpecs().imageSpecs ??= this.#store
       .under('specs/workload/')
-      .flatMap(([name, entry]) => (revisionsIn(entry).some(({ spec }) => 'image' in spec) ? [name] : [])))
+      .flatMap(([name, entry]) => (revisionsIn(entry).some(({ spec }) => 'image' in spec || 'diskImage' in spec) ? [name] : [])))
   }
 
   spec(kind: string, name: string): StoredSpec | undefined {
@@ -203,4 +203,4 @@ export class Contents {
 }
 
 const isStorable = (spec: Spec): spec is Spec<string> =>
-  spec.kind !== 'workload' || (typeof spec.program !== 'object' && typeof spec.image !== 'object')
+  spec.kind !== 'workload' || (typeof spec.program !== 'object' && typeof (spec.image ?? spec.diskImage) !== 'object')

@@ -5,7 +5,7 @@ import { DwcpError, SPOT_LABEL } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
-import { machineOptionsOf } from '../specs/image-specs.js'
+import { imageIn, inlineOptionsOf, machineOptionsOf } from '../specs/image-specs.js'
 import { digestOf, isDigest } from '../specs/modules.js'
 import type { Spec } from '../specs/spec.js'
 import { deleteLive, putLive } from './store.js'
@@ -53,11 +53,15 @@ export async function obtainImage(parts: Parts, image: string, signal: AbortSign
 /** Checks the options of the specs with images. @throws `ERR_CONTROL_SPEC` */
 export async function checkImages({ node }: Parts, specs: readonly Spec[]): Promise<void> {
   for (const spec of specs) {
-    if (spec.kind !== 'workload' || spec.image === undefined) continue
-    if (typeof spec.image !== 'string' || !isDigest(spec.image))
-      throw refusal([`${spec.name}: "image" must be sha256: and the digest of an uploaded one; a node reads no file and pulls nothing`])
+    if (spec.kind !== 'workload' || imageIn(spec) === undefined) continue
+    const image = imageIn(spec)
+    const inline = inlineOptionsOf(spec)
+    if (typeof image !== 'string' || !isDigest(image))
+      throw refusal([
+        `${spec.name}: "${spec.image === undefined ? 'diskImage' : 'image'}" must be sha256: and the digest of an uploaded one; a node reads no file and pulls nothing`,
+      ])
     await node.images
-      .check(machineOptionsOf(spec))
+      .check(inline === undefined ? machineOptionsOf(spec) : { inline })
       .catch((error: unknown) => Promise.reject(refusal([`${spec.name}: ${messageOf(error)}`])))
   }
 }
@@ -65,10 +69,11 @@ export async function checkImages({ node }: Parts, specs: readonly Spec[]): Prom
 /** Keeps the uploads that specs name. @throws `ERR_CORE_NO_IMAGE` with the digest of an image that no member can give */
 export async function takeImages(parts: Parts, specs: readonly Spec<string>[], signal: AbortSignal): Promise<void> {
   for (const spec of specs) {
-    if (spec.kind !== 'workload' || spec.image === undefined) continue
-    if (await parts.node.images.keep(fileOf(spec.image))) await noteImages(parts, signal)
-    else if (answeringHoldersOf(parts, spec.image).every((holder) => holder === parts.node.id))
-      throw new DwcpError('ERR_CORE_NO_IMAGE', `${spec.name}: no member that answers has the image ${spec.image}: upload it first`)
+    const image = spec.kind === 'workload' ? imageIn(spec) : undefined
+    if (image === undefined) continue
+    if (await parts.node.images.keep(fileOf(image))) await noteImages(parts, signal)
+    else if (answeringHoldersOf(parts, image).every((holder) => holder === parts.node.id))
+      throw new DwcpError('ERR_CORE_NO_IMAGE', `${spec.name}: no member that answers has the image ${image}: upload it first`)
   }
 }
 
@@ -104,7 +109,7 @@ function neededImages({ contents }: Parts): ReadonlySet<string> {
   for (const name of contents.imageSpecs()) {
     const newest = new Set<string>()
     for (const { isNeeded, spec } of contents.revisions({ kind: 'workload', name }).toReversed()) {
-      const { image } = spec
+      const image = imageIn(spec)
       if (typeof image === 'string' && isDigest(image) && (newest.add(image).size <= IMAGES_MAX || isNeeded)) needed.add(image)
     }
   }

@@ -77,6 +77,8 @@ const FEATURES = [
   'image-calls',
   // It keeps the snapshots of machines, and restores and clones machines from them.
   'snapshots',
+  // It runs machines that were made from a disk image and have no file, keeps their copies, and reads such specs.
+  'inline-machines',
 ] as const
 
 /** Something that a node understands from some version on. */

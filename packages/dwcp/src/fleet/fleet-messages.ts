@@ -271,6 +271,7 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
       kind: v.exactOptional(Name),
       network: v.exactOptional(v.object({ run: Name, definition: v.string(), ports: v.array(Name) })),
       whyEmulated: v.exactOptional(Reason),
+      pending: v.exactOptional(Reason),
       outlivesNode: v.exactOptional(v.boolean()),
       image: v.exactOptional(ImageStatusSchema),
       restarts: v.exactOptional(Amount),

@@ -92,6 +92,8 @@ export interface FleetWorkload {
   readonly restarts?: number
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
   readonly whyEmulated?: string
+  /** Present while a change waits, as for the next start of a machine, with what it is. */
+  readonly pending?: string
   /** Present for the machine of a container image. */
   readonly image?: ImageStatus
   /** Present for a machine whose definition has `ports`. */

@@ -1,7 +1,7 @@
 import { createHash, randomUUID } from 'node:crypto'
 import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LinkedAbort, messageOf, renameOver, withoutUndefined, writeAll } from '@dwcp/base'
+import { LinkedAbort, messageOf, renameOver, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -15,6 +15,7 @@ import {
   type WorkloadSpec,
 } from '@dwcp/interface'
 import { bytesOf, digestOf, imageOf } from '../kinds/image.js'
+import { appendPiece } from '../kinds/image-file.js'
 import type { Kinds } from '../kinds/kinds.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { Needs, Origin, RunRequest } from './fleet-messages.js'
@@ -160,9 +161,11 @@ export class Launches implements AsyncDisposable {
     const hash = createHash('sha256')
     const file = await open(join(directory, name), 'wx')
     try {
+      let offset = 0
       for await (const piece of stream) {
         hash.update(piece)
-        await writeAll(file, piece)
+        await appendPiece(file, piece, offset, directory)
+        offset += piece.length
       }
       const digest = hash.digest('hex')
       await renameOver(join(directory, name), join(directory, digest))

@@ -1,5 +1,5 @@
 import { types } from 'node:util'
-import { checkObject } from '@dwcp/base'
+import { checkObject, isZeros } from '@dwcp/base'
 import { DwcpError, type WorkloadImage } from '@dwcp/interface'
 import * as v from 'valibot'
 import { digestOf, imageOf } from './image.js'
@@ -32,36 +32,50 @@ export interface ImageUpgradeOptions {
 
 /** Its base64 fits into one line of the control socket. */
 const PIECE_BYTES = 1 << 20
+/** The longest run of zeros that one call stands for. A node hashes it at once. */
+export const MAX_ZERO_BYTES: number = 16 << 20
 const Received = v.object({ receivedBytes: v.number() })
 
 /**
  * Sends a node what it lacks of an image, in pieces.
  *
  * @param call - Calls the node's operation `image.upload` with these arguments.
- * @returns the digest by which `run-image` and `upgrade-image` name the image
+ * @param options - `isDisk` is for a disk image, which may be larger than 4 GiB, and whose zeros are not sent.
+ * @returns the digest by which `run-machine`, `run-image` and `upgrade-image` name the image
  */
 export async function uploadImage(
   given: Uint8Array | WorkloadImage,
   call: (args: Record<string, unknown>) => Promise<unknown>,
+  { isDisk = false }: { readonly isDisk?: boolean } = {},
 ): Promise<string> {
   const image = types.isUint8Array(given) ? imageOf(given) : given
   checkObject('image', image, 'stream')
-  const file = { digest: await digestOf(image, new AbortController().signal), lengthBytes: image.lengthBytes }
+  const file = { digest: await digestOf(image, new AbortController().signal), lengthBytes: image.lengthBytes, ...(isDisk && { isDisk }) }
   const send = async (piece: object): Promise<number> => v.parse(Received, await call({ ...file, ...piece })).receivedBytes
   let receivedBytes = await send({})
   let offset = 0
   if (receivedBytes === file.lengthBytes) return file.digest
-  for await (const piece of image.stream()) {
-    // The node may have the beginning already, from an upload that was cut or from another caller.
-    while (receivedBytes < offset + piece.length) {
-      if (receivedBytes < offset)
+  /** Sends what the node lacks between `start` and `end`. It may have some already, from an upload that was cut or from another caller. */
+  const sendRange = async (start: number, end: number, partFrom: (at: number) => object): Promise<void> => {
+    while (receivedBytes < end) {
+      if (receivedBytes < start)
         throw new DwcpError('ERR_CORE_NO_IMAGE', 'the node has dropped the upload, as when many arrive at once: try again', {
           retryable: true,
         })
-      const part = Buffer.from(piece.subarray(receivedBytes - offset, receivedBytes - offset + PIECE_BYTES))
-      receivedBytes = await send({ offset: receivedBytes, data: part.toString('base64') })
+      receivedBytes = await send({ offset: receivedBytes, ...partFrom(receivedBytes) })
     }
-    offset += piece.length
   }
+  let zerosStart = 0
+  const sendZeros = (end: number): Promise<void> => sendRange(zerosStart, end, (at) => ({ zeroBytes: Math.min(MAX_ZERO_BYTES, end - at) }))
+  for await (const piece of image.stream()) {
+    const start = offset
+    offset += piece.length
+    const isHole = isDisk && isZeros(piece)
+    if (isHole && offset - zerosStart < MAX_ZERO_BYTES) continue
+    await sendZeros(isHole ? offset : start)
+    await sendRange(start, offset, (at) => ({ data: Buffer.from(piece.subarray(at - start, at - start + PIECE_BYTES)).toString('base64') }))
+    zerosStart = offset
+  }
+  await sendZeros(offset)
   return file.digest
 }

@@ -1,4 +1,5 @@
 import { createHash } from 'node:crypto'
+import { withoutUndefined } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
 
 /** An image that is in memory already. */
@@ -16,6 +17,15 @@ class ImageInMemory implements WorkloadImage {
   }
 }
 
+const digests = new WeakMap<WorkloadImage, string>()
+
+/** The same image, which {@link digestOf} does not read again. */
+export function withDigest(image: WorkloadImage, digest: string): WorkloadImage {
+  const known = { lengthBytes: image.lengthBytes, ...withoutUndefined({ path: image.path }), stream: () => image.stream() }
+  digests.set(known, digest)
+  return known
+}
+
 export const imageOf = (bytes: Uint8Array): WorkloadImage => new ImageInMemory(bytes)
 
 /** Reads an image whole. The caller has checked its `lengthBytes`. */
@@ -29,6 +39,8 @@ export async function bytesOf(image: WorkloadImage): Promise<Uint8Array> {
 
 /** The SHA-256 of an image, in hexadecimal digits. */
 export async function digestOf(image: WorkloadImage, signal: AbortSignal): Promise<string> {
+  const known = digests.get(image)
+  if (known !== undefined) return known
   const hash = createHash('sha256')
   for await (const piece of piecesOf(image)) {
     signal.throwIfAborted()

@@ -8,6 +8,10 @@ export const MACHINE_KIND = 'qemu'
 export const isOfImage = ({ isImage, machine }: Readonly<Record<string, unknown>>): boolean =>
   isImage === true || (typeof machine === 'string' && machine.startsWith('image:'))
 
+/** Whether they start a machine that was made from a disk image, or is to be. */
+export const isInline = ({ inline, machine }: Readonly<Record<string, unknown>>): boolean =>
+  inline !== undefined || (typeof machine === 'string' && machine.startsWith('machine:'))
+
 /** The options that came after 3.1.0. That version would ignore them in a start, and cannot boot a machine that has them in its name. */
 const LATER_OPTIONS = ['restart', 'cpu', 'volumes']
 const LATER_IN_NAME = /^image:.*,(?!(?:cpus|disk|port)=)/

@@ -15,9 +15,36 @@ export interface RunSpec {
   readonly [field: string]: unknown
 }
 
+/**
+ * What defines a machine that has no file (docs/guides/machines.md). One that exists keeps what these leave out. If it is on, they wait
+ * for its next start.
+ */
+export interface MachineOptions {
+  /** What its first disk begins as. `openDiskImage` of `@dwcp/core/machines` makes it from a path. Only a new machine needs it. */
+  readonly diskImage?: Uint8Array | WorkloadImage
+  /** @defaultValue '1GiB' */
+  readonly memory?: string
+  /** @defaultValue 1 */
+  readonly cpus?: number
+  /** Its processor, as for a container image. @defaultValue 'x86-64-v2' */
+  readonly cpu?: string
+  /** The size of its first disk, whose name is `root`. A disk never shrinks. @defaultValue '8GiB', or that of a larger image */
+  readonly disk?: string
+  /** Further disks, each as `NAME:SIZE`. Those that it has stay, unless `NAME:delete` takes one out. */
+  readonly disks?: readonly string[]
+  /** The published ports, such as `2222:22`. @defaultValue none */
+  readonly ports?: readonly string[]
+  /** The hosts that it may call, such as `deb.debian.org:80`, within the `allowFetch` of its node. @defaultValue none */
+  readonly allow?: readonly string[]
+  /** @defaultValue 'bios' */
+  readonly firmware?: 'bios' | 'uefi'
+  /** The texts that cloud-init reads. Only the machine's own drive gets them. Other texts than it has make cloud-init run again. */
+  readonly cloudInit?: { readonly userData?: string | undefined; readonly networkConfig?: string | undefined }
+}
+
 /** A virtual machine. */
-export interface MachineSpec {
-  /** The name of its definition, such as `db` for `db.json`. The workload has this name too, unless the options of `run` give one. */
+export interface MachineSpec extends MachineOptions {
+  /** Its name, unless the options of `run` give one. For a machine that a file defines, it names that: `db` for `db.json`. */
   readonly machine: string
   /**
    * Gives up the machine's newest disks, as when their host is lost. `blank` makes new ones, and `force` boots those that the node has as

@@ -9,7 +9,7 @@ import { dialFormerContacts, type JoinAnswer, keepDialling, keepJoined, whyNotJo
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
-import type { NodeMetadata, Unloaded, Warning } from '../fleet/fleet-messages.js'
+import { type NodeMetadata, REASON_LENGTH_MAX, type Unloaded, type Warning } from '../fleet/fleet-messages.js'
 import { FleetStatuses } from '../fleet/fleet-statuses.js'
 import type { FleetMember, PublishedWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
@@ -311,6 +311,7 @@ function workloadsHere(
         restarts: workload?.restarts,
         network: workload?.network,
         whyEmulated: workload?.whyEmulated,
+        pending: workload?.pending?.slice(0, REASON_LENGTH_MAX),
       }),
     }
   })

@@ -112,7 +112,7 @@ export function prepareProgramParts(
 }
 
 /** The typed face of the operations on `env` and logs. */
-export function envAndLogs(operations: NodeOperations, { env, logs }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
+export function envAndLogs(operations: NodeOperations, { env, logs, secrets: stored }: ProgramParts): Pick<DwcpNode, 'env' | 'logs'> {
   /** The dispatcher's handlers give this type. */
   function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<EnvReport>
   async function order(name: string, workload: string, options: { readonly signal?: AbortSignal }, args?: object): Promise<unknown> {
@@ -136,6 +136,11 @@ export function envAndLogs(operations: NodeOperations, { env, logs }: ProgramPar
         return deleted && secrets.length === 0 ? deleted : order('secret.set', workload, options, { secrets: Object.fromEntries(secrets) })
       },
       list: (workload, options = {}) => order('env.list', workload, options),
+      async hasSecret(workload, name, value, signal) {
+        const sealed = (await stored.shelf.read(workload, signal))[name]
+        // One that cannot be opened has to be set again.
+        return sealed !== undefined && (await stored.open(workload, name, sealed, signal).catch(() => undefined))?.value === value
+      },
       hasDeclared: (workload, settings) => env.hasDeclared(workload, settings),
     },
     async *logs(workload, options = {}) {

@@ -5,6 +5,7 @@ import { DwcpError, encodeEnding, type HostedWorkload, type WorkloadId } from '@
 import { checkMigrateOptions } from '@dwcp/migration/host'
 import type { Requester } from '../client/requester.js'
 import { kindOrDefault } from '../kinds/kind-names.js'
+import { isMachineSpec, runMachine } from '../kinds/machines/inline-machines.js'
 import { createProgramClient } from '../kinds/programs/calls/program-client.js'
 import type { ShardRouter } from '../kinds/programs/calls/shard-router.js'
 import { isLaterShard, MAX_SHARDS } from '../kinds/programs/calls/shards.js'
@@ -163,7 +164,9 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
     async run(given, options = {}) {
       checkRunOptions(options)
       const what = asRunnable(given)
-      return options.env ? runWithEnv(what, options, { env, run, view }) : run(what, options)
+      if (options.env) return runWithEnv(what, options, { env, run, view })
+      const call: NodeOperations['call'] = (...args) => parts.operations.call(...args)
+      return isMachineSpec(what) ? runMachine({ rules: context.rules, view, run, call }, what, options) : run(what, options)
     },
     env,
     logs,

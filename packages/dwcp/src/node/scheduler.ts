@@ -8,7 +8,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import type { Launch } from '../fleet/launches.js'
 import { noRoom } from '../fleet/room.js'
 import { whyNoLink } from '../fleet/why-unreachable.js'
-import { featureOfDurable, featureOfOptions, isOfImage, kindInWords } from '../kinds/kind-names.js'
+import { featureOfDurable, featureOfOptions, isInline, isOfImage, kindInWords } from '../kinds/kind-names.js'
 import { NEWS_WAIT_MS } from '../limits.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
 import { chooseKeepers, whyNoCopies } from '../scheduling/choose-keepers.js'
@@ -25,6 +25,7 @@ interface SchedulerParts
 
 /** After these errors it is certain that a node has not taken the workload, so the next best one may. */
 const REFUSALS: readonly unknown[] = ['ERR_CORE_NO_ROOM', 'ERR_CORE_DENIED', 'ERR_CORE_NO_MEMBER', 'ERR_MIGRATION_REFUSED']
+const LACKS_INLINE = 'it is too old for machines that are made from a disk image'
 const LACKS_OPTIONS = 'it is too old for the options of this image'
 
 /** Decides which nodes may have a workload or a copy of it, and which of them is the best. */
@@ -93,6 +94,7 @@ export class Scheduler {
     const { domain, kind } = room.needsOf(workload)
     const feature = featureOfDurable(kind)
     if (feature !== undefined && !view.supports(node, feature)) return `its version has no durable ${kindInWords(kind ?? '')}s`
+    if (isInline(table.find(workload)?.fields ?? {}) && !view.supports(node, 'inline-machines')) return LACKS_INLINE
     if (this.#lacksOptions(node, table.find(workload)?.fields)) return LACKS_OPTIONS
     if ((kinds.find(kind)?.capabilities.trustedOnly && domains.isUntrusted(node)) || (domain === 'trusted' && !domains.isTrusted(node)))
       return 'it is not in the trusted domain'
@@ -115,9 +117,10 @@ export class Scheduler {
     if (why !== undefined) throw noRoom(workload, { [node]: why })
   }
 
-  /** @throws `ERR_CORE_NO_ROOM` if the node is too old for the container image that these fields of a spec start. */
+  /** @throws `ERR_CORE_NO_ROOM` if the node is too old for the image that these fields of a spec start. */
   requireImages(workload: WorkloadId, node: NodeId, fields: Launch['fields'] = {}): void {
     const { view } = this.#parts
+    if (isInline(fields) && view.isAlive(node) && !view.supports(node, 'inline-machines')) throw noRoom(workload, { [node]: LACKS_INLINE })
     if (!isOfImage(fields) || !view.isAlive(node)) return
     if (!view.supports(node, 'machine-images')) throw noRoom(workload, { [node]: 'it is too old to run images' })
     if (this.#lacksOptions(node, fields)) throw noRoom(workload, { [node]: LACKS_OPTIONS })

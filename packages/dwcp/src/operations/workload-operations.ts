@@ -1,6 +1,7 @@
 import { unlessLate, withoutUndefined } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
+import { Digest } from '../kinds/machines/operations/image-operations.js'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
 import { loadProgram } from '../kinds/programs/operations/program-file.js'
 import { parseAddress } from '../links/peer-directory.js'
@@ -23,6 +24,19 @@ const Durable = v.object({
   replicas: v.optional(Count),
   takeOverMs: v.optional(Amount),
   whenFewer: v.optional(v.picklist(['wait', 'go on'])),
+})
+/** No message may repeat cloud-init's data. */
+const SEED = 'it must have the texts "userData" and "networkConfig", or one of them'
+const MachineOptions = v.object({
+  memory: v.optional(Text),
+  cpus: v.optional(Count),
+  cpu: v.optional(Text),
+  disk: v.optional(Text),
+  disks: v.optional(v.array(Text)),
+  ports: v.optional(v.array(Text)),
+  allow: v.optional(v.array(Text)),
+  firmware: v.optional(v.picklist(['bios', 'uefi'])),
+  cloudInit: v.optional(v.strictObject({ userData: v.optional(v.string(SEED)), networkConfig: v.optional(v.string(SEED)) }, SEED)),
 })
 const Run = v.object({
   program: v.optional(Text),
@@ -95,22 +109,32 @@ export const WORKLOAD_OPERATIONS: Operations = {
 
   'run-machine': operation({
     summary:
-      'Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up.',
+      'Starts a virtual machine from the disk image that was uploaded under `digest`, from a definition that its node has, or where its newest disks are. `useDisks` gives those up. One that is on keeps the options for its next start.',
     ...DEPLOY,
     tenants: 'confined',
-    newArguments: ['durable', 'useDisks'],
+    audited: ['machine', 'id', 'on', 'domain', 'digest', ...Object.keys(MachineOptions.entries).filter((name) => name !== 'cloudInit')],
+    newArguments: ['durable', 'useDisks', 'digest', ...Object.keys(MachineOptions.entries)],
     args: v.object({
       machine: Text,
       ...Placement.entries,
       useDisks: v.optional(v.picklist(['blank', 'force'])),
       durable: v.optional(v.union([v.boolean(), Durable])),
+      digest: v.optional(Digest),
+      ...MachineOptions.entries,
     }),
     result: Status,
-    handle: ({ machine, durable, ...options }, context) =>
-      startMachine(
-        { machine, ...withoutUndefined({ ...options, durable: typeof durable === 'object' ? withoutUndefined(durable) : durable }) },
-        context,
-      ),
+    handle({ machine, durable, digest, memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit, ...options }, context) {
+      const changes = withoutUndefined({ memory, cpus, cpu, disk, disks, ports, allow, firmware, cloudInit })
+      // They choose the ports of the host and the size of the machine.
+      if (context.role !== undefined && context.tenant !== undefined && (digest !== undefined || Object.keys(changes).length > 0))
+        throw new DwcpError('ERR_CORE_DENIED', 'a tenant can only start its declared machines, as they are declared')
+      const start = {
+        machine,
+        ...withoutUndefined({ ...options, durable: typeof durable === 'object' ? withoutUndefined(durable) : durable }),
+      }
+      if (digest === undefined) return startMachine(start, context, changes)
+      return context.programs.uploads.read(digest, (diskImage) => startMachine(start, context, { ...changes, diskImage }))
+    },
   }),
 
   migrate: operation({

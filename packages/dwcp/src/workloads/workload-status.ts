@@ -67,6 +67,8 @@ export interface WorkloadStatus {
   readonly restarts?: number
   /** Present for a machine that has fallen back to emulation: why it does not run under KVM. */
   readonly whyEmulated?: string
+  /** Present while a change waits, as for the next start of a machine, with what it is. */
+  readonly pending?: string
   /** Present for a class that is here and has stored what would fail its next upgrade: a sentence for each such field. */
   readonly warnings?: readonly string[]
   /** Present for the machine of a container image that is here, a moment after it is on. */

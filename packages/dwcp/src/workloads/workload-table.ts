@@ -358,8 +358,8 @@ export class WorkloadTable {
       return { id, state: 'ended', epoch, owner, ...ofDurable, reason: FINISHED, cause: 'finished' }
     const outlivesNode = workload.detach !== undefined || undefined
     const state = phase === 'settling' ? 'settling' : phase === undefined ? 'running' : 'leaving'
-    const { condition, image, restarts, whyEmulated } = workload
-    const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, restarts, whyEmulated })
+    const { condition, image, pending, restarts, whyEmulated } = workload
+    const details = withoutUndefined({ phase, kind: this.#parts.kind(id), outlivesNode, condition, image, pending, restarts, whyEmulated })
     return { id, state, epoch, owner, ...details, ...withoutUndefined({ warnings: this.#parts.warnings?.(id) }), ...ofDurable }
   }
 

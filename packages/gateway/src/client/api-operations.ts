@@ -10,8 +10,8 @@ export interface ApiOperations {
   'run': { args: { program?: string; module?: string; seed?: number; shards?: number; env?: Record<string, string>; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any" }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Starts a durable workload, unless it exists. */
   'run-durable': { args: { program?: string; module?: string; seed?: number; shards?: number; env?: Record<string, string>; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
-  /** Starts a virtual machine from a definition that its node has, or one that is off where its newest disks are. `useDisks` gives those up. */
-  'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; useDisks?: "blank" | "force"; durable?: boolean | { replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" } }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
+  /** Starts a virtual machine from the disk image that was uploaded under `digest`, from a definition that its node has, or where its newest disks are. `useDisks` gives those up. One that is on keeps the options for its next start. */
+  'run-machine': { args: { machine: string; id?: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; useDisks?: "blank" | "force"; durable?: boolean | { replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" }; digest?: string; memory?: string; cpus?: number; cpu?: string; disk?: string; disks?: ReadonlyArray<string>; ports?: ReadonlyArray<string>; allow?: ReadonlyArray<string>; firmware?: "bios" | "uefi"; cloudInit?: { userData?: string; networkConfig?: string } }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Moves a workload of this node to a name, an address or `auto`. Events tell the progress. */
   'migrate': { args: { workload: string; to: string; downtimeMs?: number; maxRounds?: number; exceedDowntime?: boolean }; result: core.NodeMigrationReport }
   /** Gives a node a baseline of a workload of this node. Events tell the progress. */
@@ -20,8 +20,8 @@ export interface ApiOperations {
   'drain': { args: { timeoutMs?: number; toUntrusted?: boolean }; result: core.DrainReport }
   /** Lets a drained node take workloads and copies again. */
   'undrain': { args: Record<string, unknown>; result: null }
-  /** Takes the piece `data` at `offset` of the tar file with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks. */
-  'image.upload': { args: { digest: string; lengthBytes: number; offset?: number; data?: string }; result: { receivedBytes: number } }
+  /** Takes the piece `data` at `offset` of the image with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks. A disk image needs `isDisk`, and `zeroBytes` stands for a piece of zeros. */
+  'image.upload': { args: { digest: string; lengthBytes: number; offset?: number; data?: string; isDisk?: boolean; zeroBytes?: number }; result: { receivedBytes: number } }
   /** Starts the container image that was uploaded under `digest` as a virtual machine. One that is off keeps its volumes, and tries another image under the gate `health`. */
   'run-image': { args: { digest: string; id: string; on?: string; demand?: Record<string, number>; nodeLabels?: Record<string, string>; domain?: "trusted" | "any"; ports?: ReadonlyArray<string>; allow?: ReadonlyArray<string>; command?: ReadonlyArray<string>; env?: Record<string, string>; memory?: string; cpus?: number; cpu?: string; disk?: string; volumes?: ReadonlyArray<string>; replacesImage?: boolean; label?: string; health?: false | { port?: number; healthyMs?: number; deadlineMs?: number }; restart?: string; useDisks?: "blank" | "force"; durable?: boolean | { replicas?: number; takeOverMs?: number; whenFewer?: "wait" | "go on" } }; result: { id: string; status?: string; state: string; epoch: number; owner?: string; durable?: core.DurableStatus } }
   /** Reboots the machine of an image into the version that was uploaded under `digest`, with its volumes. It answers when that has passed the gate `health`, and fails if it was rolled back. `command` stays unless it is given, and null is the image’s own. The command that runs gets `timeoutMs` to end. */
@@ -62,6 +62,8 @@ export interface ApiOperations {
   'power-button': { args: { workload: string }; result: { condition: string; isHeard: boolean } }
   /** Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0. */
   'grow-disk': { args: { workload: string; disk?: number; sizeBytes: number }; result: { condition: string; sizeBytes: number } }
+  /** Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that. */
+  'change-machine': { args: { workload: string; inline: Record<string, unknown> }; result: { condition: string; pending?: string } }
   /** Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first. */
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */

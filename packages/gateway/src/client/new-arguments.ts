@@ -5,7 +5,8 @@
 export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'run': ['env'],
   'run-durable': ['env'],
-  'run-machine': ['durable', 'useDisks'],
+  'run-machine': ['durable', 'useDisks', 'digest', 'memory', 'cpus', 'cpu', 'disk', 'disks', 'ports', 'allow', 'firmware', 'cloudInit'],
+  'image.upload': ['isDisk', 'zeroBytes'],
   'run-image': ['cpu', 'restart', 'volumes', 'replacesImage', 'label', 'health', 'allow'],
   'upgrade': ['dryRun', 'env'],
   'end': ['dryRun'],

@@ -19,9 +19,15 @@ export interface MachineDefinition {
   readonly accelerator: 'auto' | 'kvm' | 'tcg'
   /** The disks that the file lists, and then the drives that its other keys ask for, each with its `role`. */
   readonly disks: readonly {
+    /** Its file has this in the place of its index, and so stays its own when other disks are taken out. */
+    readonly name?: string
     readonly size: number
+    /** Present if the disk has grown beyond that. */
+    readonly sizeInFile?: number
     readonly base?: string
     readonly from?: string
+    /** The format of `from`, if QEMU must not guess it. */
+    readonly format?: string
     readonly role?: DriveRole
     /** These two say how this host reaches the disk's file. The guest does not see them, so hosts may differ in them. */
     readonly cache?: 'writeback' | 'none'
@@ -47,7 +53,9 @@ export const BUILT_IN_BYTES: Readonly<Record<DriveRole, number>> = { firmware: 4
 /** The level x86-64-v2, which RHEL 9 and its like need. It boots on the processors of Intel and AMD alike. */
 export const DEFAULT_CPU = 'qemu64,+ssse3,+sse4.1,+sse4.2,+popcnt'
 const MAX_FILE_BYTES = 1 << 20
-const MAX_DISKS = 16
+export const MAX_DISKS = 16
+/** The guest reads the name of a disk as its serial number, which has 20 characters. */
+export const DISK_NAME: RegExp = /^[a-z][a-z0-9-]{0,19}$/
 const MAX_PORTS = 64
 const MAX_ALLOWED = 256
 /** The codec numbers the pages of memory and disks with 32 bits. */
@@ -84,8 +92,15 @@ const text = (what: string): v.GenericSchema<string> => v.pipe(v.string(`must be
 const reservedBy = (argument: string): string | undefined =>
   Object.entries(RESERVED).find(([name]) => argument.replace(/^--/, '-') === `-${name}`)?.[1]
 const CPUS = 'must be a whole number from 1 to 255'
+const DISK_NAMES = 'must be up to 20 small letters, digits and hyphens, or the index that the disk has had, such as "2"'
 
 const DISK_KEYS = {
+  name: v.exactOptional(
+    v.pipe(
+      v.string(DISK_NAMES),
+      v.check((name) => DISK_NAME.test(name) || /^1?\d$/.test(name), DISK_NAMES),
+    ),
+  ),
   size: sizeIn(PAGE_BYTES),
   base: v.exactOptional(text('a path')),
   from: v.exactOptional(text('a path')),
@@ -129,6 +144,10 @@ const KEYS = {
         'must be a list',
       ),
       v.maxLength(MAX_DISKS, `may have ${MAX_DISKS} entries at most`),
+      v.check(
+        (disks) => new Set(disks.map(({ name }, index) => name ?? `${index}`)).size === disks.length,
+        'have a name twice; one without a name is called by its index',
+      ),
       v.check((disks) => disks.reduce((sum, { size }) => sum + size, 0) <= MAX_TOTAL_BYTES, 'may have 15 TiB in all at most'),
     ),
     [],

@@ -5,15 +5,15 @@ import { dirname, join } from 'node:path'
 import { codeOf, readFileLimited, replaceFile, syncDirectory } from '@dwcp/base'
 import type { WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { DriveRole, MachineDefinition } from './definition.js'
+import type { MachineDefinition } from './definition.js'
 import { durableStampOf, type FileStamp } from './file-content.js'
 import { hasSoleAdditions, saveDisk } from './saved-disks.js'
 
 const LIMIT = { maxBytes: 16 << 20 }
-const DISK = /^(disk-(0|[1-9]\d*)|firmware|cloud-init)\.qcow2$/
+const DISK = /^(disk-(0|[1-9]\d*|[a-z][a-z0-9-]{0,19})|firmware|cloud-init)\.qcow2$/
 /** What the driver puts into a machine's directory beside the disks and the mark. Any other file is its user's, and is never deleted. */
 const OWN_FILES: readonly RegExp[] = [
-  /^((disk-\d+|firmware|cloud-init)\.qcow2|\.dwcp-[\w-]+)\.part$/,
+  /^((disk-[a-z0-9-]+|firmware|cloud-init)\.qcow2|\.dwcp-[\w-]+)\.part$/,
   /^(machine|bases|lineage|checksums)\.json$/,
   /^(console|qemu)\.log(\.\d+)?$/,
   /^kept\.(json|journal|journal\.part)$/,
@@ -83,13 +83,13 @@ export class MachineFiles {
     this.markFile = join(directory, 'mark.json')
   }
 
-  /** The file of a disk of a definition. A built-in drive is named by its role, so it stays what it is when disks are added. */
-  disk(index: number, role?: DriveRole): string {
-    return join(this.directory, `${role ?? `disk-${index}`}.qcow2`)
+  /** The file of a disk of a definition. Its role or its name keeps it what it is when others are added or taken out. */
+  disk(index: number, { name, role }: Pick<MachineDefinition['disks'][number], 'name' | 'role'> = {}): string {
+    return join(this.directory, `${role ?? `disk-${name ?? index}`}.qcow2`)
   }
 
   disksOf({ disks }: MachineDefinition): readonly string[] {
-    return disks.map(({ role }, index) => this.disk(index, role))
+    return disks.map((disk, index) => this.disk(index, disk))
   }
 
   /** One is enough, since the others may be missing. */

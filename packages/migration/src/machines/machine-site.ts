@@ -7,6 +7,7 @@ import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
 import { definitionOf, isImageName } from './image-definition.js'
+import { inlineDefinition, isInlineName } from './inline-definition.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
 import { readWithOwnPorts } from './own-ports.js'
@@ -22,6 +23,8 @@ export class MachineSite {
   readonly directory: string
   readonly network: MachineSwitch
   readonly baselines: BaselineFiles
+  /** Gives all stored secrets of a machine. A driver that is used without a node has none. */
+  secretsOf: ((id: WorkloadId) => Promise<Readonly<Record<string, { readonly value: string | null }>>>) | undefined
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
@@ -46,7 +49,8 @@ export class MachineSite {
   }
 
   /** This node's definition of a name, as it is now. */
-  read(name: unknown): Promise<MachineDefinition> {
+  async read(name: unknown): Promise<MachineDefinition> {
+    if (isInlineName(name)) return inlineDefinition(this.#definitions, name)
     return readWithOwnPorts(name, (plain) => definitionOf(this.#definitions, plain))
   }
 
@@ -90,7 +94,7 @@ export class MachineSite {
       )
     const type = source?.['type'] ?? defined
     if (!Object.values(host.types).includes(type)) {
-      const advice = `upgrade QEMU there, or ${isImageName(name) ? 'move the machine while it is off' : 'start the machine with a "type" that both have'}`
+      const advice = `upgrade QEMU there, or ${isImageName(name) || isInlineName(name) ? 'move the machine while it is off' : 'start the machine with a "type" that both have'}`
       throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on the target does not have the machine type ${type}: ${advice}`)
     }
     // An alias such as "pc" allows each version of its family.

@@ -4,6 +4,7 @@ import type { GuestNetwork, GuestNetworkSite, GuestPorts, WorkloadId } from '@dw
 import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { imageName, isImageName } from './image-definition.js'
+import { isInlineName } from './inline-definition.js'
 import type { MachineRecord } from './machine-files.js'
 import { CABLE_SOCKET } from './network/addresses.js'
 import { Cable } from './network/cable.js'
@@ -98,9 +99,9 @@ export class MachineSwitch {
       if (problem === undefined || isKnown) return disposable(release)
       if (performance.now() > lateAtMs) {
         release()
-        const where = isImageName(definition.name) ? 'with --port' : `in "ports" of ${definition.file}`
+        const where = hasFile(definition.name) ? `in "ports" of ${definition.file}` : 'with --port'
         const advice =
-          !isImageName(definition.name) && this.#fleet.isShared(definition.name, id)
+          hasFile(definition.name) && this.#fleet.isShared(definition.name, id)
             ? `another machine runs with ${definition.file}, so copy that file to NAME.json, name other "ports" there, and run dwcp start --machine NAME --id ${id}`
             : `free that port, or name another ${where}, as in "16379:6379"`
         throw machineError('ERR_MACHINE_HOST', `${id} cannot start, since ${problem}: ${advice}`)
@@ -114,8 +115,10 @@ export class MachineSwitch {
 export function portsOf({ definition, run }: MachineRecord): GuestPorts {
   const { name, ports = [] } = definition
   // An older node publishes no port for a name with an option that it does not know.
-  return { run, definition: isImageName(name) ? imageName({ ports }) : name, ports }
+  return { run, definition: hasFile(name) ? name : imageName({ ports }), ports }
 }
+
+const hasFile = (name: string): boolean => !isImageName(name) && !isInlineName(name)
 
 function refusalOf(id: WorkloadId, refused: readonly string[]): string {
   const more = refused.length > 1 ? ` and ${refused.length - 1} more` : ''

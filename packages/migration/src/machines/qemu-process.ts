@@ -6,9 +6,10 @@ import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
 import { CONSOLE_LOG, ConsoleHistory } from './console-history.js'
-import { type DriveRole, hasOwnSerial, type MachineDefinition } from './definition.js'
+import { DISK_NAME, type DriveRole, hasOwnSerial, type MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { qemuProgram } from './host.js'
+import { isInlineName, SEED_DEVICE } from './inline-definition.js'
 import type { MachineFiles } from './machine-files.js'
 import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
 import { Qmp } from './qmp.js'
@@ -230,12 +231,18 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
   const paths = files.disksOf(definition)
   // The node clears what the guest of a durable machine trims. Other processes are still kept out of the files.
   const shared = definition.durable ? ',share-rw=on' : ''
+  const isInline = isInlineName(definition.name)
+  // QEMU's default card would get round the gate of a durable machine.
+  const card = definition.ports !== undefined ? CABLE : definition.durable ? ['-nic', 'none'] : []
   const drives = (wanted: DriveRole | undefined): string[] =>
-    disks.flatMap(({ cache, io, role }, index) => {
+    disks.flatMap(({ cache, io, name = '', role }, index) => {
       const file = { driver: 'file', filename: paths[index], aio: io }
       const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', cache: { direct: cache === 'none' }, file }
+      const label = DISK_NAME.test(name) ? `,serial=${name}` : isInline && role === 'cloud-init' ? `,id=${SEED_DEVICE}` : ''
       const device =
-        role === 'firmware' ? ['-machine', `pflash0=${diskNode(index)}`] : ['-device', `virtio-blk-pci,drive=${diskNode(index)}${shared}`]
+        role === 'firmware'
+          ? ['-machine', `pflash0=${diskNode(index)}`]
+          : ['-device', `virtio-blk-pci,drive=${diskNode(index)}${shared}${label}`]
       return role === wanted ? ['-blockdev', JSON.stringify(node), ...device] : []
     })
   return [
@@ -245,9 +252,8 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
     args.includes('-display') ? [] : ['-display', 'none'],
     hasOwnSerial(definition) ? [] : ['-serial', `file:${INHERITED}/${CONSOLE_LOG}`],
     drives('firmware'),
-    drives(undefined),
-    // QEMU's default card would get round the gate of a durable machine.
-    definition.ports !== undefined ? CABLE : definition.durable ? ['-nic', 'none'] : [],
+    // Before the disks, the card keeps its slot and its name when one is added. The other machines have always had it after them.
+    isInline ? [...card, ...drives(undefined)] : [...drives(undefined), ...card],
     args,
     // The seed comes last, so that the other devices keep their slots and names if it is added later.
     drives('cloud-init'),

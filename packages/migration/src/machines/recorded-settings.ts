@@ -25,14 +25,17 @@ export async function asStored(definition: MachineDefinition, files: MachineFile
 
 /** The definition of a machine that arrives with these requirements. They can choose only between the two defaults, and larger disks. */
 export function asSent(definition: MachineDefinition, theirs: Readonly<Record<string, string>>): MachineDefinition {
-  return withSizes(withCpu(asRequired(definition, theirs), theirs['cpu']), theirs['disks']?.split(', ').map(bytesOf) ?? [])
+  return withSizes(
+    withCpu(asRequired(definition, theirs), theirs['cpu']),
+    theirs['disks']?.split(', ').map((text) => bytesOf(text.replace(/ as .*/, ''))) ?? [],
+  )
 }
 
 /** Takes over the sizes of the disks that have grown, and returns the same object if none has. Other differences are left to be refused. */
 export function withSizes(definition: MachineDefinition, sizes: readonly number[]): MachineDefinition {
   const disks = definition.disks.map((disk, index) => {
     const size = sizes[index] ?? 0
-    return disk.role === undefined && size > disk.size && size % PAGE_BYTES === 0 ? { ...disk, size } : disk
+    return disk.role === undefined && size > disk.size && size % PAGE_BYTES === 0 ? { sizeInFile: disk.size, ...disk, size } : disk
   })
   const isSame = disks.every((disk, index) => disk === definition.disks[index])
   const totalBytes = disks.reduce((sum, { role, size }) => sum + (role === undefined ? size : 0), 0)

@@ -2,11 +2,13 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isSystemError, KeyedSerialQueue, LinkedAbort, replaceFile, writeAll } from '@dwcp/base'
+import { isSystemError, KeyedSerialQueue, LinkedAbort, replaceFile } from '@dwcp/base'
 import { type Clock, DwcpError, type IncomingObject, type MessageTransport, type NodeId, type WorkloadImage } from '@dwcp/interface'
 import type { ImageAccess } from '../../extensions/image-types.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
 import { splitHead, withHead } from '../../stream-head.js'
+import { withDigest } from '../image.js'
+import { appendPiece, MAX_DISK_IMAGE_BYTES } from '../image-file.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
 import type { Uploads } from './uploads.js'
@@ -24,8 +26,6 @@ const CHANNEL = 'kept-images'
 const DIGEST = /^[0-9a-f]{64}$/
 const SILENCE_MS = 30_000
 const PIECE_BYTES = 1 << 20
-/** No driver takes a larger image. A node without machines keeps images too, and so cannot ask one. */
-const MAX_BYTES = 4 * 2 ** 30
 
 /** Keeps images as files, and passes them between nodes as streams. A file has its name only once all of it is verified and synced. */
 export class KeptImages implements ImageAccess, Disposable {
@@ -93,7 +93,7 @@ export class KeptImages implements ImageAccess, Disposable {
     try {
       const { size } = (await this.#statOf(digest)) ?? {}
       if (size === undefined) throw new DwcpError('ERR_CORE_NO_IMAGE', `${this.#parts.transport.self} does not have the image ${digest}`)
-      return await use({ lengthBytes: size, stream: () => this.#piecesOf(digest) })
+      return await use(withDigest({ lengthBytes: size, stream: () => this.#piecesOf(digest) }, digest))
     } finally {
       this.#readers.delete(reader)
     }
@@ -106,7 +106,7 @@ export class KeptImages implements ImageAccess, Disposable {
   }
 
   async check(options: Readonly<Record<string, unknown>>): Promise<void> {
-    await this.#parts.kinds.find(MACHINE_KIND)?.inspect?.({ ...options, id: '', isImage: true })
+    await this.#parts.kinds.find(MACHINE_KIND)?.inspect?.({ ...options, id: '', isImage: options['inline'] === undefined })
   }
 
   [Symbol.dispose](): void {
@@ -125,7 +125,11 @@ export class KeptImages implements ImageAccess, Disposable {
     await this.#cleared
     await mkdir(this.#parts.directory, { recursive: true, mode: 0o700 })
     await replaceFile(this.#pathOf(digest), async (file) => {
-      for await (const piece of verified(pieces, digest, async () => undefined)) await writeAll(file, piece)
+      let offset = 0
+      for await (const piece of verified(pieces, digest, async () => undefined)) {
+        await appendPiece(file, piece, offset, this.#parts.directory)
+        offset += piece.length
+      }
     })
   }
 
@@ -162,7 +166,7 @@ async function* verified(
   let lengthBytes = 0
   for await (const piece of pieces) {
     lengthBytes += piece.length
-    if (lengthBytes > MAX_BYTES) break
+    if (lengthBytes > MAX_DISK_IMAGE_BYTES) break
     hash.update(piece)
     yield piece
   }

@@ -1,9 +1,11 @@
+import { createHash, type Hash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { appendFile, mkdir, rm } from 'node:fs/promises'
+import { mkdir, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
 import { KeyedSerialQueue } from '@dwcp/base'
 import { type Clock, DwcpError, type WorkloadImage } from '@dwcp/interface'
-import { digestOf } from '../image.js'
+import { withDigest } from '../image.js'
+import { appendPiece } from '../image-file.js'
 
 /** A part of a file that is named by its SHA-256. */
 export interface Piece {
@@ -16,6 +18,8 @@ export interface Piece {
 interface Upload {
   readonly lengthBytes: number
   receivedBytes: number
+  /** The digest of what has arrived, so that the last piece of a large file takes no longer than any other. */
+  readonly hash: Hash
   /** How many starts are reading it. */
   readers: number
   expiry?: Disposable
@@ -41,7 +45,7 @@ export class Uploads implements AsyncDisposable {
   }
 
   /** Takes a piece if it is the next one. @returns how many bytes the node has, which is where the next piece begins */
-  take({ bytes, digest, lengthBytes, offset }: Piece, signal: AbortSignal): Promise<number> {
+  take({ bytes, digest, lengthBytes, offset }: Piece): Promise<number> {
     return this.#turns.run(digest, async () => {
       if (offset + bytes.length > lengthBytes) throw new RangeError(`this piece ends after the ${lengthBytes} bytes of the image`)
       const upload = this.#uploads.get(digest) ?? (await this.#begin(digest, lengthBytes))
@@ -49,8 +53,10 @@ export class Uploads implements AsyncDisposable {
       if (upload.lengthBytes !== lengthBytes) throw new RangeError(`the upload of this digest has ${upload.lengthBytes} bytes in all`)
       if (offset !== upload.receivedBytes || bytes.length === 0) return upload.receivedBytes
       try {
-        await appendFile(join(this.#directory, digest), bytes, { mode: 0o600 })
-        const found = offset + bytes.length < lengthBytes ? digest : await digestOf(this.#imageOf(digest, upload), signal)
+        await using file = await open(join(this.#directory, digest), offset === 0 ? 'w' : 'r+', 0o600)
+        await appendPiece(file, bytes, offset, this.#directory)
+        upload.hash.update(bytes)
+        const found = offset + bytes.length < lengthBytes ? digest : upload.hash.digest('hex')
         if (found !== digest) throw new DwcpError('ERR_CORE_NO_IMAGE', `what has arrived has the SHA-256 ${found}, not ${digest}`)
       } catch (error) {
         await this.#drop(digest)
@@ -90,7 +96,7 @@ export class Uploads implements AsyncDisposable {
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
     const [oldest] = this.#uploads.size < MAX_UPLOADS ? [] : ([...this.#uploads].find(([, { readers }]) => readers === 0) ?? [])
     if (oldest !== undefined) await this.#turns.run(oldest, () => this.#drop(oldest))
-    return { lengthBytes, receivedBytes: 0, readers: 0 }
+    return { lengthBytes, receivedBytes: 0, hash: createHash('sha256'), readers: 0 }
   }
 
   /** Makes an upload the newest. */
@@ -109,7 +115,8 @@ export class Uploads implements AsyncDisposable {
   }
 
   #imageOf(digest: string, { lengthBytes }: Upload): WorkloadImage {
-    return { lengthBytes, stream: () => createReadStream(join(this.#directory, digest), { highWaterMark: 1 << 20 }) }
+    const path = join(this.#directory, digest)
+    return withDigest({ lengthBytes, path, stream: () => createReadStream(path, { highWaterMark: 1 << 20 }) }, digest)
   }
 
   /** What cannot be removed now is removed at the next start. */

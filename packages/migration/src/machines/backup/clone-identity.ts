@@ -7,6 +7,7 @@ import { BUILT_IN_BYTES } from '../definition.js'
 import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
+import { inlineName, isInlineName, readInlineName } from '../inline-definition.js'
 import type { MachineSite } from '../machine-site.js'
 import { hostnameOf, PORT_FORMS, parsePort } from '../network/addresses.js'
 import { withOwnPorts } from '../own-ports.js'
@@ -34,6 +35,7 @@ export async function nameOfClone(
     reserved.push(...((await site.read(other).catch(() => undefined))?.ports ?? []))
   const ports = given?.length ? given : await freePortsFor(former ?? [], reserved)
   if (String(ports) === String(former ?? [])) return name
+  if (isInlineName(name)) return inlineName({ ...readInlineName(name), ports })
   if (!isImageName(name)) return withOwnPorts(name, ports)
   const pairs = ports.map((port) => `,port=${port}`).join('')
   return name.replace(/(,disk=[^,]*)(,port=[^,]*)*/, (_, disk: string) => disk + pairs)

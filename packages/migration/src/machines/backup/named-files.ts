@@ -33,9 +33,9 @@ export async function describeMachine(
   { definition: recorded, id, use }: { readonly definition: MachineDefinition; readonly id: string } & Pick<ArchiveOptions, 'use'>,
   found: readonly Pick<DiskStatus, 'base' | 'sizeBytes'>[],
 ): Promise<Omit<ArchiveHead, 'isOff'>> {
-  const asFound = recorded.disks.map(({ role }, index) => {
+  const asFound = recorded.disks.map(({ name, role }, index) => {
     const { base, sizeBytes = 0 } = found[index] ?? {}
-    return { size: sizeBytes, ...(role && { role }), ...(base && { base: resolve(files.directory, base) }) }
+    return { size: sizeBytes, ...(name && { name }), ...(role && { role }), ...(base && { base: resolve(files.directory, base) }) }
   })
   const definition = { ...recorded, disks: asFound }
   const folder = dirname(definition.file)
@@ -43,10 +43,10 @@ export async function describeMachine(
   await requireSameBases(files, definition)
   const paths = new Set(existsSync(definition.file) ? [definition.file] : [])
   const disks: ArchivedDisk[] = []
-  for (const [index, { base, role, size }] of definition.disks.entries()) {
+  for (const [index, { base, size }] of definition.disks.entries()) {
     for (const path of base === undefined ? [] : await filesOfBase(base, definition)) paths.add(path)
     const below = base === undefined ? undefined : { path: nameOf(base), digest: await digestOfBase(base, definition) }
-    disks.push({ name: basename(files.disk(index, role)), sizeBytes: size, base: below })
+    disks.push({ name: basename(files.disk(index, definition.disks[index])), sizeBytes: size, base: below })
   }
   const detached = files.presentDisks().filter((path) => !files.disksOf(definition).includes(path))
   const leftOut = detached.map((path) => `${basename(path)} of ${id}, which is not among its "disks"`)

@@ -5,6 +5,7 @@ import { join } from 'node:path'
 import { readFileLimited } from '@dwcp/base'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
+import { SEED_DEVICE } from '../inline-definition.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 
@@ -12,15 +13,15 @@ import type { QemuProcess } from '../qemu-process.js'
 export interface OpenDisk {
   readonly files: MachineFiles
   readonly qemu: QemuProcess
-  readonly index: number
+  readonly index: number | 'cloud-init'
 }
 
 /** QEMU takes less than 2 GiB in one request. */
 const ZEROS_BYTES = 1 << 30
 
 /** Sees what the guest has synced. */
-export async function readDisk(files: MachineFiles, offset: number, size: number, index = 0): Promise<Buffer> {
-  const part = { driver: 'raw', offset, size, file: { driver: 'qcow2', file: { driver: 'file', filename: files.disk(index) } } }
+export async function readDisk(files: MachineFiles, offset: number, size: number, index: OpenDisk['index'] = 0): Promise<Buffer> {
+  const part = { driver: 'raw', offset, size, file: { driver: 'qcow2', file: { driver: 'file', filename: fileOf(files, index) } } }
   await using copy = await scratchFile(files)
   await runTool('qemu-img', ['convert', '-U', `json:${JSON.stringify(part)}`, copy.path])
   return await readFileLimited(copy.path, { maxBytes: size })
@@ -34,7 +35,7 @@ export async function writeDisk(disk: OpenDisk, offset: number, bytes: Buffer): 
   for (const command of [`write -q -s ${qemu.pathOf(source.name)} ${offset} ${bytes.length}`, 'flush']) await onDevice(disk, command)
   // The monitor does not say whether a write has failed.
   if (!(await readDisk(files, offset, bytes.length, index)).equals(bytes))
-    throw machineError('ERR_MACHINE_DISKS', `${files.disk(index)} could not be written: is its file system full?`)
+    throw machineError('ERR_MACHINE_DISKS', `${fileOf(files, index)} could not be written: is its file system full?`)
 }
 
 /** Fills a range with zeros, which take no room. Unlike a discard, this reaches the keepers too. */
@@ -47,9 +48,12 @@ export async function zeroDisk(disk: OpenDisk, offset: number, endBytes: number,
 
 /** The writes go through the guest's device, so that bitmaps and mirrors see them. QEMU numbers its devices as its arguments list them. */
 function onDevice({ index, qemu }: OpenDisk, command: string): Promise<unknown> {
-  const device = `/machine/peripheral-anon/device[${index}]/virtio-backend`
+  const device = `/machine/${index === 'cloud-init' ? `peripheral/${SEED_DEVICE}` : `peripheral-anon/device[${index}]`}/virtio-backend`
   return qemu.qmp.call('human-monitor-command', { 'command-line': `qemu-io -d ${device} "${command}"` })
 }
+
+const fileOf = (files: MachineFiles, index: OpenDisk['index']): string =>
+  index === 'cloud-init' ? files.disk(0, { role: index }) : files.disk(index)
 
 /** A file that only this user can read, since it holds secrets. */
 async function scratchFile({ directory }: MachineFiles): Promise<AsyncDisposable & { readonly name: string; readonly path: string }> {

@@ -8,7 +8,8 @@ import type { MachineFiles } from '../machine-files.js'
 
 /** The base of one disk as it is now. */
 export interface Base {
-  readonly index: number
+  /** The name of the disk, or else its index. */
+  readonly name: string
   /** Its file, and those that it builds on. */
   readonly paths: readonly string[]
   /** Whether the disk has just been made over it. */
@@ -35,14 +36,14 @@ export async function requireRecordedBases(files: MachineFiles, bases: readonly 
       throw machineError('ERR_MACHINE_DISKS', `${path} cannot be read. If no base image has changed, delete it`, error)
     })
   const changed: typeof known = {}
-  for (const { index, isNew, paths } of bases) {
-    const key = `${index} ${paths[0]}`
+  for (const { isNew, name, paths } of bases) {
+    const key = `${name} ${paths[0]}`
     const before = isNew ? undefined : known[key]
     const stamps = JSON.stringify(await Promise.all(paths.map(stampOf)))
     if (before?.stamps === stamps) continue
     const digest = (await Promise.all(paths.map(digestOfFile))).join(' over ')
     if (before !== undefined && before.digest !== digest) {
-      const message = `the base image ${paths.join(' or ')} has changed since ${files.disk(index)} was made over it, so the guest would read a mixture`
+      const message = `the base image ${paths.join(' or ')} has changed since ${files.disk(0, { name })} was made over it, so the guest would read a mixture`
       throw machineError('ERR_MACHINE_DISKS', `${message}. Put the old file back. ${advice}`)
     }
     changed[key] = { digest, stamps }

@@ -1,13 +1,21 @@
 // The drives that a definition asks for by a key. Each is made once, and is a disk of the machine from then on, so it moves as the others do.
 import { randomUUID } from 'node:crypto'
 import { existsSync } from 'node:fs'
-import { mkdtemp, rm, writeFile } from 'node:fs/promises'
+import { mkdir, mkdtemp, rm, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { messageOf, readFileLimited } from '@dwcp/base'
 import { BUILT_IN_BYTES, type DriveRole, type MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
+
+interface Seed {
+  readonly hostname: string
+  readonly userData: string | Uint8Array
+  readonly networkConfig: string | Uint8Array | undefined
+  /** Tells later whether the drive has the same data. */
+  readonly digest?: string
+}
 
 /**
  * Where distributions keep the variables and the code of OVMF, in the build of 4 MiB without Secure Boot:
@@ -29,7 +37,7 @@ const MAX_SEED_FILE_BYTES = 512 << 10
 export async function fillBuiltInDrive(role: DriveRole, image: string, definition: MachineDefinition): Promise<void> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
   try {
-    const source = role === 'firmware' ? await prepareFirmware(folder, definition) : await prepareSeed(folder, definition)
+    const source = role === 'firmware' ? await prepareFirmware(folder, definition) : await prepareSeed(folder, await readSeed(definition))
     await runTool('qemu-img', ['convert', '-n', '-t', 'writeback', '-O', 'qcow2', `json:${JSON.stringify(source)}`, image])
   } finally {
     await rm(folder, { recursive: true })
@@ -60,15 +68,40 @@ export async function prepareFirmware(
   )
 }
 
-/** QEMU makes the FAT file system that cloud-init's source NoCloud looks for. */
-async function prepareSeed(folder: string, { cloudInit = {}, file, name }: MachineDefinition): Promise<object> {
+async function readSeed({ cloudInit = {}, file, name }: MachineDefinition): Promise<Seed> {
   const { hostname = name.replaceAll('_', '-'), networkConfig, userData } = cloudInit
   const read = (path: string): Promise<Uint8Array> =>
     readFileLimited(path, { maxBytes: MAX_SEED_FILE_BYTES }).catch((error: unknown) => {
       throw machineError('ERR_MACHINE_DEFINITION', `${file} names ${path} for cloud-init, which cannot be read: ${messageOf(error)}`, error)
     })
-  await writeFile(join(folder, 'meta-data'), JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname }))
-  await writeFile(join(folder, 'user-data'), userData === undefined ? '' : await read(userData))
-  if (networkConfig !== undefined) await writeFile(join(folder, 'network-config'), await read(networkConfig))
+  return {
+    hostname,
+    userData: userData === undefined ? '' : await read(userData),
+    networkConfig: networkConfig && (await read(networkConfig)),
+  }
+}
+
+/** The bytes of a drive for cloud-init, with a new identity. */
+export async function makeSeed(seed: Seed): Promise<Buffer> {
+  const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
+  try {
+    const files = join(folder, 'files')
+    const raw = join(folder, 'raw')
+    await mkdir(files)
+    await runTool('qemu-img', ['convert', '-O', 'raw', `json:${JSON.stringify(await prepareSeed(files, seed))}`, raw])
+    return await readFileLimited(raw, { maxBytes: BUILT_IN_BYTES['cloud-init'] })
+  } finally {
+    await rm(folder, { recursive: true })
+  }
+}
+
+/** QEMU makes the FAT file system that cloud-init's source NoCloud looks for. */
+async function prepareSeed(folder: string, { digest, hostname, networkConfig, userData }: Seed): Promise<object> {
+  await writeFile(
+    join(folder, 'meta-data'),
+    JSON.stringify({ 'instance-id': randomUUID(), 'local-hostname': hostname, 'dwcp-data': digest }),
+  )
+  await writeFile(join(folder, 'user-data'), userData)
+  if (networkConfig !== undefined) await writeFile(join(folder, 'network-config'), networkConfig)
   return { driver: 'raw', file: { driver: 'vvfat', dir: folder, floppy: true, 'fat-type': 12, label: 'CIDATA' } }
 }

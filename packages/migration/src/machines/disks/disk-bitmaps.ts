@@ -77,7 +77,7 @@ export function requireDefinedDisks(all: readonly DiskStatus[], files: MachineFi
     const defined = describe(disks[index]?.size ?? 0, disks[index]?.base)
     if (found === defined) continue
     const advice = 'change the definition back, or change the disk with qemu-img resize or rebase'
-    throw machineError('ERR_MACHINE_DISKS', `${files.disk(index, disks[index]?.role)} has ${found}, and ${file} says ${defined}: ${advice}`)
+    throw machineError('ERR_MACHINE_DISKS', `${files.disk(index, disks[index])} has ${found}, and ${file} says ${defined}: ${advice}`)
   }
 }
 

@@ -25,12 +25,12 @@ const Backed = v.object({ 'full-backing-filename': v.optional(v.string()) })
  */
 export async function createDisks(files: MachineFiles, definition: MachineDefinition, isIncoming: boolean): Promise<void> {
   const made = new Set<number>()
-  for (const [index, { base, from, role, size }] of definition.disks.entries()) {
-    const disk = files.disk(index, role)
+  for (const [index, { base, format, from, role, size }] of definition.disks.entries()) {
+    const disk = files.disk(index, definition.disks[index])
     if (existsSync(disk)) continue
     made.add(index)
     const path = base ?? (isIncoming ? undefined : from)
-    const [image] = path === undefined ? [] : await chainOf(path, definition)
+    const [image] = path === undefined ? [] : await chainOf(path, definition, format)
     if (image !== undefined && image['virtual-size'] > size) {
       const message = `"disks[${index}].size" is ${sizeText(size)}, which is less than the ${sizeText(image['virtual-size'])} of ${path}`
       throw machineError('ERR_MACHINE_DEFINITION', `${definition.file}: ${message}`)
@@ -55,7 +55,7 @@ export async function createDisks(files: MachineFiles, definition: MachineDefini
 /** Makes the disks larger whose `size` was raised. One over another base than its definition's is left as it is, to be refused. */
 export async function growDisks(files: MachineFiles, definition: MachineDefinition): Promise<void> {
   for (const [index, { base, role, size }] of definition.disks.entries()) {
-    const disk = files.disk(index, role)
+    const disk = files.disk(index, definition.disks[index])
     if (role !== undefined || (await sizeOfDisk(disk)) >= size) continue
     try {
       const image = v.parse(Backed, JSON.parse(await runTool('qemu-img', ['info', '-f', 'qcow2', '--output=json', disk])))
@@ -86,8 +86,8 @@ export async function requireFormerDisks(files: MachineFiles, id: string, defini
 /** @throws `ERR_MACHINE_DISKS` if a base holds other bytes than when its disk was made, unless that disk is among the new ones */
 export async function requireSameBases(files: MachineFiles, definition: MachineDefinition, made?: ReadonlySet<number>): Promise<void> {
   const bases: Base[] = []
-  for (const [index, { base }] of definition.disks.entries())
-    if (base !== undefined) bases.push({ index, paths: await filesOfBase(base, definition), isNew: made?.has(index) === true })
+  for (const [index, { base, name = `${index}` }] of definition.disks.entries())
+    if (base !== undefined) bases.push({ name, paths: await filesOfBase(base, definition), isNew: made?.has(index) === true })
   await requireRecordedBases(files, bases)
 }
 
@@ -102,9 +102,10 @@ export async function filesOfBase(path: string, definition: MachineDefinition): 
   return [...new Set(names)].map((name) => resolve(dirname(definition.file), name))
 }
 
-async function chainOf(path: string, { file }: MachineDefinition): Promise<readonly Image[]> {
+async function chainOf(path: string, { file }: MachineDefinition, format?: string): Promise<readonly Image[]> {
   if (!existsSync(path)) throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which is missing on this node`)
-  const text = await runTool('qemu-img', ['info', '--force-share', '--backing-chain', '--output=json', path]).catch((error: unknown) => {
+  const words = ['info', '--force-share', '--backing-chain', '--output=json', ...(format === undefined ? [] : ['-f', format]), path]
+  const text = await runTool('qemu-img', words).catch((error: unknown) => {
     throw machineError('ERR_MACHINE_DEFINITION', `${file} names the image ${path}, which cannot be read: ${messageOf(error)}`, error)
   })
   return v.parse(v.array(ImageSchema), JSON.parse(text))

@@ -1,7 +1,7 @@
 // Which disks a directory has. The mark beside this says whether they are the machine's own or a copy.
 import { randomUUID } from 'node:crypto'
 import { join } from 'node:path'
-import { codeOf, readFileLimited, replaceFile } from '@dwcp/base'
+import { codeOf, KeyedSerialQueue, readFileLimited, replaceFile, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadDisks, type WorkloadManifest } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
@@ -10,6 +10,8 @@ import type { MachineFiles } from '../machine-files.js'
 /** The identity and the generation of a machine's disks, and the name of the definition that it last had. */
 export interface Lineage extends Pick<WorkloadDisks, 'id' | 'identity' | 'generation' | 'replaces' | 'note'> {
   readonly machine: string
+  /** The name of the definition that a machine without a file gets at its next start, if that differs. */
+  readonly next?: string | undefined
   /** Why its last start has failed. */
   readonly failure?: string | undefined
   /** The failure for which its guest has shut down. */
@@ -22,6 +24,7 @@ const FILE = 'lineage.json'
 const LIMIT = { maxBytes: 64 << 10 }
 /** The identities must fit into one value of a manifest. */
 const MAX_REPLACED = 20
+const amendments = new KeyedSerialQueue<string>()
 
 const Identity = v.pipe(v.string(), v.minLength(1), v.maxLength(40))
 const TRAVELLING = {
@@ -36,6 +39,7 @@ const Stored = v.pipe(
   v.object({
     id: v.string(),
     machine: v.string(),
+    next: v.optional(v.string()),
     ...TRAVELLING,
     note: v.exactOptional(v.string()),
     failure: v.optional(v.string()),
@@ -62,6 +66,15 @@ export function writeLineage(files: MachineFiles, lineage: Lineage): Promise<voi
   return replaceFile(join(files.directory, FILE), (file) => file.writeFile(JSON.stringify(lineage)))
 }
 
+/** Changes some fields. Two changes of a machine that runs may come at once, and neither must undo the other. @throws `ERR_MACHINE_DISKS` */
+export function amendLineage(files: MachineFiles, change: Partial<Lineage>): Promise<void> {
+  return amendments.run(files.directory, async () => {
+    const lineage = await readLineage(files)
+    if (lineage === undefined) throw machineError('ERR_MACHINE_DISKS', `${join(files.directory, FILE)} is gone`)
+    await writeLineage(files, { ...lineage, ...change })
+  })
+}
+
 /** The generation after `former`, or the first one of a new identity. */
 export function nextGeneration(former: Generation | undefined, replaces: readonly string[] = []): Generation {
   if (former === undefined || replaces.length > 0)
@@ -73,14 +86,14 @@ export function nextGeneration(former: Generation | undefined, replaces: readonl
 export async function lineageRequirements(files: MachineFiles): Promise<Readonly<Record<string, string>>> {
   const lineage = await readLineage(files)
   if (lineage === undefined) return {}
-  const { generation, identity, note, replaces } = lineage
-  return { lineage: JSON.stringify({ identity, generation, replaces }), ...(note !== undefined && { note }) }
+  const { generation, identity, next, note, replaces } = lineage
+  return { lineage: JSON.stringify({ identity, generation, replaces }), ...withoutUndefined({ next, note }) }
 }
 
 /** The lineage that arriving disks get. Those from a node of 3.0.0 come without one, and begin a new identity. */
 export function arrivingLineage({ requires, workload: id }: WorkloadManifest): Lineage {
-  const { definition: machine = '', lineage, note } = requires
+  const { definition: machine = '', lineage, next, note } = requires
   const theirs = v.safeParse(v.optional(Travelling), lineage)
   if (!theirs.success) throw new DwcpError('ERR_MIGRATION_STATE_INVALID', 'the arriving machine is refused: its lineage is malformed')
-  return { id, machine, ...nextGeneration(theirs.output), ...(note !== undefined && { note }) }
+  return { id, machine, ...nextGeneration(theirs.output), ...withoutUndefined({ next, note }) }
 }

@@ -1,18 +1,20 @@
 import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { checkArray, checkNumber, checkString, messageOf } from '@dwcp/base'
+import { checkArray, checkNumber, checkString, messageOf, withoutUndefined } from '@dwcp/base'
 import type { HostedWorkload, HostingDriver, WorkloadSpec } from '@dwcp/interface'
 import * as v from 'valibot'
 import { RESTORING, settleSwap } from '../backup/disk-swap.js'
 import { MachineArchives } from '../backup/machine-archives.js'
 import { definitionNameOf, ImageStart, type SecretsOf } from '../containers/image-start.js'
-import { MAX_IMAGE_BYTES } from '../containers/receive-image.js'
 import { readDisks, requireDefinedDisks } from '../disks/disk-bitmaps.js'
 import { createDisks, growDisks, requireFormerDisks } from '../disks/disk-images.js'
+import { requireClearDisks } from '../disks/disk-names.js'
 import { nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { parseVolumes } from '../image-volumes.js'
+import { MAX_DISK_IMAGE_BYTES } from '../inline/disk-image.js'
+import { InlineStart } from '../inline/inline-start.js'
 import { MachineFiles } from '../machine-files.js'
 import { MachineSite } from '../machine-site.js'
 import { Arrival } from '../off/arrival.js'
@@ -59,6 +61,7 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
   checkNumber('baselineSpaceBytes', baselineSpaceBytes ?? 0, { min: 0, max: Number.POSITIVE_INFINITY })
   checkArray('allow', allow)
   const site = new MachineSite(definitions, directory, baselineSpaceBytes, allow)
+  site.secretsOf = secretsOf && ((id) => secretsOf(id, {}))
   const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
   return {
     ...{ keeping: durability },
@@ -68,15 +71,16 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
     capabilities: { requests: false, durable: true, upgrade: false, stop: 'power-off', trustedOnly: true },
     disks: new MachineDisks(site),
     archives: new MachineArchives(site, definitions),
-    maxImageBytes: MAX_IMAGE_BYTES,
+    maxImageBytes: MAX_DISK_IMAGE_BYTES,
     async inspect(spec) {
       // The name lacks the volumes, whose mistakes must be refused as early.
       parseVolumes(spec['volumes'])
-      const { definition } = await site.plan(definitionNameOf(spec))
+      const inline = await InlineStart.of(site, spec)
+      const { definition } = await site.plan(inline?.name ?? definitionNameOf(spec))
       const { disks, memory } = definition
       // Only a start that names hosts is refused for them. A spec without an id is being declared, and may run on another node.
-      if (spec['allow'] !== undefined && spec.id !== '') site.network.requireCalls(spec.id, definition)
-      return { memoryBytes: memory, hasDisks: disks.length > 0 }
+      if ((spec['allow'] !== undefined || inline?.namesCalls) && spec.id !== '') site.network.requireCalls(spec.id, definition)
+      return { memoryBytes: inline?.isKnown === false ? 0 : memory, hasDisks: disks.length > 0 }
     },
     describeHost: () => site.offer(),
     run: (spec) => run(site, spec, secretsOf),
@@ -88,7 +92,8 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
 }
 
 async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf): Promise<HostedWorkload> {
-  await using image = new ImageStart(site, spec)
+  await using image = (await InlineStart.of(site, spec)) ?? new ImageStart(site, spec)
+  const inline = image instanceof InlineStart ? image : undefined
   await image.prepare()
   const launch = planDurability(await site.planFor(spec.id, image.name), spec)
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
@@ -108,6 +113,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
   const isNew = !files.hasDisks
   // What a crash has left of a first start or of an arrival has a mark, and has lost nothing.
   if (!isBlank && (mark === undefined || !isNew)) await requireFormerDisks(files, spec.id, record.definition)
+  if (!isNew) await requireClearDisks(files, record.definition)
   let qemu: QemuProcess | undefined
   try {
     await files.create()
@@ -129,12 +135,15 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
       machine: record.definition.name,
       ...nextGeneration(isNew ? undefined : former, replaces),
       ...noted,
+      ...withoutUndefined({ next: inline?.next }),
     })
+    await inline?.saveRemovedDisks(record.definition)
     // A start that fails from here on must not take forced disks for an arrival, and drop them.
     if (!isNew && mark !== undefined) await files.removeMark()
     return new Machine(record, files, qemu, site)
   } catch (error) {
     await qemu?.end()
+    if (!isNew) await inline?.undo().catch(() => undefined)
     if (isNew) await files.remove()
     // Best effort: the disk may be full, and the caller gets the error anyway.
     else if (former !== undefined) await writeLineage(files, { ...former, failure: messageOf(error) }).catch(() => undefined)

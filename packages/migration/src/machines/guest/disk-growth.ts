@@ -3,6 +3,7 @@ import { type DiskStatus, knownStates, readDisks, removeBitmaps } from '../disks
 import { machineError, sizeText } from '../errors.js'
 import { isImageName } from '../image-definition.js'
 import { ROOTS, splitVolumes } from '../image-volumes.js'
+import { isInlineName } from '../inline-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { Qmp } from '../qmp.js'
 import { withSizes } from '../recorded-settings.js'
@@ -16,6 +17,8 @@ export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: n
   const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${index} cannot grow to ${sizeText(size)}: ${why}`)
   if (definition.durable && isImageName(definition.name))
     throw refuse('the machine is durable: stop it, and start it with a larger --disk or --volume')
+  if (definition.durable && isInlineName(definition.name))
+    throw refuse('the machine is durable: stop it, and start it with a larger --disk')
   if (definition.durable)
     throw refuse(`${definition.name} is durable: stop it, raise the "size" in ${definition.file} on all nodes, and start it`)
   if (disk === undefined) throw refuse(`${definition.file} had ${disks.length} at the start, and they are counted from 0`)

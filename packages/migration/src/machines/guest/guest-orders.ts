@@ -9,6 +9,7 @@ import type { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import { isImageName } from '../image-definition.js'
+import type { NextDefinition } from '../inline/next-definition.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
@@ -25,6 +26,8 @@ export interface OrderParts {
   readonly restarts: RestartWatch | undefined
   /** Present if it runs an image. */
   readonly versions: VersionWatch | undefined
+  /** Present if it has no file, and was made from a disk image. */
+  readonly next: NextDefinition | undefined
   readonly serial: SerialConsole
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
@@ -51,7 +54,7 @@ export class GuestOrders {
 
   constructor(parts: OrderParts) {
     this.#parts = parts
-    const { condition, qemu, versions } = parts
+    const { condition, next, qemu, versions } = parts
     const { qmp } = qemu
     const isImage = isImageName(parts.definition().name)
     const kill = (signal: AbortSignal): Promise<boolean> => killCommand(qmp, (keys) => parts.serial.type(keys), signal)
@@ -71,6 +74,10 @@ export class GuestOrders {
       ...(isImage && imageOrders(parts, (work) => this.#step('taking its env', work))),
       ...(isImage && {
         kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await parts.condition.unlessHanging(() => kill(signal)) }),
+      }),
+      ...(next && {
+        'change-machine': (args: Parameters<Order>[0], signal: AbortSignal) =>
+          this.#change('being changed', () => next.change(args['inline'], signal)),
       }),
       pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
       resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),

@@ -61,7 +61,7 @@ export async function findDrives(files: MachineFiles, id: string, launch: Launch
 
 /** Leaves out the disks that were added to a definition and are made at the next boot, so that no record takes them for lost. */
 export function withDisksAmong(paths: readonly string[], files: MachineFiles, definition: MachineDefinition): MachineDefinition {
-  return { ...definition, disks: definition.disks.filter(({ role }, index) => paths.includes(files.disk(index, role))) }
+  return { ...definition, disks: definition.disks.filter((disk, index) => paths.includes(files.disk(index, disk))) }
 }
 
 /** Refuses a disk that another program writes to, or that would not hold the same on a node with the same definition. */

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict, DiskStore, HostedWorkload, WorkloadDisks, WorkloadId } from '@dwcp/interface'
 import { finalStateOf } from '../disks/final-mark.js'
-import { type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
+import { amendLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
 import { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -40,7 +40,8 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 
   async writeNote(id: WorkloadId, note: string): Promise<void> {
-    await writeLineage(this.#site.filesOf(id), { ...(await this.#require(id)), note, failure: undefined, fault: undefined })
+    await this.#require(id)
+    await amendLineage(this.#site.filesOf(id), { id, note, failure: undefined, fault: undefined })
   }
 
   async open(id: WorkloadId): Promise<HostedWorkload> {
@@ -96,7 +97,7 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   }
 }
 
-async function describe(files: MachineFiles, { failure, fault, machine, ...lineage }: Lineage): Promise<WorkloadDisks> {
+async function describe(files: MachineFiles, { failure, fault, machine, next: _next, ...lineage }: Lineage): Promise<WorkloadDisks> {
   const mark = await files.readMark()
   const sizes = await Promise.all(files.presentDisks().map((path) => roomOf(path)))
   const sizeBytes = sizes.reduce((sum, bytes) => sum + bytes, 0)

@@ -95,7 +95,7 @@ export class OffMachine implements HostedWorkload {
       files.push({ index: files.length, name, path, firstPage: pages, lengthBytes: size, dataBytes: Math.min(size, blocks * 512), stamp })
       pages += pagesOf(size)
     }
-    for (const [index, { base, role }] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index, role), base, id)
+    for (const [index, disk] of definition.disks.entries()) await requireWholeDisk(this.#files.disk(index, disk), disk.base, id)
     const paths = files.map(({ path }) => path)
     this.#cargo = { definition: withDisksAmong(paths, this.#files, definition), files }
     const requires = {

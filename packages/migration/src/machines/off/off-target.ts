@@ -165,9 +165,9 @@ export class OffTarget implements HostingTarget {
     const definition = this.#definition
     const { id } = this.#lineage
     if (definition === undefined || !this.#staged.isComplete) throw invalid('its pages are not those of its files')
-    for (const [index, { base, role }] of definition.disks.entries()) {
-      const part = this.#staged.all.find(({ path }) => path === files.disk(index, role))
-      if (part !== undefined) await adoptDisk(part.staged, base, id)
+    for (const [index, disk] of definition.disks.entries()) {
+      const part = this.#staged.all.find(({ path }) => path === files.disk(index, disk))
+      if (part !== undefined) await adoptDisk(part.staged, disk.base, id)
     }
     await this.sync()
     // The transfer may have taken hours.

@@ -9,8 +9,6 @@ import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
 import { readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
-import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import type { QemuProcess } from '../qemu-process.js'
 import { catchUp } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
@@ -21,7 +19,7 @@ import { linkName } from './linked-disks.js'
 import { addMark, KeeperMarks, newMark } from './marks.js'
 import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
-import type { Hold } from './trims.js'
+import type { ReplicaParts } from './replica-parts.js'
 import { tapWrites } from './write-tap.js'
 
 /** Sends a question to the store of a keeper. It has the token of that keeper's catch-up. */
@@ -34,18 +32,6 @@ interface Link {
   readonly token: string
   /** Tells the keeper that the guest has ended, if it has missed no write. */
   readonly seal: () => void
-}
-
-interface ReplicaParts {
-  readonly record: MachineRecord
-  readonly settings: DurableSettings
-  readonly files: MachineFiles
-  readonly qemu: QemuProcess
-  readonly finished: Promise<HostedEnd>
-  /** What the definition of a keeper must agree with. */
-  readonly requirements: () => Promise<Readonly<Record<string, string>>>
-  readonly isMoving: () => boolean
-  readonly hold?: Hold
 }
 
 /** The guest's writes wait while a keeper lacks more than this. */
@@ -262,6 +248,17 @@ export class ReplicatedDisks implements PrimaryReplica {
     }
     // This fails only when the machine has ended.
     if (demand !== undefined) drop().catch(() => undefined)
+  }
+
+  /** Tells each keeper of a change in the lineage. One whose link ends gets the whole lineage with its next catch-up. */
+  async tell(question: object, signal: AbortSignal): Promise<void> {
+    const tellOne = async ([name, { ending, token }]: [string, Link]): Promise<void> => {
+      using over = new LinkedAbort(signal, ending.signal)
+      // A keeper refuses it until it has read the head of its catch-up, as just after a move.
+      while (!ending.signal.aborted && !(await this.#ask(name, { ...question, token }, over.signal).then(Boolean, () => false)))
+        await sleep(systemClock, TICK_MS, signal)
+    }
+    await Promise.all([...this.#feeds].map(tellOne))
   }
 
   holdAnswers(isHeld: boolean): void {

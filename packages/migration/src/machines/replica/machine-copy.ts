@@ -12,7 +12,7 @@ import { protocolError } from '../../replication/messages.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import { createDisks, growDisks } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
-import { arrivingLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
+import { amendLineage, arrivingLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
 import { hasBase } from '../durable-definition.js'
 import { machineError } from '../errors.js'
@@ -180,6 +180,14 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
 
   hashes(question: BlocksQuestion): Promise<BlockHashes> {
     return this.#inTurn(async () => this.#open?.hashes(question) ?? Promise.reject(protocolError('no catch-up is under way')))
+  }
+
+  /** Keeps the name of the definition that the machine gets at its next start. */
+  noteNext(token: string, next: string | undefined): Promise<void> {
+    return this.#turns.run(async () => {
+      if (token !== this.check.token) throw protocolError('this copy has not caught up with that owner')
+      await amendLineage(this.#aside, { next })
+    })
   }
 
   isCurrent(links: string): Promise<boolean> {

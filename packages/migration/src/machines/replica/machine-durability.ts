@@ -28,7 +28,7 @@ const ANSWER_TIMEOUT_MS = 50_000
 /** A question may overtake the head of its catch-up, and waits so many times for it. */
 const HEAD_POLLS = 1_000
 const POLL_MS = 10
-const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()) })
+const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()), next: v.optional(v.string()) })
 
 /** How machines are durable. It also is the driver's `keeping`. */
 export function machineDurability(site: MachineSite, run: Run): Durability & Keeping {
@@ -63,7 +63,8 @@ async function openCopies(site: MachineSite, run: Run, { clock, transport }: Ope
     channel: CHANNEL,
     maxRemembered: 64,
     async answer(_from, question) {
-      const { step, token, workload } = v.parse(Question, question)
+      const { next, step, token, workload } = v.parse(Question, question)
+      if (step === 'next') return (copies.get(workload) ?? new MachineCopy(site, workload)).noteNext(token, next).then(() => ({}))
       if (step !== undefined) {
         const asked = v.parse(CheckQuestionSchema, question)
         const copy = copies.get(workload) ?? new MachineCopy(site, workload)

@@ -36,6 +36,8 @@ import { activateDrives, GuestPause, letGuestRun, startGuest } from '../guest/gu
 import { restoreActions } from '../guest/guest-power.js'
 import { SerialConsole } from '../guest/serial-console.js'
 import { isImageName, restartOf } from '../image-definition.js'
+import { NextDefinition } from '../inline/next-definition.js'
+import { isInlineName } from '../inline-definition.js'
 import { EXTENSION, noneReused, targetWith } from '../lacking/notes.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -89,6 +91,7 @@ export class Machine implements HostedWorkload {
   readonly #condition: GuestCondition
   readonly #restarts: RestartWatch | undefined
   readonly #versions: VersionWatch | undefined
+  readonly #next: NextDefinition | undefined
   readonly #orders: GuestOrders
   readonly #backups: LiveBackups
   #isExporting = false
@@ -107,12 +110,8 @@ export class Machine implements HostedWorkload {
   /** The end as the guest of an image has told it. */
   #told: HostedEnd | undefined
 
-  constructor(
-    record: MachineRecord,
-    files: MachineFiles,
-    qemu: QemuProcess,
-    { baselines, network }: Pick<MachineSite, 'baselines' | 'network'>,
-  ) {
+  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, site: MachineSite) {
+    const { baselines, network } = site
     const { definition, id, run } = record
     this.cable = network.cableOf(record, qemu)
     this.network = this.cable && portsOf(record)
@@ -140,6 +139,7 @@ export class Machine implements HostedWorkload {
     this.#condition = condition
     this.#restarts = restartOf(definition.name) === 'no' ? undefined : new RestartWatch(files, qemu.qmp.closed)
     this.#versions = isImageName(definition.name) ? new VersionWatch(files, qemu.qmp.closed) : undefined
+    this.#next = isInlineName(definition.name) ? new NextDefinition({ record, files, qemu, site, replica: this.replica }) : undefined
     this.#orders = new GuestOrders({
       id,
       qemu,
@@ -147,6 +147,7 @@ export class Machine implements HostedWorkload {
       condition,
       restarts: this.#restarts,
       versions: this.#versions,
+      next: this.#next,
       serial,
       isMoving,
       holding: () => this.#backups.holding,
@@ -197,6 +198,10 @@ export class Machine implements HostedWorkload {
     return this.#definition.whyEmulated
   }
 
+  get pending(): string | undefined {
+    return this.#next?.pending
+  }
+
   get image(): HostedWorkload['image'] {
     return this.#versions?.status
   }
@@ -208,6 +213,7 @@ export class Machine implements HostedWorkload {
   onCondition(listener: () => void): void {
     this.#condition.onChange = listener
     this.#versions?.follow(listener)
+    this.#next?.follow(listener)
     this.#restarts?.follow(listener)
     // A machine may arrive paused, or be found so. If QEMU has ended, `finished` says that.
     this.#condition.look().catch(() => undefined)

@@ -5,6 +5,7 @@ import { digestOfBase } from '../disks/disk-images.js'
 import { durableRequirements } from '../durable-definition.js'
 import { differs, machineError, sizeText } from '../errors.js'
 import { isImageName } from '../image-definition.js'
+import { isInlineName } from '../inline-definition.js'
 import { isTakenAway } from '../processor-models.js'
 import type { Qmp } from '../qmp.js'
 import { readProcessor } from '../read-processor.js'
@@ -45,11 +46,16 @@ export async function requirementsOf(definition: MachineDefinition, bases?: read
     memory: sizeText(memory),
     cpus: `${cpus}`,
     cpu,
-    disks: disks.map(({ role, size }) => role ?? sizeText(size)).join(', ') || 'none',
+    disks: disks.map(diskText).join(', ') || 'none',
   }
   for (const [index, { base }] of disks.entries())
     all[`disks[${index}].base`] = bases?.[index] ?? (base === undefined ? 'none' : await digestOfBase(base, definition))
   return { ...all, ...durableRequirements(definition) }
+}
+
+/** A name that is the disk's index is the same as none, which is all that earlier versions know. */
+function diskText({ name, role, size }: MachineDefinition['disks'][number], index: number): string {
+  return role ?? sizeText(size) + ((name ?? `${index}`) === `${index}` ? '' : ` as ${name}`)
 }
 
 /** @throws `ERR_MACHINE_DIFFERS` with the first key in which this node's definition differs */
@@ -101,16 +107,20 @@ export function requireSameHardware({ parts, processor }: Hardware, theirs: Requ
   // A source of an earlier version does not name its processor.
   if (theirs['processor'] !== undefined && theirs['processor'] !== processor) {
     const message = `the guest would find another processor on the target: ${processor}, and ${theirs['processor']} on the source`
-    const advice = isImageName(name) ? whileOff : `${whileOff}, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
+    const advice =
+      isImageName(name) || isInlineName(name)
+        ? whileOff
+        : `${whileOff}, or set "vendor=" and "phys-bits=" in the "cpu" of ${file} before it starts`
     throw machineError('ERR_MACHINE_DIFFERS', `${message}. ${advice}`)
   }
   // Both lists have the features of the model, also those that "cpu" takes away. They stay in them, since 3.1.0 expects them there.
   const isSeen = (part: string): boolean => !isTakenAway(/^processor feature (.+)/.exec(part)?.[1] ?? ' ', cpu)
   const differences = differencesOf(parts.filter(isSeen), listOf('hardware', theirs).filter(isSeen))
   if (differences === '') return
-  const advice = isImageName(name)
-    ? `${whileOff}. A start with --image and a --cpu that both hosts offer gives it another processor`
-    : `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
+  const advice =
+    isImageName(name) || isInlineName(name)
+      ? `${whileOff}. A start with ${isImageName(name) ? '--image and ' : ''}a --cpu that both hosts offer gives it another processor`
+      : `Give both nodes the same ${file} and firmware, with a "cpu" that both hosts offer, and list hot-plugged devices in "args"`
   throw machineError('ERR_MACHINE_DIFFERS', `the guest would find other hardware on the target: ${differences}. ${advice}`)
 }
 

@@ -3,12 +3,16 @@ import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Amount, Base64, Count, EnvValues, Flag, Placement, Status, Text } from '../../../operations/entry/schemas.js'
+import { MAX_DISK_IMAGE_BYTES } from '../../image-file.js'
+import { MAX_ZERO_BYTES } from '../../image-upgrade.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 
 export const Digest: v.GenericSchema<string> = v.pipe(
   v.string(),
   v.regex(/^[0-9a-f]{64}$/, 'it must be a SHA-256 in 64 small hexadecimal digits'),
 )
+/** The largest container image. */
+const MAX_TAR_BYTES = 4 * 2 ** 30
 const Duration = v.optional(v.pipe(Amount, v.maxValue(86_400_000)))
 export const Label: v.OptionalSchema<v.GenericSchema<string>, undefined> = v.optional(v.pipe(v.string(), v.maxLength(256)))
 export const Health: v.OptionalSchema<v.GenericSchema<unknown, false | object>, undefined> = v.optional(
@@ -23,26 +27,31 @@ const Durable = v.object({
   whenFewer: v.optional(v.picklist(['wait', 'go on'])),
 })
 
-/** Container images. A caller sends the bytes, and never names a file of the node. */
+/** Images. A caller sends the bytes, and never names a file of the node. */
 export const IMAGE_OPERATIONS: Operations = {
   'image.upload': operation({
     summary:
-      'Takes the piece `data` at `offset` of the tar file with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks.',
+      'Takes the piece `data` at `offset` of the image with this SHA-256 and length, and keeps that file for ten minutes. The next piece begins at `receivedBytes`. Without `data` it only asks. A disk image needs `isDisk`, and `zeroBytes` stands for a piece of zeros.',
     ...DEPLOY,
     // The audit log records the start, which names the digest.
     isChange: false,
+    newArguments: ['isDisk', 'zeroBytes'],
     args: v.object({
       digest: Digest,
       lengthBytes: v.pipe(Count, v.minValue(1)),
       offset: v.optional(Count, 0),
       data: v.optional(Base64, ''),
+      isDisk: Flag,
+      zeroBytes: v.optional(v.pipe(Count, v.maxValue(MAX_ZERO_BYTES))),
     }),
     result: v.object({ receivedBytes: Count }),
-    async handle({ data, ...piece }, { context: { kinds }, programs, signal }) {
+    async handle({ data, isDisk, zeroBytes, ...piece }, { context: { kinds }, programs }) {
       // The image may be for another node, but only a node that runs machines gives it room.
-      const { maxImageBytes = 0 } = kinds.require(MACHINE_KIND)
-      if (piece.lengthBytes > maxImageBytes) throw new RangeError(`an image may have ${maxImageBytes} bytes, not ${piece.lengthBytes}`)
-      return { receivedBytes: await programs.uploads.take({ ...piece, bytes: Buffer.from(data, 'base64') }, signal) }
+      const maxBytes = Math.min(kinds.require(MACHINE_KIND).maxImageBytes ?? 0, isDisk ? MAX_DISK_IMAGE_BYTES : MAX_TAR_BYTES)
+      if (piece.lengthBytes > maxBytes) throw new RangeError(`an image may have ${maxBytes} bytes, not ${piece.lengthBytes}`)
+      if (zeroBytes && data !== '') throw new RangeError('a piece has "data" or "zeroBytes", not both')
+      const bytes = zeroBytes ? Buffer.alloc(zeroBytes) : Buffer.from(data, 'base64')
+      return { receivedBytes: await programs.uploads.take({ ...piece, bytes }) }
     },
   }),
 

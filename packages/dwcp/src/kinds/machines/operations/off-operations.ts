@@ -9,11 +9,12 @@ import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../../scheduling/run-options.js'
 import { requireNotDeclaredStopped } from '../../../workloads/declared-stops.js'
-import type { MachineSpec } from '../../run-spec.js'
+import type { MachineOptions, MachineSpec } from '../../run-spec.js'
 import { isEqualCopy } from '../off-copies.js'
 import { deleteSnapshots, previewSnapshotDeletion } from './snapshot-operations.js'
 
-type MachineStart = MachineSpec & Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
+type MachineStart = Pick<MachineSpec, 'machine' | 'useDisks'> &
+  Pick<RunOptions, 'id' | 'on' | 'demand' | 'nodeLabels' | 'domain' | 'durable'>
 
 interface Chosen {
   readonly disks: NodeDisks
@@ -89,7 +90,11 @@ export const DISK_PEER_OPERATIONS: Operations = {
  * Starts a machine. Without an `id`, `machine` may also be the name of one that is off or declared, which then gets its own definition.
  * A declared one gets the needs of its spec, unless the order names others. A tenant can only start its declared machines, as declared.
  */
-export async function startMachine({ machine, useDisks, ...given }: MachineStart, context: OperationContext): Promise<StartedWorkload> {
+export async function startMachine(
+  { machine, useDisks, ...given }: MachineStart,
+  context: OperationContext,
+  changes: MachineOptions = {},
+): Promise<StartedWorkload> {
   const { fleet, node, principal, role, tenant } = context
   const { rules } = context.context
   const id = given.id ?? machine
@@ -100,7 +105,7 @@ export async function startMachine({ machine, useDisks, ...given }: MachineStart
   const { machine: declared, ...needs } = rules.machineOf(id) ?? {}
   const start = (definition: string, options: RunOptions): Promise<StartedWorkload> =>
     node.run(
-      { machine: definition, ...withoutUndefined({ useDisks }) },
+      { machine: definition, ...changes, ...withoutUndefined({ useDisks }) },
       {
         ...needs,
         ...options,

@@ -50,6 +50,24 @@ export const ORDER_OPERATIONS: Operations = {
     result: v.object({ ...Outcome.entries, sizeBytes: Count }),
     wanted: ({ disk, sizeBytes }) => ({ to: 'grow', disk, sizeBytes }),
   }),
+  ...order('change-machine', {
+    summary:
+      'Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that.',
+    isForTenants: false,
+    audited: ['workload'],
+    args: v.object({ workload: Text, inline: v.record(v.string(), v.unknown(), 'it must be an object') }),
+    result: v.object({ ...Outcome.entries, pending: v.optional(Text) }),
+    handle(args, context) {
+      const { workload } = args
+      const change = context.runtime.table.find(workload)?.orders?.['change-machine']
+      if (change === undefined) {
+        const message = `${workload} was not made from a disk image, or is not on: its options cannot be changed in this way`
+        throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload } })
+      }
+      requireAtRest(workload, context)
+      return change(args, context.signal).finally(() => context.fleet.publisher.publish())
+    },
+  }),
   ...order('console.read', {
     summary:
       'Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first.',

@@ -37,6 +37,8 @@ export interface NodeEnv {
     options?: { readonly signal?: AbortSignal },
   ): Promise<EnvReport>
   list(workload: WorkloadId, options?: { readonly signal?: AbortSignal }): Promise<EnvReport>
+  /** Whether a stored secret has this value. It lets the control plane tell whether a spec changes one. */
+  hasSecret?(workload: WorkloadId, name: string, value: string, signal: AbortSignal): Promise<boolean>
   /** Whether a class of this node has taken these settings as those of its spec. Undefined if the workload does not read `env`. */
   hasDeclared?(workload: WorkloadId, settings: Readonly<Record<string, string>>): boolean | undefined
 }

@@ -1,0 +1,122 @@
+// What a start or an order changes in the definition of a machine without a file.
+import * as v from 'valibot'
+import { bytesOf } from '../definition.js'
+import { machineError } from '../errors.js'
+import { type InlineOptions, inlineName, ROOT, readInlineName, splitDisk } from '../inline-definition.js'
+
+/** A part of cloud-init's data. With `true` it is a secret of the machine. */
+type SeedPart = string | true | undefined
+
+/** The field `inline` of a spec. What it leaves out stays as it is. */
+export interface Change
+  extends Partial<{ readonly [Key in 'allow' | 'cpu' | 'cpus' | 'firmware' | 'memory' | 'ports']: InlineOptions[Key] | undefined }> {
+  /** The size of the first disk. */
+  readonly disk?: string | undefined
+  /** Each is `NAME:SIZE`, or `NAME:delete`, which removes that disk. */
+  readonly disks?: readonly string[] | undefined
+  readonly cloudInit?: { readonly userData?: SeedPart; readonly networkConfig?: SeedPart } | undefined
+  /** The SHA-256 of the image. */
+  readonly digest?: string | undefined
+  /** Set if what it leaves out is to have its default, as in a spec. */
+  readonly isComplete?: boolean | undefined
+}
+
+const DEFAULTS: InlineOptions = {
+  memory: '1GiB',
+  cpus: 1,
+  disks: [{ name: ROOT, size: '8GiB' }],
+  ports: [],
+  allow: [],
+  firmware: 'bios',
+  seeds: 0,
+}
+/** The secrets of a workload have the same limit. */
+const MAX_SEED_LENGTH = 65_536
+const FROM_DIGITS = 16
+
+/** `inlineName` checks these. */
+const later = <Value>(): v.OptionalSchema<v.GenericSchema<unknown, Value>, undefined> => v.optional(v.custom<Value>(() => true))
+const SEED = `must have the texts "userData" and "networkConfig", or one of them, with ${MAX_SEED_LENGTH} characters together at most`
+const Part = v.optional(v.union([v.string(), v.literal(true)], SEED))
+const ChangeSchema = v.object({
+  memory: later<string>(),
+  cpus: later<number>(),
+  cpu: later<string>(),
+  ports: later<string[]>(),
+  allow: later<string[]>(),
+  firmware: later<InlineOptions['firmware']>(),
+  disk: v.optional(v.string('must be a size with its unit')),
+  disks: v.optional(v.array(v.string('must each be NAME:SIZE'), 'must be a list')),
+  // No message may repeat the data.
+  cloudInit: v.optional(
+    v.pipe(
+      v.strictObject({ userData: Part, networkConfig: Part }, SEED),
+      v.check(({ networkConfig = '', userData = '' }) => `${userData}${networkConfig}`.length <= MAX_SEED_LENGTH, SEED),
+    ),
+  ),
+  digest: v.optional(v.string()),
+  isComplete: v.optional(v.boolean()),
+})
+
+/** @throws `ERR_MACHINE_DEFINITION` */
+export function parseChange(given: unknown = {}): Change {
+  const result = v.safeParse(ChangeSchema, given, { abortEarly: true })
+  if (result.success) return result.output
+  const [{ message, path }] = result.issues
+  throw machineError('ERR_MACHINE_DEFINITION', `the "${path === undefined ? 'options' : String(path[0].key)}" of a machine ${message}`)
+}
+
+/**
+ * The options after a change. Disks keep their order and never shrink, and new ones come last.
+ *
+ * @param former - With the changes that wait. Undefined for a new machine.
+ * @param present - What it has had at its last start.
+ * @throws `ERR_MACHINE_DEFINITION`
+ */
+export function withChange(former: InlineOptions | undefined, change: Change, present: InlineOptions | undefined = former): InlineOptions {
+  const base = change.isComplete ? DEFAULTS : (former ?? DEFAULTS)
+  const {
+    allow = base.allow,
+    cpu = base.cpu,
+    cpus = base.cpus,
+    firmware = base.firmware,
+    memory = base.memory,
+    ports = base.ports,
+  } = change
+  const named = [...(change.disk === undefined ? [] : [{ name: ROOT, size: change.disk }]), ...(change.disks ?? []).map(splitDisk)]
+  const had = former?.disks ?? DEFAULTS.disks
+  const sizes = new Map(had.map(({ name, size }) => [name, size]))
+  for (const { name } of had) if (change.isComplete && name !== ROOT && !named.some((one) => one.name === name)) sizes.delete(name)
+  for (const [index, { name, size }] of named.entries()) {
+    if (named.findIndex((one) => one.name === name) < index) throw machineError('ERR_MACHINE_DEFINITION', `the disk ${name} is named twice`)
+    const least = present?.disks.find((one) => one.name === name)?.size
+    if (size === 'delete') sizes.delete(name)
+    else sizes.set(name, least !== undefined && bytesOf(size) < bytesOf(least) ? least : size)
+  }
+  const order = new Set([...(present?.disks ?? []).map(({ name }) => name), ...sizes.keys()])
+  const disks = [...order].flatMap((name) => (sizes.has(name) ? { name, size: sizes.get(name) ?? '' } : []))
+  const from = change.digest?.slice(0, FROM_DIGITS) ?? former?.from
+  return readInlineName(inlineName({ memory, cpus, cpu, disks, ports, allow, firmware, seeds: former?.seeds ?? 0, from }))
+}
+
+/** @throws `ERR_MACHINE_DISKS` if a machine that has disks is given another image, which would be ignored or would cost it its data */
+export function requireSameImage(id: string, { from }: InlineOptions, { digest }: Change): void {
+  if (digest === undefined || digest.slice(0, FROM_DIGITS) === from) return
+  const advice = `Leave the image out, choose another name, or delete those disks: dwcp delete-disks ${id}`
+  throw machineError('ERR_MACHINE_DISKS', `${id} has disks that were made from another image. ${advice}`)
+}
+
+/** Says what differs between two names, as in `memory 2GiB, no disk logs`. */
+export function describeChange(name: string, nextName: string): string {
+  const now = readInlineName(name)
+  const next = readInlineName(nextName)
+  const sizeOf = ({ disks }: InlineOptions, disk: string): string | undefined => disks.find((one) => one.name === disk)?.size
+  const keys = (['memory', 'cpus', 'cpu', 'ports', 'allow', 'firmware'] as const).filter((key) => String(now[key]) !== String(next[key]))
+  const changes = [
+    ...keys.map((key) => `${key} ${[next[key] ?? 'x86-64-v2'].flat().join(' ') || 'none'}`),
+    ...next.disks.flatMap((disk) => (sizeOf(now, disk.name) === disk.size ? [] : `disk ${disk.name}:${disk.size}`)),
+    ...now.disks.flatMap((disk) => (sizeOf(next, disk.name) === undefined ? `no disk ${disk.name}` : [])),
+    ...(now.seeds === next.seeds ? [] : ['new data for cloud-init']),
+  ]
+  return changes.join(', ')
+}

@@ -1,0 +1,46 @@
+import { execFileSync } from 'node:child_process'
+import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { gzipSync } from 'node:zlib'
+import { afterAll, describe, expect, test } from 'vitest'
+import { rangeOf } from '../containers/archive.js'
+import { inspectHost } from '../host.js'
+import { receiveDiskImage } from './disk-image.js'
+
+const folder = mkdtempSync(join(tmpdir(), 'dwcp-image-'))
+afterAll(() => rmSync(folder, { recursive: true }))
+
+function create(name: string, format: string, ...options: string[]): string {
+  execFileSync('qemu-img', ['create', '-q', '-f', format, ...options, name, '4M'], { cwd: folder })
+  return join(folder, name)
+}
+
+function edit(path: string, change: (bytes: Buffer) => Uint8Array): string {
+  writeFileSync(path, change(readFileSync(path)))
+  return path
+}
+
+const receive = (path: string) => receiveDiskImage(rangeOf(path, 0, statSync(path).size), mkdtempSync(join(folder, 'node-')))
+const over = (format: string): string[] => ['-u', '-b', join(folder, 'other'), '-F', format]
+
+describe.runIf((await inspectHost()).problem === undefined)('a disk image', () => {
+  test.each(['raw', 'qcow2', 'vmdk', 'vdi', 'vpc', 'vhdx'])('of %s is taken, also when it is compressed', async (format) => {
+    expect(await receive(edit(create(format, format), (bytes) => gzipSync(bytes, { level: 1 })))).toMatchObject({ format })
+  })
+
+  test.each<[string, () => string]>([
+    ['as a backing file', () => create('backed', 'qcow2', ...over('raw'))],
+    ['as a backing file', () => edit(create('packed', 'qcow2', ...over('raw')), (bytes) => gzipSync(bytes))],
+    ['as a data file', () => create('split', 'qcow2', '-o', 'data_file=data')],
+    ['as an extent', () => create('flat.vmdk', 'vmdk', '-o', 'subformat=monolithicFlat')],
+    ['as an extent', () => edit(create('empty.vmdk', 'vmdk'), (bytes) => bytes.fill(0, 12, 20))],
+    ['as a parent', () => create('child.vmdk', 'vmdk', '-b', create('parent.vmdk', 'vmdk'), '-F', 'vmdk')],
+    ['as a parent', () => edit(create('child.vhd', 'vpc'), (bytes) => bytes.fill(4, 63, 64))],
+    ['only one extent', () => create('parts.vmdk', 'vmdk', '-o', 'subformat=twoGbMaxExtentSparse').replace('.vmdk', '-s001.vmdk')],
+    ['its format is none', () => create('old', 'qed', ...over('raw'))],
+    ['damaged', () => edit(create('cut', 'qcow2'), (bytes) => bytes.fill(255, 20, 24))],
+  ])('is refused: %s', async (why, make) => {
+    await expect(receive(make())).rejects.toMatchObject({ code: 'ERR_MACHINE_IMAGE', message: expect.stringContaining(why) })
+  })
+})

@@ -1,0 +1,67 @@
+import { link, mkdir, open, stat } from 'node:fs/promises'
+import { join } from 'node:path'
+import { checkString, isZeros, messageOf, writeAll } from '@dwcp/base'
+import type { WorkloadImage } from '@dwcp/interface'
+import * as v from 'valibot'
+import { badImage, rangeOf } from '../containers/archive.js'
+import { compressionOf, decompressed } from '../containers/compression.js'
+import { DiskRoom } from '../disks/disk-room.js'
+import { type Image, ImageSchema } from '../disks/image-files.js'
+import { sizeText } from '../errors.js'
+import { runTool } from '../host.js'
+import { formatOfImage } from './image-format.js'
+
+export const MAX_DISK_IMAGE_BYTES: number = 2 * 2 ** 40
+
+/**
+ * Opens a disk image for `node.run({ machine, diskImage })`: a file of qcow2, raw, vmdk, vdi, vhd or vhdx, which may be compressed. It is
+ * read while it is sent.
+ *
+ * @example
+ * ```ts
+ * import { openDiskImage } from '@dwcp/core/machines'
+ * await node.run({ machine: 'db', diskImage: await openDiskImage('debian.qcow2'), memory: '2GiB', ports: ['2222:22'] })
+ * ```
+ * @throws `ERR_MACHINE_IMAGE`
+ */
+export async function openDiskImage(path: string): Promise<WorkloadImage> {
+  checkString('path', path)
+  const status = await stat(path).catch((error: unknown) => Promise.reject(badImage(`${path} cannot be read (${messageOf(error)})`, error)))
+  if (!status.isFile()) throw badImage(`${path} is no file`)
+  const image = rangeOf(path, 0, status.size)
+  // The node decides this again, but only after the upload.
+  if ((await compressionOf(image)) === undefined) await formatOfImage(path)
+  return image
+}
+
+/** Puts an image into `folder`, where nobody else can change it between the check of its header and its use. @throws `ERR_MACHINE_IMAGE` */
+export async function receiveDiskImage(image: WorkloadImage, folder: string): Promise<Image> {
+  await mkdir(folder, { recursive: true, mode: 0o700 })
+  const path = join(folder, 'disk-image')
+  const isLinked =
+    image.path !== undefined &&
+    (await compressionOf(image)) === undefined &&
+    (await link(image.path, path).then(
+      () => true,
+      () => false,
+    ))
+  if (!isLinked) await copy(image, path, new DiskRoom('the image', folder))
+  const format = await formatOfImage(path)
+  const text = await runTool('qemu-img', ['info', '-f', format, '--output=json', path]).catch((error: unknown) => {
+    throw badImage(`it is damaged, or no image of ${format}: ${messageOf(error).replaceAll(path, 'the image')}`, error)
+  })
+  return v.parse(ImageSchema, JSON.parse(text))
+}
+
+async function copy(image: WorkloadImage, path: string, given: DiskRoom): Promise<void> {
+  using room = given
+  await using file = await open(path, 'wx')
+  let lengthBytes = 0
+  for await (const piece of decompressed(image, 'its file')) {
+    if (lengthBytes + piece.length > MAX_DISK_IMAGE_BYTES)
+      throw badImage(`it is larger than the limit of ${sizeText(MAX_DISK_IMAGE_BYTES)}`)
+    if (!isZeros(piece)) await room.take(piece.length).then(() => writeAll(file, piece, lengthBytes))
+    lengthBytes += piece.length
+  }
+  await file.truncate(lengthBytes)
+}

@@ -1,0 +1,61 @@
+// A disk image comes from a caller, and QEMU would read any file of the host that its header names. So the header is read here first, and
+// QEMU is told the format and never guesses it.
+import { open } from 'node:fs/promises'
+import { badImage } from '../containers/archive.js'
+
+/** Holds the first cluster of any qcow2 image, in which its header ends. */
+const HEAD_BYTES = 2 << 20
+const SECTOR_BYTES = 512
+/** https://www.qemu.org/docs/master/interop/qcow2.html */
+const QCOW = { version: 4, backingOffset: 8, encryption: 32, incompatible: 72, hasDataFile: 4n } as const
+/** The header of a sparse extent, in VMware's "Virtual Disk Format 5.0". */
+const VMDK = { capacity: 12, descriptorSector: 28, descriptorBytes: 20 * SECTOR_BYTES } as const
+const VHD = { type: 60, dynamic: 3 } as const
+const VDI = { signature: 64, type: 76, lastPlainType: 2 } as const
+const CONVERT = 'Make one file of it with: qemu-img convert -O qcow2 IMAGE NEW.qcow2'
+
+/** The name that QEMU has for the format of an image which needs no other file. @throws `ERR_MACHINE_IMAGE` */
+export async function formatOfImage(path: string): Promise<string> {
+  await using file = await open(path, 'r')
+  const { buffer: head, bytesRead } = await file.read(Buffer.alloc(HEAD_BYTES), 0, HEAD_BYTES, 0)
+  const has = (magic: string, at = 0): boolean => head.toString('latin1', at, at + magic.length) === magic
+  if (has('QFI\xfb')) return checkQcow(head)
+  if (has('KDMV')) return checkVmdk(head)
+  if (has('conectix')) return head.readUInt32BE(VHD.type) === VHD.dynamic ? 'vpc' : namesAnother('a parent')
+  if (has('\x7f\x10\xda\xbe', VDI.signature)) return head.readUInt32LE(VDI.type) <= VDI.lastPlainType ? 'vdi' : namesAnother('a parent')
+  // QEMU refuses one that has a parent, and never opens that.
+  if (has('vhdxfile')) return 'vhdx'
+  const [text = ''] = head.toString('latin1', 0, VMDK.descriptorBytes).split('\0')
+  if (/^\s*(# Disk DescriptorFile|createType\s*=)/m.test(text)) return namesAnother('an extent')
+  if (['QED\0', 'COWD', 'WithoutFreeSpace', 'WithouFreSpacExt', 'Bochs Virtual HD'].some((magic) => has(magic))) throw unknownFormat()
+  if (has('ustar', 257)) throw badImage('it is a tar file: unpack the disk in it, or give a container image with --image')
+  if (bytesRead < SECTOR_BYTES) throw badImage(`it has only ${bytesRead} bytes`)
+  return 'raw'
+}
+
+function checkQcow(head: Buffer): string {
+  const version = head.readUInt32BE(QCOW.version)
+  if (head.readBigUInt64BE(QCOW.backingOffset) !== 0n) return namesAnother('a backing file')
+  if (version !== 2 && version !== 3) throw unknownFormat()
+  if (version === 3 && (head.readBigUInt64BE(QCOW.incompatible) & QCOW.hasDataFile) !== 0n) return namesAnother('a data file')
+  if (head.readUInt32BE(QCOW.encryption) !== 0) throw badImage('it is encrypted, and a node has no key for it')
+  return 'qcow2'
+}
+
+function checkVmdk(head: Buffer): string {
+  // Without a capacity, QEMU opens the extents that the descriptor lists.
+  if (head.readBigUInt64LE(VMDK.capacity) === 0n) return namesAnother('an extent')
+  // It looks for a parent in the second sector, wherever the header says that the descriptor is.
+  const descriptor = head.toString('latin1', SECTOR_BYTES, SECTOR_BYTES + VMDK.descriptorBytes)
+  if (descriptor.includes('parentFileNameHint')) return namesAnother('a parent')
+  const isWhole =
+    head.readBigUInt64LE(VMDK.descriptorSector) === 1n && /createType\s*=\s*"(monolithicSparse|streamOptimized)"/.test(descriptor)
+  if (isWhole) return 'vmdk'
+  throw badImage(`it is only one extent of a disk. ${CONVERT}`)
+}
+
+function namesAnother(what: string): never {
+  throw badImage(`it names another file, as ${what}. ${CONVERT}`)
+}
+
+const unknownFormat = (): Error => badImage(`its format is none of qcow2, raw, vmdk, vdi, vhd and vhdx. ${CONVERT}`)

@@ -1,0 +1,136 @@
+import { existsSync } from 'node:fs'
+import { rm } from 'node:fs/promises'
+import type { WorkloadSpec } from '@dwcp/interface'
+import * as v from 'valibot'
+import { scratchOf } from '../containers/receive-image.js'
+import { bytesOf, type MachineDefinition } from '../definition.js'
+import type { Image } from '../disks/image-files.js'
+import { type Lineage, readLineage } from '../disks/lineage.js'
+import { machineError, sizeText } from '../errors.js'
+import { type InlineOptions, inlineName, isInlineName, ROOT, readInlineName } from '../inline-definition.js'
+import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { saveDisk } from '../saved-disks.js'
+import { type Change, parseChange, requireSameImage, withChange } from './changes.js'
+import { receiveDiskImage } from './disk-image.js'
+import { hasSeed, holdsSeed, readSeedData, type SeedData, writeSeed } from './seed.js'
+
+const FromCopy = v.object({ isFromCopy: v.literal(true) })
+
+/** What a start adds for a machine without a file. */
+export class InlineStart implements AsyncDisposable {
+  /** The name of the definition. Until `prepare`, it lacks what only the image and the seed tell. */
+  name: string
+  /** The change that goes on waiting. A failover boots the machine as it ran, since its replica was chosen for that. */
+  readonly next: string | undefined
+  /** False if this node has neither the disks nor the image, and so cannot tell how large the machine is. */
+  readonly isKnown: boolean
+  readonly #site: MachineSite
+  readonly #spec: WorkloadSpec
+  readonly #files: MachineFiles
+  readonly #change: Change
+  readonly #present: InlineOptions | undefined
+  readonly #options: InlineOptions
+  #image: Image | undefined
+  #seed: SeedData | undefined
+  #before: { readonly record: MachineRecord | undefined; readonly disks: readonly string[] } | undefined
+
+  private constructor(site: MachineSite, spec: WorkloadSpec, own: Lineage | undefined) {
+    const { boot, id, inline, machine } = spec
+    // The disks know best what they are, since the name in a start may be from before a change.
+    const present = own?.machine ?? (isInlineName(machine) ? machine : undefined)
+    const isFromCopy = v.is(FromCopy, boot)
+    const next = isFromCopy ? present : (own?.next ?? present)
+    this.#site = site
+    this.#spec = spec
+    this.#files = site.filesOf(id)
+    this.#change = parseChange(inline)
+    this.#present = present === undefined ? undefined : readInlineName(present)
+    this.#options = withChange(next === undefined ? undefined : readInlineName(next), this.#change, this.#present)
+    this.name = inlineName(this.#options)
+    this.next = isFromCopy ? own?.next : undefined
+    this.isKnown = own !== undefined || this.#change.digest !== undefined
+  }
+
+  /** Undefined for a machine that a file or a container image defines. It changes nothing. @throws `ERR_MACHINE_DEFINITION` */
+  static async of(site: MachineSite, spec: WorkloadSpec): Promise<InlineStart | undefined> {
+    const { id, inline, machine } = spec
+    const files = site.filesOf(id)
+    const own = files.hasDisks ? await readLineage(files) : undefined
+    const isInline = isInlineName(own?.machine)
+    const isAsked = inline !== undefined || isInlineName(machine) || (isInline && machine === id)
+    if (!files.hasDisks || isAsked === isInline) return isAsked ? new InlineStart(site, spec, own) : undefined
+    const what = isInline
+      ? 'was made from a disk image, and takes no other definition'
+      : 'has its definition from a file or a container image'
+    const advice = `Start it as that, choose another name, or delete its disks: dwcp delete-disks ${id}`
+    throw machineError('ERR_MACHINE_DISKS', `${id} ${what}. ${advice}`)
+  }
+
+  get namesCalls(): boolean {
+    return this.#change.allow !== undefined
+  }
+
+  /** Checks the image, and finds what has changed. It changes no disk. */
+  async prepare(): Promise<void> {
+    const { id, image } = this.#spec
+    const files = this.#files
+    const { cloudInit, disk, disks: named = [] } = this.#change
+    let { disks, seeds } = this.#options
+    this.#before = { record: await files.readRecord().catch(() => undefined), disks: files.presentDisks() }
+    if (existsSync(files.disk(0, { name: ROOT }))) {
+      if (this.#present !== undefined) requireSameImage(id, this.#present, this.#change)
+    } else {
+      if (image === undefined)
+        throw machineError('ERR_MACHINE_DISKS', `this node has no disks of ${id}, or lacks the first: start it with --disk-image`)
+      await rm(scratchOf(files), { recursive: true, force: true })
+      this.#image = await receiveDiskImage(image, scratchOf(files))
+      const [root, ...others] = disks
+      const leastBytes = this.#image['virtual-size']
+      const isTooSmall = bytesOf(root?.size ?? '') < leastBytes
+      if (isTooSmall && (disk !== undefined || named.some((one) => one.startsWith(`${ROOT}:`))))
+        throw machineError(
+          'ERR_MACHINE_DEFINITION',
+          `the disk of ${id} is to have ${root?.size}, and its image has ${sizeText(leastBytes)}`,
+        )
+      if (isTooSmall) disks = [{ name: ROOT, size: `${Math.ceil(leastBytes / 1024)}KiB` }, ...others]
+    }
+    if (cloudInit !== undefined || (seeds > 0 && !hasSeed(files))) {
+      const data = await readSeedData(this.#site, id, cloudInit)
+      if (!(await holdsSeed(files, data))) [this.#seed, seeds] = [data, seeds + 1]
+    }
+    this.name = inlineName({ ...this.#options, disks, seeds })
+  }
+
+  /** The definition from which the missing disks are made. */
+  withContent(definition: MachineDefinition): MachineDefinition {
+    const image = this.#image
+    const content = image && { from: image.filename, format: image.format }
+    return { ...definition, disks: definition.disks.map((disk) => (disk.name === ROOT ? { ...disk, ...content } : disk)) }
+  }
+
+  /** Gives a guest that has not started yet its data for cloud-init. */
+  async configure(qemu: QemuProcess): Promise<void> {
+    if (this.#seed !== undefined) await writeSeed(this.#files, qemu, this.#spec.id, this.#seed)
+  }
+
+  /** Moves the files of the disks that were removed out of the way, where they would block each move. */
+  async saveRemovedDisks(definition: MachineDefinition): Promise<void> {
+    const kept = this.#files.disksOf(definition)
+    for (const path of this.#files.presentDisks())
+      if (!kept.includes(path)) await saveDisk(path, this.#spec.id, `a disk was taken out of ${this.#spec.id}`)
+  }
+
+  /** Takes back the disks that a failed start has added, since the machine keeps its former definition. */
+  async undo(): Promise<void> {
+    const { disks = [], record } = this.#before ?? {}
+    if (record === undefined) return
+    await this.#files.writeRecord(record)
+    for (const path of this.#files.presentDisks()) if (!disks.includes(path)) await rm(path)
+  }
+
+  async [Symbol.asyncDispose](): Promise<void> {
+    if (this.#before !== undefined && this.#spec.image !== undefined) await rm(scratchOf(this.#files), { recursive: true, force: true })
+  }
+}

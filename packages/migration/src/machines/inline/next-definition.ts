@@ -1,0 +1,86 @@
+// A change to a machine that runs is kept beside its disks, and travels with them. It is no part of what a move compares, so it blocks none.
+import { unlessAborted } from '@dwcp/base'
+import { amendLineage, readLineage } from '../disks/lineage.js'
+import { machineError } from '../errors.js'
+import { inlineName, readInlineName } from '../inline-definition.js'
+import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import type { QemuProcess } from '../qemu-process.js'
+import { describeChange, parseChange, requireSameImage, withChange } from './changes.js'
+import { hasSeed, holdsSeed, readSeedData, writeSeed } from './seed.js'
+
+interface NextParts {
+  readonly record: MachineRecord
+  readonly files: MachineFiles
+  readonly qemu: QemuProcess
+  readonly site: Pick<MachineSite, 'network' | 'secretsOf'>
+  /** Present if the machine is durable. */
+  readonly replica: { gate(): Promise<void> | undefined; tell(question: object, signal: AbortSignal): Promise<void> } | undefined
+}
+
+/** The definition that a running machine without a file gets at its next start. */
+export class NextDefinition {
+  /** What will change then, in words. */
+  pending: string | undefined
+  #onChange: (() => void) | undefined
+  /** Set until the replicas have the last change, so that an order which is repeated waits for them again. */
+  #isUnconfirmed = false
+  readonly #parts: NextParts
+  readonly #read: Promise<void>
+
+  constructor(parts: NextParts) {
+    this.#parts = parts
+    // Best effort: only the status depends on it.
+    this.#read = readLineage(parts.files)
+      .then((lineage) => this.#show(lineage?.next))
+      .catch(() => undefined)
+  }
+
+  follow(listener: () => void): void {
+    this.#onChange = listener
+  }
+
+  /** Adds a change to those that wait. One that names what the machine has takes such a change back. */
+  async change(given: unknown, signal: AbortSignal): Promise<{ readonly pending?: string }> {
+    const { files, qemu, record, replica, site } = this.#parts
+    const { definition, id } = record
+    await this.#read
+    const change = parseChange(given)
+    const now = readInlineName(definition.name)
+    const waiting = readInlineName((await readLineage(files))?.next ?? definition.name)
+    requireSameImage(id, now, change)
+    const wanted = withChange(waiting, change, now)
+    if (change.allow !== undefined) site.network.requireCalls(id, { ...definition, allow: wanted.allow })
+    const data = change.cloudInit && (await readSeedData(site, id, change.cloudInit))
+    let { seeds } = waiting
+    if (data !== undefined && !hasSeed(files)) {
+      if (!Object.values(change.cloudInit ?? {}).every((part) => part === true))
+        throw machineError('ERR_MACHINE_STATE', `${id} runs without a drive for cloud-init: stop it, and start it with that data`)
+      seeds = 1
+    } else if (data !== undefined && !(await holdsSeed(files, data))) {
+      // The QEMU of a guest that has arrived paused may not write to its disks yet.
+      if ((await qemu.qmp.status()) !== 'running')
+        throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its data for cloud-init cannot be changed: let it run first`)
+      await writeSeed(files, qemu, id, data)
+      seeds++
+    }
+    const name = inlineName({ ...wanted, seeds })
+    const next = name === definition.name ? undefined : name
+    if (name !== inlineName(waiting) || this.#isUnconfirmed) {
+      this.#isUnconfirmed = true
+      await amendLineage(files, { next })
+      this.#show(next)
+      // A change that was confirmed must outlive this host.
+      await replica?.tell({ step: 'next', next }, signal)
+      await unlessAborted(signal, Promise.resolve(replica?.gate()))
+      this.#isUnconfirmed = false
+    }
+    return this.pending === undefined ? {} : { pending: this.pending }
+  }
+
+  #show(next: string | undefined): void {
+    const former = this.pending
+    this.pending = next && `at its next start it gets ${describeChange(this.#parts.record.definition.name, next)}`
+    if (this.pending !== former) this.#onChange?.()
+  }
+}

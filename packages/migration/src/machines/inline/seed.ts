@@ -1,0 +1,57 @@
+// Cloud-init's data lies only on the machine's own drive, as the secrets of a container image do. So it moves, fails over and is backed up
+// with the disks, and no name, record or status has it.
+import { createHash } from 'node:crypto'
+import { existsSync } from 'node:fs'
+import { readDisk, writeDisk } from '../containers/disk-access.js'
+import { BUILT_IN_BYTES } from '../definition.js'
+import { makeSeed } from '../disks/built-in-drives.js'
+import { machineError } from '../errors.js'
+import type { MachineFiles } from '../machine-files.js'
+import type { MachineSite } from '../machine-site.js'
+import { hostnameOf } from '../network/addresses.js'
+import type { QemuProcess } from '../qemu-process.js'
+import type { Change } from './changes.js'
+
+export interface SeedData {
+  readonly userData: string
+  readonly networkConfig: string | undefined
+}
+
+const SECRETS = { userData: 'CLOUD_INIT_USER_DATA', networkConfig: 'CLOUD_INIT_NETWORK_CONFIG' } as const
+
+export const hasSeed = (files: MachineFiles): boolean => existsSync(files.disk(0, { role: 'cloud-init' }))
+
+/** Takes the parts that are `true` from the machine's secrets, and without `given` all that those have. @throws `ERR_MACHINE_DEFINITION` */
+export async function readSeedData(
+  { secretsOf }: Pick<MachineSite, 'secretsOf'>,
+  id: string,
+  given: Change['cloudInit'],
+): Promise<SeedData> {
+  const secrets = given === undefined || Object.values(given).includes(true) ? await secretsOf?.(id) : undefined
+  const read = (part: keyof typeof SECRETS): string | undefined => {
+    const own = given?.[part]
+    const secret = secrets?.[SECRETS[part]]?.value ?? undefined
+    if (given !== undefined && own !== true) return own
+    if (given === undefined || secret !== undefined) return secret
+    throw machineError('ERR_MACHINE_DEFINITION', `${id} has no secret ${SECRETS[part]}: apply the file of its spec again`)
+  }
+  return { userData: read('userData') ?? '', networkConfig: read('networkConfig') }
+}
+
+/** Whether the drive holds this data. It is then left alone, since cloud-init runs again on a new one. */
+export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<boolean> {
+  if (!hasSeed(files)) return false
+  const seed = await readDisk(files, 0, BUILT_IN_BYTES['cloud-init'], 'cloud-init')
+  // A write that was cut may have left the digest without the data.
+  return [digestOf(data), data.userData, data.networkConfig ?? ''].every((text) => seed.includes(text))
+}
+
+export async function writeSeed(files: MachineFiles, qemu: QemuProcess, id: string, data: SeedData): Promise<void> {
+  await writeDisk({ files, qemu, index: 'cloud-init' }, 0, await makeSeed({ ...data, hostname: hostnameOf(id), digest: digestOf(data) }))
+}
+
+function digestOf({ networkConfig, userData }: SeedData): string {
+  return createHash('sha256')
+    .update(JSON.stringify([userData, networkConfig]))
+    .digest('hex')
+}

@@ -1,6 +1,6 @@
 // Calls to other hosts, deleted volumes, and the mounts of a version that is rolled back to, with nodes that are processes.
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -105,6 +105,36 @@ describe.skipIf(!canBoot)('the machine of an image', { timeout: 900_000 }, () =>
     await on('b', 'stop', 'app')
     await on('b', 'backup restore', '--from', directoryOf('backups'), '--workload', 'app', '--as', 'copy', '--yes')
     await logged('b', 'boot 3 has of-three and api.', 'copy')
+  })
+
+  test('leaves nothing of a deleted volume in an old copy, nor for a new volume after a crash', async () => {
+    const { address } = await start('today', 'a', nodeWords())
+    await start('today', 'b', nodeWords('--join', address))
+    await expect.poll(() => on('a', 'fleet'), WAIT).toContain('2 of 2 alive')
+    const script =
+      '! grep -q " /old " /proc/mounts || echo "secret-$((6 * 7))" >/old/file; sync; echo has $(ls -d /old/file /new /new/file 2>/dev/null).'
+    const words = ['start', '--image', imageOf('app', script), '--disk', '256MiB', '--volume']
+    await on('a', ...words, 'old:/old:64MiB')
+    await logged('a', 'has /old/file.')
+    await on('a', 'stop', 'app')
+    const disk = join(folderOn('a'), 'disk-2.qcow2')
+    const full = readFileSync(disk)
+    await on('a', 'migrate', 'app', '--to', 'b')
+    await on('b', ...words, 'old:delete')
+    expect(hasText(folderOn('a'), 'secret-42')).toBe(true)
+    await on('b', 'migrate', 'app', '--to', 'a', '--exceed-downtime')
+    expect(hasText(folderOn('a'), 'secret-42')).toBe(false)
+    for (const next of [
+      ['start', '--machine', 'app'],
+      [...words, 'new:/new:32MiB'],
+    ]) {
+      await on('a', 'end', 'app')
+      // A crash leaves this when the deletion is stored, and the disk is not emptied yet.
+      writeFileSync(disk, full)
+      await on('a', ...next)
+      expect(hasText(folderOn('a'), 'secret-42')).toBe(false)
+    }
+    await logged('a', 'has /new.')
   })
 
   test('is rolled back to the mounts of its former version, which a later start keeps', async () => {

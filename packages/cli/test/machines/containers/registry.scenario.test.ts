@@ -2,15 +2,17 @@
 import { type ChildProcess, spawn, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { once } from 'node:events'
-import { mkdirSync, mkdtempSync, readdirSync, rmSync, writeFileSync } from 'node:fs'
+import { mkdirSync, mkdtempSync, readdirSync, readlinkSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DwcpNode, startNode } from '@dwcp/core'
+import { findKernel } from '@dwcp/core/machines'
 import { reservePort } from '@dwcp/sim'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openHome, startIn } from '../../durable-nodes.ts'
 import { processesIn } from '../../qemu-processes.ts'
 import { canBoot, writeScriptImage } from '../script-image.ts'
+import { attempt } from '../three-hosts.ts'
 import { file, writeLayout } from './layer-tar.ts'
 
 const MAIN = join(import.meta.dirname, '../../../dist/main.js')
@@ -110,6 +112,19 @@ describe.skipIf(missing.length > 0)(`an image in a registry${reason}`, { timeout
     expect((await on('diff', 'files.json')).text).toContain('nothing differs')
     await pushFiles('team/files:1')
     expect((await on('diff', 'files.json')).text).toContain('files would be')
+  })
+
+  test.runIf(canBoot)('is run by a node in the foreground, which then lets go of the files', async () => {
+    const directory = join(home, 'run')
+    const words = ['run', '--image', `docker://${host}/team/files:1`, '--dir', directory, '--listen', '127.0.0.1:0', '--plaintext']
+    const { child, said } = dwcp(words, { DWCP_KERNEL: findKernel().folder })
+    onTestFinished(() => {
+      for (const pid of processesIn(directory)) process.kill(pid, 'SIGKILL')
+      child.kill('SIGKILL')
+    })
+    await expect.poll(said, WAIT).toContain('unpacking the image')
+    const held = readdirSync(`/proc/${child.pid}/fd`).map((name) => attempt(() => readlinkSync(`/proc/${child.pid}/fd/${name}`)))
+    expect(held.join()).not.toContain('dwcp-pull-')
   })
 
   test.runIf(canBoot)('is started and upgraded on a node that only gets an upload, and keeps the ID that the registry has', async () => {

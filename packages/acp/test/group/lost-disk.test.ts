@@ -129,4 +129,8 @@ test('a member that nobody else can help says so', async () => {
   await damage(directory, 'line7.')
   await using again = await openWal(directory)
   await expect(joinGroup({ members: ['a'], transport, storage: again, ...QUICK })).rejects.toMatchObject({ code: 'ERR_ACP_DAMAGED' })
+  // One that has had others waits for them, and never goes on alone with a part of its log.
+  await using waiting = await joinGroup({ members: ['a'], hasGrown: true, transport, storage: again, ...QUICK })
+  const proposed = waiting.mount('journal', new Journal()).propose(text('x'), { id: 'x', version, signal: AbortSignal.timeout(500) })
+  await expect(proposed).rejects.toMatchObject({ code: 'ERR_LOG_REFUSED' })
 })

@@ -116,8 +116,10 @@ export class EpochOpener {
     const present = [...raft.configuration.voters.incoming]
     if (stored.isDamaged) {
       const text = `a part of what "${id}" stored cannot be read, and it knows of no other member that has it: restore a backup; or, where there are others, start it with an empty directory and no \`members\``
-      if (present.length === 1 && isVoter(raft.configuration.voters, id)) throw groupError('ERR_ACP_DAMAGED', text)
-      const warning = 'some stored data of this member cannot be read: it has no vote until it has caught up with the others'
+      // The lost part may have the entries that added the others. A member with a damaged log never leads, so it can wait for them.
+      if (!hasGrown && present.length === 1 && isVoter(raft.configuration.voters, id)) throw groupError('ERR_ACP_DAMAGED', text)
+      const warning =
+        'some stored data of this member cannot be read: it has no vote until it has caught up with the others. If none is left, restore a backup'
       logger.warn({ id, group: name }, warning)
     }
     const isOther = members.length > 0 && [voters, present].every((known) => known.length > 0 && !isSame(members, known))

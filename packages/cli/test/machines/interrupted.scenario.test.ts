@@ -8,6 +8,7 @@ import { processesIn } from '../qemu-processes.ts'
 import { canBoot, writeScriptImage } from './script-image.ts'
 
 const WAIT = { timeout: 120_000, interval: 250 }
+const PENDING = 'at its next boot it gets changed settings or secrets'
 const QUICK = ['--healthy-for', '2s']
 
 test.runIf(canBoot)('an image gets the version and the secret that are wanted of it', { timeout: 900_000 }, async () => {
@@ -51,5 +52,12 @@ test.runIf(canBoot)('an image gets the version and the secret that are wanted of
   await succeeds('secret', 'set', 'app', 'WORD', '--file', join(home, 'word'))
   await succeeds('reboot', 'app')
   await ran(...before, 'three', 'three-new')
+  const listed = async (): Promise<string> => (await a.dwcp('ps')).stdout
+  await expect.poll(listed, WAIT).not.toContain(PENDING)
+
+  await succeeds('env', 'set', 'app', 'MORE=1')
+  await a.stop('SIGKILL')
+  a = await open()
+  await expect.poll(listed, WAIT).toContain(PENDING)
   await succeeds('ps', '--check')
 })

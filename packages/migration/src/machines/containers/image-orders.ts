@@ -1,3 +1,5 @@
+import { randomUUID } from 'node:crypto'
+import { isDeepStrictEqual } from 'node:util'
 import { unlessAborted } from '@dwcp/base'
 import type { HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
@@ -7,12 +9,14 @@ import type { QemuProcess } from '../qemu-process.js'
 import { ImageLog } from './image-log.js'
 import { changeSettings, type ImageSettings, SecretsSchema, withChange } from './image-settings.js'
 import type { RestartWatch } from './restart-watch.js'
+import type { VersionWatch } from './version-watch.js'
 import { readVersions } from './versions.js'
 
 interface ImageParts {
   readonly files: MachineFiles
   readonly qemu: QemuProcess
   readonly restarts: RestartWatch | undefined
+  readonly versions: VersionWatch | undefined
   readonly gate: (() => Promise<void> | undefined) | undefined
 }
 
@@ -28,12 +32,12 @@ const Change = v.object({
  * @param alone - Carries out work that no move and no other order may overlap.
  */
 export function imageOrders(
-  { files, gate, qemu, restarts }: ImageParts,
+  { files, gate, qemu, restarts, versions }: ImageParts,
   alone: (work: () => Promise<object>) => Promise<object>,
 ): NonNullable<HostedWorkload['orders']> {
   const log = new ImageLog(files.directory, qemu)
   const names = async (): Promise<object> => {
-    const { good, settings, state } = await readVersions(files)
+    const { good, settings, state } = await (versions?.read() ?? readVersions(files))
     return namesIn(state === 'failed' ? { ...settings, ...good } : settings)
   }
   return {
@@ -49,7 +53,7 @@ export function imageOrders(
         // The QEMU of a guest that has arrived paused may not write to its disk yet.
         if ((await qemu.qmp.status()) !== 'running')
           throw machineError('ERR_MACHINE_STATE', 'the env of a machine that stands still cannot be changed: let it run first')
-        await changeSettings(files, qemu, (former) => withChange(former, change))
+        await changeSettings(files, qemu, (former) => stamped(former, withChange(former, change)))
         return { ...(await names()), needsReboot: true }
       })
       // A change that was confirmed must outlive this host.
@@ -57,6 +61,12 @@ export function imageOrders(
       return answer
     },
   }
+}
+
+/** The guest of a machine with one disk tells nothing of its boots. */
+function stamped(former: ImageSettings, next: ImageSettings): ImageSettings {
+  const isSame = isDeepStrictEqual([former.settings, former.secrets], [next.settings, next.secrets])
+  return isSame || next.root === undefined ? next : { ...next, envStamp: randomUUID() }
 }
 
 function namesIn({ secrets, settings }: ImageSettings): object {

@@ -8,6 +8,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { padded, SECTOR_BYTES } from './boot-loader.js'
 import { quoted, signalNumber, startFunction } from './command-script.js'
 import { readDisk, writeDisk } from './disk-access.js'
+import { noteStamp } from './env-stamp.js'
 import { POINTER_OFFSET } from './guest-init.js'
 import { FORMER_FLAG } from './guest-trial.js'
 import { GIVE_BACK_ROOM } from './guest-volumes.js'
@@ -52,6 +53,8 @@ export interface ImageSettings extends ImageVersion {
   readonly volumes?: readonly Volume[] | undefined
   /** Counts the changes of version. */
   readonly serial?: number | undefined
+  /** A random name for the last change of the settings or the secrets that was made while it ran. */
+  readonly envStamp?: string | undefined
   /** The version on the other root, which boots if this one fails `health`. */
   readonly former?: ImageVersion | undefined
   readonly health?: Health | undefined
@@ -112,6 +115,7 @@ const Stored = v.pipe(
     secrets: SecretsSchema,
     volumes: v.optional(v.array(v.object({ name: v.string(), path: v.string(), size: v.string() }))),
     serial: v.optional(v.number()),
+    envStamp: v.optional(v.pipe(v.string(), v.uuid())),
     former: v.optional(v.object(VERSION)),
     health: v.optional(v.object({ ports: v.array(v.number()), healthySeconds: v.number(), deadlineSeconds: v.number() })),
   }),
@@ -191,7 +195,7 @@ function wholeScriptOf(all: ImageSettings): string {
 mount_volumes() { ${[...mountLines(version), GIVE_BACK_ROOM].join('; ')}; }
 ${scriptOf({ ...all, ...versionOf(version) })}`
   return `#${JSON.stringify({ ...all, id: LATER + id })}
-serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}
+serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}${noteStamp(all.envStamp)}
 ${former === undefined ? own(all) : `if [ -e ${FORMER_FLAG} ]; then\n${own(former)}else\n${own(all)}fi\n`}`
 }
 

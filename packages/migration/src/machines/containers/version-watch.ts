@@ -8,6 +8,8 @@ import { sizeOfDisk } from '../recorded-settings.js'
 import { readVersions, type Versions } from './versions.js'
 
 const POLL_MS = 1000
+/** A guest can also reboot by itself, so the disk is read this often while a change waits for that. */
+const PENDING_POLL_MS = 5000
 
 export const isSettled = ({ state }: Versions): boolean => state === 'passed' || state === 'failed'
 
@@ -20,12 +22,18 @@ export class VersionWatch {
   readonly #reads = new SerialQueue()
   #last: Versions | undefined
   #onChange: (() => void) | undefined
+  #timer: NodeJS.Timeout | undefined
   #settling: Promise<Versions | undefined> | undefined
 
   /** @param closed - Aborts when the node lets go of the machine. */
   constructor(files: MachineFiles, closed: AbortSignal) {
     this.#files = files
     this.#closed = closed
+  }
+
+  /** What the guest lacks of what is wanted of it. */
+  get pending(): string | undefined {
+    return this.#last?.hasNewEnv ? 'at its next boot it gets changed settings or secrets' : undefined
   }
 
   /** Takes the one function that is called at each change. The machine may be on trial when it starts, arrives or is found. */
@@ -60,12 +68,19 @@ export class VersionWatch {
     return this.#reads.run(async () => {
       const versions = await readVersions(this.#files, keepsSettings ? this.#last?.settings : undefined)
       const status = await this.#describe(versions)
+      const isSame = versions.hasNewEnv === this.#last?.hasNewEnv && isDeepStrictEqual(status, this.status)
       this.#last = versions
-      if (this.#closed.aborted || isDeepStrictEqual(status, this.status)) return versions
+      if (versions.hasNewEnv) this.#readLater()
+      if (this.#closed.aborted || isSame) return versions
       this.status = status
       this.#onChange?.()
       return versions
     })
+  }
+
+  #readLater(): void {
+    clearTimeout(this.#timer)
+    if (!this.#closed.aborted) this.#timer = setTimeout(() => void this.#read(true).catch(() => this.#readLater()), PENDING_POLL_MS).unref()
   }
 
   async #describe(versions: Versions): Promise<ImageStatus> {

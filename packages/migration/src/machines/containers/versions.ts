@@ -11,6 +11,7 @@ import { parsePort } from '../network/addresses.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { partitionTable, SECTOR_BYTES } from './boot-loader.js'
 import { readDisk, writeDisk, zeroDisk } from './disk-access.js'
+import { STAMP_OFFSET } from './env-stamp.js'
 import { VERDICT_OFFSET } from './guest-trial.js'
 import { STEP_BYTES, writeLayers } from './image-disk.js'
 import { changeSettings, type Health, type ImageSettings, type ImageVersion, readSettings, versionOf, writesOf } from './image-settings.js'
@@ -25,6 +26,8 @@ export interface Versions {
   readonly reason: string
   /** The version that has passed last. */
   readonly good: ImageVersion
+  /** Whether a setting or a secret has changed since the guest's boot. */
+  readonly hasNewEnv: boolean
 }
 
 /** A version whose layers are in a raw file, at the offsets that they get on their root. */
@@ -67,10 +70,12 @@ export function healthOf(options: HealthOptions, { ports = [] }: MachineDefiniti
 /** @param known - The settings, if they cannot have changed since they were read. */
 export async function readVersions(files: MachineFiles, known?: ImageSettings): Promise<Versions> {
   const settings = known ?? (await readSettings(files)).settings
-  const text = (await readDisk(files, VERDICT_OFFSET, SECTOR_BYTES)).toString()
+  const pages = await readDisk(files, VERDICT_OFFSET, STAMP_OFFSET - VERDICT_OFFSET + SECTOR_BYTES)
+  const text = pages.toString('utf8', 0, SECTOR_BYTES)
+  const hasNewEnv = settings.envStamp !== undefined && !pages.includes(settings.envStamp, STAMP_OFFSET - VERDICT_OFFSET)
   const [, serial = '0', word = 'passed', reason = ''] = /^(\d+) ([a-z]+) ?([^\p{Cc}]*)/u.exec(text) ?? []
   const state = Number(serial) !== (settings.serial ?? 0) ? 'waiting' : word === 'passed' || word === 'failed' ? word : 'trial'
-  return { settings, state, reason, good: versionOf(state === 'passed' ? settings : (settings.former ?? settings)) }
+  return { settings, state, reason, hasNewEnv, good: versionOf(state === 'passed' ? settings : (settings.former ?? settings)) }
 }
 
 /** The settings that make the next boot run `version`. Without `health` it needs no trial. */

@@ -199,7 +199,7 @@ export class Machine implements HostedWorkload {
   }
 
   get pending(): string | undefined {
-    return this.#next?.pending
+    return this.#next?.pending ?? this.#versions?.pending
   }
 
   get image(): HostedWorkload['image'] {

@@ -45,9 +45,19 @@ async function setUp<const Id extends string>(...ids: readonly Id[]) {
   }
   const argumentsOf = (id: Id): string =>
     readFileSync(`/proc/${Number(readFileSync(join(folderOf(id), 'pid')))}/cmdline`, 'utf8').replaceAll('\0', ' ')
-  /** The files of the nodes that have cloud-init's data, other than its drives. */
+  /** The files of the nodes that have cloud-init's data, other than its drives and their snapshots. */
   const leaks = (): string[] =>
-    String(spawnSync('grep', ['-rlsD', 'skip', '--exclude=*.qcow2', '--exclude=kept.journal', PASSWORD, join(home, 'dwcp')]).stdout)
+    String(
+      spawnSync('grep', [
+        '-rlsD',
+        'skip',
+        '--exclude=*.qcow2',
+        '--exclude=kept.journal',
+        '--exclude=*.snapshot',
+        PASSWORD,
+        join(home, 'dwcp'),
+      ]).stdout,
+    )
       .split('\n')
       .concat(started.map((node) => (node.printed().includes(PASSWORD) ? 'a log' : '')))
       .filter(Boolean)
@@ -126,7 +136,7 @@ test.runIf(hasQemu)('a spec makes a machine, keeps its cloud-init as a secret, a
 
   await apply('one', { memory: '48MiB', disks: ['data:2MiB'] })
   await expect.poll(seen, WAIT).toMatchObject({ epoch, pending: expect.stringMatching(/memory 48MiB, disk data:2MiB$/) })
-  await expect.poll(() => on('a', 'specs'), WAIT).toContain('at its next start')
+  await expect.poll(() => on('a', 'explain', 'db'), WAIT).toContain('at its next start')
   await on('a', 'stop', 'db', '--timeout', '0s')
   await on('a', 'start', 'db')
   expect(argumentsOf(node)).toMatch(/49160K.*serial=data/)
@@ -135,6 +145,10 @@ test.runIf(hasQemu)('a spec makes a machine, keeps its cloud-init as a secret, a
   await apply('two', { memory: '48MiB', disks: ['data:2MiB'] })
   await expect.poll(seen, WAIT).toMatchObject({ pending: expect.stringContaining('gets new data for cloud-init') })
   expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-two`)
+
+  await on('a', 'snapshot', 'take', 'db', 'now')
+  await on('a', 'snapshot', 'clone', 'db', 'twin', '--port', `${await reservePort()}:22`)
+  expect(read(node, 'cloud-init', 'twin')).toMatch(/"local-hostname":"twin"/)
   expect(leaks()).toEqual([])
   expect((await on('a', 'audit', 'list', '--json')) + (await on('a', 'history', 'db', '--json'))).not.toContain(PASSWORD)
 })

@@ -1,8 +1,8 @@
 // Reads and writes the disks of an image's machine while its QEMU has them open.
 import { randomUUID } from 'node:crypto'
-import { rm, writeFile } from 'node:fs/promises'
+import { open, rm, writeFile } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readFileLimited } from '@dwcp/base'
+import { messageOf, readFileLimited } from '@dwcp/base'
 import { machineError } from '../errors.js'
 import { runTool } from '../host.js'
 import { SEED_DEVICE } from '../inline-definition.js'
@@ -32,8 +32,13 @@ export async function writeDisk(disk: OpenDisk, offset: number, bytes: Buffer): 
   const { files, index, qemu } = disk
   await using source = await scratchFile(files)
   await writeFile(source.path, bytes)
+  // Linux reports a failed write-back to each descriptor that was open before it, so this one hears what QEMU's flush does.
+  await using witness = await open(fileOf(files, index), 'r')
   for (const command of [`write -q -s ${qemu.pathOf(source.name)} ${offset} ${bytes.length}`, 'flush']) await onDevice(disk, command)
-  // The monitor does not say whether a write has failed.
+  // The monitor says neither whether a flush has failed, nor whether a write has.
+  await witness.datasync().catch((cause: unknown) => {
+    throw machineError('ERR_MACHINE_DISKS', `${fileOf(files, index)} could not be synced: ${messageOf(cause)}`, cause)
+  })
   if (!(await readDisk(files, offset, bytes.length, index)).equals(bytes))
     throw machineError('ERR_MACHINE_DISKS', `${fileOf(files, index)} could not be written: is its file system full?`)
 }

@@ -22,18 +22,18 @@ const MODULES = [
   ...['virtio_ring', 'virtio', 'virtio_pci_legacy_dev', 'virtio_pci_modern_dev', 'virtio_pci', 'virtio_blk', 'rng-core', 'virtio-rng'],
   ...['failover', 'net_failover', 'virtio_net', 'evdev', 'button', 'overlay'],
 ]
-/** The packages with what busybox lacks: a journal, extended attributes, and a user's further groups. */
-const TOOLS = { e2fsprogs: ['mke2fs', 'resize2fs'], tar: ['tar'], attr: ['setfattr'], coreutils: ['chroot'] }
+/** The packages with what busybox lacks: a journal and its check, extended attributes, and a user's further groups. */
+const TOOLS = { e2fsprogs: ['mke2fs', 'resize2fs', 'e2fsck'], tar: ['tar'], attr: ['setfattr'], coreutils: ['chroot'] }
+/** The folder that 3.1.0 and 3.2.0 have built. It lacks e2fsck, and serves a host that cannot build the present one. */
+const FORMER_FOLDER = 'kernel-e95fe403472c'
 
 let building: Promise<void> | undefined
 
 /** Looks for the kernel with which images boot. It downloads nothing. */
 export function findKernel(): ImageKernel {
   const given = process.env['DWCP_KERNEL']
-  const recipe = createHash('sha256').update(JSON.stringify([FILES, MODULES, TOOLS]))
-  const folder = given ? resolve(given) : cacheFolder(`kernel-${recipe.digest('hex').slice(0, 12)}`)
-  const isPresent = FILES.every((name) => existsSync(join(folder, name)))
-  return { folder, isPresent, isGiven: Boolean(given), debianPackage: KERNEL_PACKAGE }
+  const folder = given ? resolve(given) : ([ownFolder(), cacheFolder(FORMER_FOLDER)].find(isWhole) ?? ownFolder())
+  return { folder, isPresent: isWhole(folder), isGiven: Boolean(given), debianPackage: KERNEL_PACKAGE }
 }
 
 /**
@@ -43,17 +43,27 @@ export function findKernel(): ImageKernel {
  */
 export async function buildKernel(): Promise<string> {
   const { folder, isGiven, isPresent } = findKernel()
-  if (isPresent) return folder
+  if (isPresent && (isGiven || folder === ownFolder())) return folder
   if (isGiven) throw machineError('ERR_MACHINE_HOST', `DWCP_KERNEL is ${folder}, but that folder lacks one of ${FILES.join(', ')}`)
-  building ??= buildFromDebian(folder, { packages: Object.keys(TOOLS), assemble }).finally(() => (building = undefined))
+  building ??= buildFromDebian(ownFolder(), { packages: Object.keys(TOOLS), assemble }).finally(() => {
+    // With the former kernel at hand, no further start waits for a download that has failed.
+    if (findKernel().folder === ownFolder()) building = undefined
+  })
   await building.catch((cause: unknown) => {
     // Another process may have built it at the same time.
     if (findKernel().isPresent) return
     const remedy = 'Run "dwcp kernel" on Debian for x86-64, copy the folder that it prints to this host, and name the copy in DWCP_KERNEL'
     throw machineError('ERR_MACHINE_HOST', `the kernel for images cannot be built here: ${messageOf(cause).trim()}. ${remedy}`, cause)
   })
-  return folder
+  return findKernel().folder
 }
+
+function ownFolder(): string {
+  const recipe = createHash('sha256').update(JSON.stringify([FILES, MODULES, TOOLS]))
+  return cacheFolder(`kernel-${recipe.digest('hex').slice(0, 12)}`)
+}
+
+const isWhole = (folder: string): boolean => FILES.every((name) => existsSync(join(folder, name)))
 
 async function assemble({ copyLibraries, copyModules, find, run, work }: UnpackedPackages): Promise<void> {
   const tools = join(work, 'tools')

@@ -18,6 +18,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/machines/containers/registry.scenario.test.ts',
   'packages/cli/test/machines/demo.scenario.test.ts',
   'packages/cli/test/machines/disk-images.scenario.test.ts',
+  'packages/cli/test/machines/exec/exec.scenario.test.ts',
   'packages/cli/test/machines/images.scenario.test.ts',
   'packages/cli/test/machines/interrupted.scenario.test.ts',
   'packages/cli/test/recovery.scenario.test.ts',

@@ -71,6 +71,7 @@ const NEED_ONE: Readonly<Record<string, string>> = {
   'discard-upgrade': `${WEB} --yes`,
   'delete-disks': `${WEB} --yes`,
   console: `${WEB} --history`,
+  exec: WEB,
   reboot: WEB,
   pause: WEB,
   resume: WEB,

@@ -11,7 +11,8 @@ import { createRootCommand } from './root-command.js'
 export async function runCommandLine(words: readonly string[]): Promise<number> {
   try {
     const parser = await loadParser(words[0], versionOfBuild(packageFolder()))
-    await parser.parseAsync(words, { from: 'user' })
+    const apart = words[0] === 'exec' ? (await import('./machines/exec-command.js')).withCommandApart(parser, words) : words
+    await parser.parseAsync(apart, { from: 'user' })
     return Number(process.exitCode ?? EXIT.done)
   } catch (error) {
     // Commander has already printed its error.
@@ -19,7 +20,7 @@ export async function runCommandLine(words: readonly string[]): Promise<number> 
     const record = errorRecord(error)
     // The stack of what a class has thrown begins with its name and message, and has the lines of its source.
     const stack = isDwcpError(error, 'ERR_PROGRAM_THREW') ? error.stack : undefined
-    outputFor(words.includes('--json')).record({ error: { ...record, stack } })
+    outputFor(words[0] !== 'exec' && words.includes('--json')).record({ error: { ...record, stack } })
     // The message of a system error has its code already, at times behind the name of the call.
     const message = record.message.replace(/^(?:\w+ )?(\w+): /, (whole, code) => (code === record.code ? '' : whole))
     printNotice(`dwcp: ${record.code}: ${stack ?? message}`)

@@ -4,6 +4,7 @@ import { answerWith } from '../control/call.js'
 import { addDirectoryFlag, type DirectoryFlags } from '../control/node-flags.js'
 import { listenForInterruption } from '../interruption.js'
 import { formatBytes, parseBytes, parseDuration, wholeNumber } from '../units.js'
+import { addExecCommand } from './exec-command.js'
 import { explainOldNode, reachMachine } from './reach-machine.js'
 
 interface Outcome {
@@ -28,6 +29,7 @@ export function addGuestCommands(program: Command): void {
     .option('--follow', 'type nothing, and print until Ctrl-C')
     .conflicts('history')
     .action(async (machine: string, flags: DirectoryFlags) => (await import('./console.js')).runConsole(machine, flags))
+  addExecCommand(program)
   add('reboot')
     .summary('shut a guest down and boot it again')
     .description('Presses the power button of a virtual machine, and resets the machine when its guest has shut down, or after --timeout.')

@@ -79,6 +79,8 @@ const FEATURES = [
   'snapshots',
   // It runs machines that were made from a disk image and have no file, keeps their copies, and reads such specs.
   'inline-machines',
+  // It runs commands in the machines of images.
+  'exec',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -48,6 +48,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['snapshots', 10_000],
   ['snapshot-progress', 3_000],
   ['order.console.read', 15_000],
+  ['order.exec.read', 15_000],
+  ['order.exec.write', 15_000],
 ])
 /** All other requests are orders, whose outcome matters. */
 const ORDER_SILENCE_MS = 30_000

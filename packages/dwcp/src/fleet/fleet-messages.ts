@@ -104,6 +104,8 @@ export interface ArchiveRequest {
 export type FleetRequest =
   | WorkloadRequest
   | LogRequest
+  /** A call about a command of `exec`, to the node that has its session. */
+  | (Origin & { readonly kind: `order.${string}`; readonly session: string; readonly workload?: never })
   | { readonly kind: 'copies' | 'verify-copies'; readonly workload?: WorkloadId; readonly after?: string }
   | { readonly kind: 'snapshots'; readonly workload?: WorkloadId }
   | { readonly kind: 'snapshot-progress'; readonly ticket: string; readonly workload?: never }

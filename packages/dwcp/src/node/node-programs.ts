@@ -16,6 +16,7 @@ import {
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
 import { decodeLogLine } from '@dwcp/program/wire'
 import type { MachineHooks } from '../kinds/machines/driver.js'
+import { ExecSessions } from '../kinds/machines/exec-sessions.js'
 import { logFollower } from '../kinds/machines/image-logs.js'
 import { KeptImages } from '../kinds/machines/kept-images.js'
 import { Uploads } from '../kinds/machines/uploads.js'
@@ -43,6 +44,7 @@ export interface ProgramParts {
   readonly logs: LogParts
   readonly uploads: Uploads
   readonly images: KeptImages
+  readonly execs: ExecSessions
 }
 
 /** The drivers need their `hooks` before the runtime and the fleet exist, with which `open` makes the rest. */
@@ -105,6 +107,7 @@ export function prepareProgramParts(
         secrets,
         uploads,
         images,
+        execs: own(new ExecSessions(self, clock)),
         logs: { self, book, calls, view, isKnown, workloadsOf: rules.workloadsOf, closing, clock },
       }
     },

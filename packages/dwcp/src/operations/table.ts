@@ -1,3 +1,4 @@
+import { EXEC_OPERATIONS, EXEC_PEER_OPERATIONS } from '../kinds/machines/operations/exec-operations.js'
 import { IMAGE_OPERATIONS } from '../kinds/machines/operations/image-operations.js'
 import { IMAGE_PEER_OPERATIONS, IMAGE_UPGRADE_OPERATIONS } from '../kinds/machines/operations/image-upgrades.js'
 import { DISK_OPERATIONS, DISK_PEER_OPERATIONS } from '../kinds/machines/operations/off-operations.js'
@@ -37,6 +38,7 @@ export const OPERATIONS: ReadonlyMap<string, Operation> = new Map(
     ...LOG_OPERATIONS,
     ...FIGURE_OPERATIONS,
     ...ORDER_OPERATIONS,
+    ...EXEC_OPERATIONS,
     ...STOP_OPERATIONS,
     ...DISK_OPERATIONS,
     ...SNAPSHOT_OPERATIONS,
@@ -68,5 +70,5 @@ export const PEER_CALLS: ReadonlyMap<string, { readonly name: string; readonly e
   ...Object.entries({ ...OWNER_OPERATIONS, ...REVERT_OPERATIONS, ...STOP_OPERATIONS, ...FIGURE_OPERATIONS }).map(
     ([name, entry]) => [name.replace(/^fleet-/, ''), { name, entry }] as const,
   ),
-  ...Object.entries(ORDER_OPERATIONS).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),
+  ...Object.entries({ ...ORDER_OPERATIONS, ...EXEC_PEER_OPERATIONS }).map(([name, entry]) => [`order.${name}`, { name, entry }] as const),
 ])

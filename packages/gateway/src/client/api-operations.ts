@@ -68,6 +68,18 @@ export interface ApiOperations {
   'console.read': { args: { workload: string; from?: number; waitMs?: number }; result: { data: string; position: number; next: number } }
   /** Types on the serial console of a virtual machine. */
   'console.type': { args: { workload: string; data: string }; result: null }
+  /** Starts a command in the machine of an image, with a terminal if that has a size. The other operations of `exec` take its `session`, on any node. The command is hung up on when none of them was called for 30 s. */
+  'exec': { args: { workload: string; user?: string; directory?: string; command: ReadonlyArray<string>; env?: Record<string, string>; terminal?: { rows: number; columns: number } }; result: { session: string } }
+  /** Gives the next output of a command, and waits up to `waitMs` for some. Ask again `from` the `next`; asking from the same repeats the answer. `exitCode` comes after all output. */
+  'exec.read': { args: { session: string; from?: number; waitMs?: number }; result: { stdout: string; stderr: string; next: number; exitCode?: number } }
+  /** Gives a command up to 96 KiB of input, which begin at `offset`, and ends its input with `isEnd`. If `next` is still that offset, the command has not made room: send them again. */
+  'exec.write': { args: { session: string; offset?: number; data?: string; isEnd?: boolean }; result: { next: number } }
+  /** Sends a signal to the process group of a command. */
+  'exec.signal': { args: { session: string; signal: "SIGHUP" | "SIGINT" | "SIGQUIT" | "SIGKILL" | "SIGTERM" | "SIGUSR1" | "SIGUSR2" }; result: null }
+  /** Changes the size of the terminal of a command. */
+  'exec.resize': { args: { session: string; rows: number; columns: number }; result: null }
+  /** Ends a session. A command that still runs gets SIGHUP, and then SIGKILL. */
+  'exec.close': { args: { session: string }; result: null }
   /** Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options. */
   'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
   /** Resumes a stopped program with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`. */

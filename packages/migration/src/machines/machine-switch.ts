@@ -10,6 +10,7 @@ import { CABLE_SOCKET } from './network/addresses.js'
 import { Cable } from './network/cable.js'
 import { refusedCalls } from './network/call-limits.js'
 import { FleetSwitch } from './network/fleet-switch.js'
+import type { InnerSocket } from './network/inner-socket.js'
 import { LocalGuest } from './network/local-guest.js'
 import type { QemuProcess } from './qemu-process.js'
 
@@ -47,6 +48,13 @@ export class MachineSwitch {
   /** Says whether a guest accepts connections on a port. */
   async probe(id: WorkloadId, guestPort: number, signal: AbortSignal): Promise<boolean> {
     return (await this.#fleet?.probe(id, guestPort, signal)) ?? false
+  }
+
+  /** Opens a connection from this node itself to a guest. @throws `ERR_MACHINE_STATE` */
+  connect(id: WorkloadId, guestPort: number): InnerSocket {
+    const socket = this.#fleet?.connect(id, guestPort)
+    if (socket === undefined) throw machineError('ERR_MACHINE_STATE', `${id} has no network at the moment: try again when it runs`)
+    return socket
   }
 
   /** The cable of a QEMU, which is connected at the first call. It is undefined for a definition without "ports". */

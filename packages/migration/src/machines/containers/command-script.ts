@@ -1,5 +1,6 @@
 // What the script on an image's disk says about the command. The first process of each release must be able to run it.
 import { machineError } from '../errors.js'
+import { becomeProgram, variablesScript } from '../exec/enter-image.js'
 import type { ImageConfig } from './read-image.js'
 
 /** The signals of Linux from number 1 on. The node's own system may number them differently. */
@@ -12,9 +13,6 @@ const SIGNAL_NUMBERS = new Map([
   ...SIGNALS.split(' ').map((name, index) => [name, index + 1] as const),
   ...Object.entries({ IOT: 6, CLD: 17, POLL: 29, RTMIN, RTMAX }),
 ])
-
-/** Makes one word of the shell of any text. */
-export const quoted = (word: string): string => `'${word.replaceAll("'", String.raw`'\''`)}'`
 
 /** The number of a `StopSignal` such as `SIGQUIT`, `int`, `9` or `SIGRTMIN+3`. As in Docker, what names no signal stands for SIGTERM. */
 export function signalNumber(text: string): number {
@@ -30,19 +28,11 @@ export function signalNumber(text: string): number {
  */
 export function startFunction({ Entrypoint }: ImageConfig, command: readonly string[], env: ReadonlyMap<string, string>): string {
   // ENTRYPOINT [""] clears that of the base image.
-  const [program, ...words] = [...(Entrypoint.length === 1 && Entrypoint[0] === '' ? [] : Entrypoint), ...command]
-  if (!program) throw machineError('ERR_MACHINE_IMAGE', 'the image names no command: give one')
-  const variables = [...env].flatMap(([name, value]) => (name === 'HOME' && value === '' ? [] : quoted(`${name}=${value}`)))
-  // Busybox's env would prefer its own programs to the image's, and take a path with "=" for a variable. Its start-stop-daemon only
-  // executes the file, under the name that the image has given.
-  return `start() {
+  const words = [...(Entrypoint.length === 1 && Entrypoint[0] === '' ? [] : Entrypoint), ...command]
+  if (!words[0]) throw machineError('ERR_MACHINE_IMAGE', 'the image names no command: give one')
+  return `${variablesScript(env)}
+start() {
   cd "$directory" || exit 126
-  name=${quoted(program)}; program=$name; path=${quoted(env.get('PATH') ?? '')}; IFS=:; set -f
-  case $program in */*) ;; *) for folder in $path; do [ -f "$folder/$program" ] && [ -x "$folder/$program" ] && program=$folder/$program && break; done;; esac
-  case $program in */*) ;; *) echo "dwcp: the image has no program $program in its PATH" >&2; exit 127;; esac
-  [ -e "$program" ] || { echo "dwcp: the image has no program $program" >&2; exit 127; }
-  [ -f "$program" ] && [ -x "$program" ] || { echo "dwcp: the image's user may not execute $program" >&2; exit 126; }
-  exec /dev/.dwcp/busybox env -i "HOME=$1" ${variables.join(' ')} \\
-    /dev/.dwcp/busybox start-stop-daemon -S -p /dev/null -x "$program" -a "$name" -- ${words.map(quoted).join(' ')}
+  home=$1; ${becomeProgram(words)}
 }`
 }

@@ -1,11 +1,12 @@
 // What runs in the guest of an image. docs/reference/images.md describes the disk that it finds.
 
+import { INSIDE } from '../exec/enter-image.js'
 import { KEEP_TIME } from './guest-clock.js'
 import { RUN_COMMAND } from './guest-command.js'
 import { MOUNT_LAYERS } from './guest-layers.js'
 import { NOTE_RESTARTS, withRestarts } from './guest-restarts.js'
 import { CHOOSE_VERSION, END_TRIAL, WATCH_TRIAL } from './guest-trial.js'
-import { MOUNT_VOLUMES } from './guest-volumes.js'
+import { FILE_SYSTEMS, MOUNT_VOLUMES } from './guest-volumes.js'
 
 /** The sector that says where the script with the settings is, as two numbers. */
 export const POINTER_OFFSET: number = 64 << 10
@@ -38,8 +39,7 @@ off() {
 }
 fail() { say error "$1"; take_back "$1"; off; }
 part() { dd if=/dev/vda bs=1M iflag=skip_bytes,count_bytes skip="$1" count="$2" status=none; }
-# Links in the image may be absolute, so its paths mean the right thing only with the image as the root.
-inside() { chroot /new /dev/.dwcp/busybox "$@"; }
+${INSIDE}
 tool() { name=$1; shift; "$tools/ld-linux-x86-64.so.2" --library-path "$tools" "$tools/$name" "$@"; }
 
 mkdir /dev/.dwcp /dev/shm /dev/pts
@@ -63,6 +63,7 @@ done </dev/ttyS0 2>/dev/null &
   stop "$stop_signal" || stop KILL
 ) 2>/dev/null &
 
+${FILE_SYSTEMS}
 ${MOUNT_LAYERS}
 cd /new
 mkdir -p proc sys dev

@@ -12,7 +12,7 @@ unpack() {
   tools=/tools
   # The file system has nothing but layers until it has the file "unpacked", so a boot that was cut short begins again.
   blkdiscard $partition && tool mke2fs -q -F -t ext4 -b 4096 -m 0 -E nodiscard,assume_storage_prezeroed=1 $partition || return
-  mount -t ext4 $partition /disk && cd /disk && mkdir changes work layers || return
+  mount_ext4 $partition /disk && cd /disk && mkdir changes work layers || return
   set -- $layers
   count=0
   while [ $# -gt 0 ]; do
@@ -23,8 +23,9 @@ unpack() {
   mv /tools . && echo "$lower" >unpacked.part && sync && mv unpacked.part unpacked && sync
 }
 has_layers() { [ "$(root_part $layers_offset 7)" = layers: ]; }
+mount_root() { if has_layers; then mount_ext4 $partition /disk; else mount_checked $partition /disk 'the disk'; fi; }
 
-if ! { mount -t ext4 $partition /disk 2>/dev/null && [ -e /disk/unpacked ]; }; then
+if ! { mount_root 2>/dev/null && [ -e /disk/unpacked ]; }; then
   umount /disk 2>/dev/null
   # The layers are discarded once they are unpacked. Without them, what is on the disk is the user's data.
   has_layers || fail 'the file system on the disk is damaged'
@@ -34,10 +35,10 @@ fi
 if has_layers; then
   # A copy of the disk may not hear of a discard, so the mark is overwritten too.
   cd / && umount /disk && dd if=/dev/zero of=$root bs=512 seek=$((layers_offset / 512)) count=1 conv=fsync status=none &&
-    { blkdiscard -o $layers_offset -l $layers_length $root; mount -t ext4 $partition /disk; } || fail 'the disk cannot be written'
+    { blkdiscard -o $layers_offset -l $layers_length $root; mount_ext4 $partition /disk; } || fail 'the disk cannot be written'
 fi
 tools=/disk/tools
 cd /disk/layers
-read -r lower <../unpacked; read -r sectors </sys/class/block/$(basename $partition)/size; read -r former 2>/dev/null <../sectors
-[ "$sectors" = "$former" ] || { tool resize2fs $partition >/dev/null 2>&1 && echo $sectors >../sectors; }
+read -r lower <../unpacked
+grow $partition /disk 'the disk'
 mount -t overlay -o lowerdir=$lower,upperdir=../changes,workdir=../work,redirect_dir=on overlay /new || fail 'the layers cannot be mounted'`

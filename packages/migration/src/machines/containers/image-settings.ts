@@ -2,16 +2,18 @@
 // with the machine, and its keepers and backups have it. Its first line has the same as JSON, for the node.
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
+import { START_AGENT } from '../exec/agent.js'
+import { quoted } from '../exec/enter-image.js'
 import { type Mount, placeVolumes, type Volume } from '../image-volumes.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { padded, SECTOR_BYTES } from './boot-loader.js'
-import { quoted, signalNumber, startFunction } from './command-script.js'
+import { signalNumber, startFunction } from './command-script.js'
 import { readDisk, writeDisk } from './disk-access.js'
 import { noteStamp } from './env-stamp.js'
 import { POINTER_OFFSET } from './guest-init.js'
 import { FORMER_FLAG } from './guest-trial.js'
-import { GIVE_BACK_ROOM } from './guest-volumes.js'
+import { MOUNT_OPTIONS } from './guest-volumes.js'
 import { ConfigSchema, type ImageConfig } from './read-image.js'
 
 /** Secrets by their names. The value with the highest `setMs` counts, and null says that it was deleted then. */
@@ -64,8 +66,8 @@ export interface ImageSettings extends ImageVersion {
 interface StoredSettings {
   readonly settings: ImageSettings
   readonly slot: number
-  /** Whether an earlier version wrote their script, with which the guest keeps the room of deleted files. */
-  readonly isOutdated: boolean
+  /** The script as it is stored. An earlier version may have written another one for the same settings. */
+  readonly script: string
 }
 
 interface EnvChange {
@@ -156,9 +158,8 @@ export async function readSettings(files: MachineFiles): Promise<StoredSettings>
     .toString('latin1', POINTER_OFFSET, POINTER_OFFSET + SECTOR_BYTES)
     .split(' ', 2)
     .map(Number)
-  const givesBackRoom = bytes.subarray(slot, slot + length).includes(GIVE_BACK_ROOM)
   const parsed = v.safeParse(Stored, SLOTS.some((each) => each === slot) && bytes.toString('utf8', slot + 1, bytes.indexOf('\n', slot)))
-  if (parsed.success) return { settings: parsed.output, slot, isOutdated: parsed.output.root !== undefined && !givesBackRoom }
+  if (parsed.success) return { settings: parsed.output, slot, script: bytes.toString('utf8', slot, slot + length) }
   throw machineError(
     'ERR_MACHINE_DISKS',
     `${files.disk(0)} was not made from an image, or is damaged: choose another name, or delete the disks`,
@@ -176,10 +177,13 @@ export async function changeSettings(
 ): Promise<ImageSettings> {
   const former = await readSettings(files)
   const next = await edit(former.settings)
-  if (!former.isOutdated && JSON.stringify(next) === JSON.stringify(former.settings)) return next
+  const isCurrent = withoutFirstLine(former.script) === withoutFirstLine(wholeScriptOf(next))
+  if (isCurrent && JSON.stringify(next) === JSON.stringify(former.settings)) return next
   for (const [offset, bytes] of writesOf(next, former.slot)) await writeDisk({ files, qemu, index: 0 }, offset, bytes)
   return next
 }
+
+const withoutFirstLine = (script: string): string => script.slice(script.indexOf('\n'))
 
 function wholeScriptOf(all: ImageSettings): string {
   const { former, health, id, root, serial = 0, volumes } = all
@@ -192,7 +196,7 @@ function wholeScriptOf(all: ImageSettings): string {
       .toSorted((one, other) => one.path.length - other.path.length)
       .map(({ disk, name, path }) => `mount_volume ${device(disk)} ${quoted(name)} ${quoted(path)}`)
   const own = (version: ImageVersion): string => `image_id=${quoted(version.id)}; root=/dev/${device(version.root ?? 0)}
-mount_volumes() { ${[...mountLines(version), GIVE_BACK_ROOM].join('; ')}; }
+mount_volumes() { ${[...mountLines(version), MOUNT_OPTIONS].join('; ')}; }
 ${scriptOf({ ...all, ...versionOf(version) })}`
   return `#${JSON.stringify({ ...all, id: LATER + id })}
 serial=${serial}; health_ports='${health?.ports.join('|') ?? ''}'; healthy_seconds=${health?.healthySeconds ?? ''}; deadline_seconds=${health?.deadlineSeconds ?? ''}${noteStamp(all.envStamp)}
@@ -229,5 +233,6 @@ function scriptOf(all: ImageSettings): string {
     .join('\n')}
 ${hidden.map(({ name, text }, index) => `export HIDE_${index}=${quoted(`${name}=${text}`)}`).join('\n')}
 ${startFunction(config, command, env)}
+${START_AGENT}
 `
 }

@@ -8,9 +8,11 @@ import { upgradeOrders } from '../containers/upgrade-orders.js'
 import type { VersionWatch } from '../containers/version-watch.js'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
+import { execOrder } from '../exec/exec-order.js'
 import { isImageName } from '../image-definition.js'
 import type { NextDefinition } from '../inline/next-definition.js'
 import type { MachineFiles } from '../machine-files.js'
+import type { InnerSocket } from '../network/inner-socket.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
@@ -29,6 +31,7 @@ export interface OrderParts {
   /** Present if it has no file, and was made from a disk image. */
   readonly next: NextDefinition | undefined
   readonly serial: SerialConsole
+  readonly connect: (guestPort: number) => InnerSocket
   readonly definition: () => MachineDefinition
   readonly isMoving: () => boolean
   /** Present while the node holds the guest for a moment, in which no order may let it run. */
@@ -73,6 +76,7 @@ export class GuestOrders {
         })),
       ...(isImage && imageOrders(parts, (work) => this.#step('taking its env', work))),
       ...(isImage && {
+        exec: execOrder({ ...parts, look: () => parts.condition.unlessHanging(() => parts.condition.look()) }),
         kill: async (_args: unknown, signal: AbortSignal) => ({ hasShutDown: await parts.condition.unlessHanging(() => kill(signal)) }),
       }),
       ...(next && {

@@ -3,9 +3,10 @@ import { once } from 'node:events'
 import { createServer, type Server, type Socket } from 'node:net'
 import { codeOf, Deferred, messageOf, SerialQueue, unlessAborted, writeAddress } from '@dwcp/base'
 import type { Clock, DoorStatus, WorkloadId } from '@dwcp/interface'
-import { type PublishedPort, parsePort } from './addresses.js'
+import { GATEWAY, type PublishedPort, parsePort } from './addresses.js'
+import { InnerSocket } from './inner-socket.js'
 import { ACK, type Flow, keyOf, NO_DATA, RST, resetFrames, type Segment, SYN, tcpFrame } from './packets.js'
-import { TcpConnection } from './tcp-connection.js'
+import { type ConnectionParts, TcpConnection } from './tcp-connection.js'
 
 export interface DoorParts {
   readonly workload: WorkloadId
@@ -57,7 +58,7 @@ export class Door {
     return { workload: this.#parts.workload, ports, connections: this.#connections.size }
   }
 
-  /** The flows of the connections that the guest has opened through this node. */
+  /** The flows whose address does not lead to this node: those that the guest has opened through it, and the node's own. */
   get exits(): readonly string[] {
     return [...this.#connections.keys()].filter((key) => !key.startsWith(`${this.#parts.address} `))
   }
@@ -120,6 +121,13 @@ export class Door {
     }
   }
 
+  /** Opens a connection of the node itself. It comes from the gateway's address, which no client and no other machine has. */
+  connect(guestPort: number): InnerSocket {
+    const [own, guests] = InnerSocket.pair()
+    this.#join(guests, this.#freeFlow(guestPort, GATEWAY))
+    return own
+  }
+
   /** Opens the connection that a guest asks for. @returns false if it is refused */
   call(flow: Flow, syn: Segment, dial: () => Socket | undefined): boolean {
     const socket = this.#counts.out < MAX_CONNECTIONS.out ? dial() : undefined
@@ -178,8 +186,8 @@ export class Door {
     this.#join(socket, this.#freeFlow(guestPort))
   }
 
-  #freeFlow(guestPort: number): Flow {
-    const nextFlow = (): Flow => ({ address: this.#parts.address, port: FIRST_PORT + (this.#nextPort++ % PORTS), guestPort })
+  #freeFlow(guestPort: number, address = this.#parts.address): Flow {
+    const nextFlow = (): Flow => ({ address, port: FIRST_PORT + (this.#nextPort++ % PORTS), guestPort })
     let flow = nextFlow()
     while (this.#connections.has(keyOf(flow)) || this.#probes.has(keyOf(flow))) flow = nextFlow()
     return flow
@@ -190,7 +198,7 @@ export class Door {
     return (this.#firstSyn + this.#parts.clock.monotonicMs() * SYN_STEPS_PER_MS) >>> 0
   }
 
-  #join(socket: Socket, flow: Flow, syn?: Segment): void {
+  #join(socket: ConnectionParts['socket'], flow: Flow, syn?: Segment): void {
     const { clock, send } = this.#parts
     const direction = syn === undefined ? 'in' : 'out'
     const onEnd = (): void => {

@@ -4,6 +4,7 @@ import type { Run } from './cable.js'
 import { Door } from './door.js'
 import { FrameExchange } from './frame-exchange.js'
 import type { Label } from './frame-link.js'
+import type { InnerSocket } from './inner-socket.js'
 import type { LocalGuest } from './local-guest.js'
 import { flowOf, readPacket, readSegment, resetFrames } from './packets.js'
 
@@ -94,6 +95,11 @@ export class FleetSwitch implements GuestNetwork {
   /** Says whether a guest accepts connections on a port, published or not. */
   async probe(id: WorkloadId, guestPort: number, signal: AbortSignal): Promise<boolean> {
     return (await this.#entries.get(id)?.door.probe(guestPort, signal)) ?? false
+  }
+
+  /** Opens a connection from this node itself to a guest. It is undefined unless the node has a door for that. */
+  connect(id: WorkloadId, guestPort: number): InnerSocket | undefined {
+    return this.#entries.get(id)?.door.connect(guestPort)
   }
 
   /** Keeps the door of a machine that is starting here. `isKnown` says whether the fleet lists another run of it. */

@@ -9,7 +9,7 @@
 // - Nagle's algorithm and delayed acknowledgements: all that is due leaves after each run of frames;
 // - path MTU discovery: the guest's SYN settles the size of segments;
 // - the checks of RFC 5961: a reset counts if it is within two windows of the expected position.
-import type { Socket } from 'node:net'
+import type { Duplex } from 'node:stream'
 import type { Clock } from '@dwcp/interface'
 import { ACK, FIN, type Flow, MAX_SEGMENT_BYTES, NO_DATA, PSH, RST, resetFrames, type Segment, SYN, tcpFrame } from './packets.js'
 import { hasGuestEnded, stateAfter, type TcpState } from './tcp-state.js'
@@ -17,7 +17,11 @@ import { hasGuestEnded, stateAfter, type TcpState } from './tcp-state.js'
 /** What a connection gets from its door. */
 export interface ConnectionParts {
   /** The socket to the other party. It must allow half-open connections, and may still be connecting. */
-  readonly socket: Socket
+  readonly socket: Duplex & {
+    readonly connecting: boolean
+    resetAndDestroy(): unknown
+    setKeepAlive(isOn: boolean, idleMs: number): unknown
+  }
   readonly flow: Flow
   /** The node's first sequence number. */
   readonly ownSyn: number
@@ -118,7 +122,9 @@ export class TcpConnection {
     socket.on('connect', () => this.#flushSoon())
     socket.on('drain', () => this.#offeredBytes < WINDOW_BYTES / 2 && this.#acknowledge())
     socket.on('error', () => undefined)
-    socket.on('close', (hadError) => (hadError || !socket.readableEnded || !hasGuestEnded(this.#state) ? this.reset() : this.#flushSoon()))
+    socket.on('close', (hadError?: boolean) =>
+      hadError || !socket.readableEnded || !hasGuestEnded(this.#state) ? this.reset() : this.#flushSoon(),
+    )
     this.#flushSoon()
   }
 

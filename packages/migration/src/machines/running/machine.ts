@@ -149,6 +149,7 @@ export class Machine implements HostedWorkload {
       versions: this.#versions,
       next: this.#next,
       serial,
+      connect: (guestPort) => network.connect(id, guestPort),
       isMoving,
       holding: () => this.#backups.holding,
       gate: this.replica?.gate,

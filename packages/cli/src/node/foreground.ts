@@ -105,7 +105,13 @@ export async function runForeground(options: ForegroundOptions): Promise<void> {
   await attended?.finish?.()
   const drain = (more?: DrainOptions): Promise<unknown> =>
     showDrain(output, (onProgress) => node.drain({ only: 'durable', timeoutMs: drainTimeoutMs, onProgress, ...more }))
-  if (drainTimeoutMs > 0 && !hostDown?.aborted) await drain()
+  // A SIGTERM can overtake the SIGPWR before it. The drain that it has begun gives way, and the node takes nothing in between.
+  if (drainTimeoutMs > 0 && !hostDown?.aborted) {
+    node.fleet.setDraining(true)
+    await drain(withoutUndefined({ signal: hostDown })).catch((error: unknown) => {
+      if (!hostDown?.aborted) throw error
+    })
+  }
   if (hostDown?.aborted) await drain({ shutdownTimeoutMs })
   const here = node.workloads().filter(({ state, durable }) => durable === undefined && (state === 'running' || state === 'leaving'))
   const lost = here.flatMap((one) => (one.outlivesNode ? [] : [one.id]))

@@ -7,6 +7,7 @@ import { cliError } from '../errors.js'
 import { quorumOf } from '../group/group-text.js'
 import { type MemberStatus, statusIn } from '../group/members.js'
 import { listenForInterruption } from '../interruption.js'
+import { warnOfSnapshots } from '../machines/snapshot-warning.js'
 import { throttleLines } from '../migration-text.js'
 import { stamped } from '../node-log.js'
 import type { Output } from '../output.js'
@@ -50,6 +51,7 @@ export function addDrainCommand(program: Command): void {
         const answer = await caller.call('drain', { timeoutMs: timeout, toUntrusted }, { signal, onEvent })
         return answerWith<DrainReport>(answer, 'moved', 'stayed', 'copies')
       })
+      await warnOfSnapshots(node)
       const left = [...stayed.map(({ workload }) => workload), ...copies]
       if (left.length > 0) throw cliError('ERR_CLI_NOT_DRAINED', `the node is still needed for ${left.join(', ')}`)
       if (degraded !== undefined)

@@ -3,7 +3,7 @@
 import { randomUUID } from 'node:crypto'
 import { mkdir, open, readdir, rename, rm, rmdir, stat, utimes } from 'node:fs/promises'
 import { basename, dirname, join } from 'node:path'
-import { ignoring, isSystemError, messageOf, SerialQueue, syncDirectory, writeAll } from '@dwcp/base'
+import { ignoring, isSystemError, KeyedSerialQueue, messageOf, syncDirectory, writeAll } from '@dwcp/base'
 import { type ArchiveSink, isDwcpError, type Snapshot, type SnapshotOrder, type SnapshotStore, type WorkloadId } from '@dwcp/interface'
 import { DiskRoom, mib } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
@@ -39,7 +39,7 @@ const MAX_REMEMBERED = 4096
 export class MachineSnapshots implements SnapshotStore {
   readonly #directory: string
   readonly #folder: string
-  readonly #turns = new Map<WorkloadId, SerialQueue>()
+  readonly #turns = new KeyedSerialQueue<WorkloadId>()
   /** The stamps of the files that were written or verified. A new snapshot builds on those without reading them again. */
   readonly #sound = new Set<string>()
 
@@ -217,9 +217,7 @@ export class MachineSnapshots implements SnapshotStore {
   }
 
   #inTurn<T>(id: WorkloadId, signal: AbortSignal, work: (links: readonly Link[]) => Promise<T>): Promise<T> {
-    const turns = this.#turns.get(id) ?? new SerialQueue()
-    this.#turns.set(id, turns)
-    return turns.run(async () => {
+    return this.#turns.run(id, async () => {
       signal.throwIfAborted()
       return work(await linksIn(this.#folderOf(id)))
     })

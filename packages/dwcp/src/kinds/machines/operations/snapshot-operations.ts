@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import type { NodeDisks } from '../../../fleet/disk-records.js'
 import { findOwner } from '../../../operations/entry/forwarding.js'
 import { DEPLOY, type OperationContext, type Operations, operation, VIEW } from '../../../operations/entry/operation.js'
-import { Count, Text } from '../../../operations/entry/schemas.js'
+import { Count, Flag, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
 import { MACHINE_KIND } from '../../kind-names.js'
 import { stepOn } from './snapshot-steps.js'
@@ -42,14 +42,14 @@ export const SNAPSHOT_OPERATIONS: Operations = {
 
   'snapshot.list': operation({
     summary:
-      'Lists the snapshots of one virtual machine or of all, the oldest first. `unanswered` has the nodes that have not said what they have.',
+      'Lists the snapshots of one virtual machine or of all, the oldest first, and with `isLocal` only those on this node. `unanswered` has the nodes that have not said what they have.',
     ...VIEW,
     tenants: 'confined',
-    args: v.object({ workload: v.optional(Text) }),
+    args: v.object({ workload: v.optional(Text), isLocal: Flag }),
     result: v.object({ snapshots: v.array(Listed), unanswered: v.array(Text) }),
-    async handle({ workload }, context) {
+    async handle({ isLocal, workload }, context) {
       const tenant = context.role && context.tenant
-      const survey = (): ReturnType<typeof surveySnapshots> => surveySnapshots(workload, context)
+      const survey = (): ReturnType<typeof surveySnapshots> => surveySnapshots(workload, context, isLocal)
       const { snapshots, unanswered } = await (workload === undefined ? survey() : confined(workload, context, survey))
       return { snapshots: snapshots.filter((one) => tenant === undefined || one.workload.startsWith(`${tenant}/`)).map(listed), unanswered }
     },

@@ -39,7 +39,7 @@ export async function ownSnapshots(workload: WorkloadId | undefined, { context }
 }
 
 /** Asks all nodes for the snapshots of one machine, or of all. A node outside the trusted domain has none, and is not believed. */
-export async function surveySnapshots(workload: WorkloadId | undefined, context: OperationContext): Promise<SnapshotSurvey> {
+export async function surveySnapshots(workload: WorkloadId | undefined, context: OperationContext, isLocal = false): Promise<SnapshotSurvey> {
   const { fleet, signal } = context
   const { calls, disks, view } = fleet
   const unanswered: NodeId[] = []
@@ -47,7 +47,7 @@ export async function surveySnapshots(workload: WorkloadId | undefined, context:
     .nodes()
     .filter(
       ({ domain, id, isSelf, kinds }) =>
-        isSelf || (kinds?.includes(MACHINE_KIND) && domain !== 'untrusted' && view.supports(id, 'snapshots')),
+        isSelf || (!isLocal && kinds?.includes(MACHINE_KIND) && domain !== 'untrusted' && view.supports(id, 'snapshots')),
     )
   const lists = await Promise.all(
     asked.map(async ({ id: node, isSelf, state }) => {

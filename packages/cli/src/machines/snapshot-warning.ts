@@ -1,0 +1,15 @@
+import { answerWith, printWarning } from '../control/call.js'
+import type { ReachedNode } from '../state-directory.js'
+
+interface Listing {
+  readonly snapshots: readonly { readonly workload: string }[]
+}
+
+/** Names the machines of which a drained node keeps snapshots, since those are lost with its disk. */
+export async function warnOfSnapshots({ caller }: ReachedNode): Promise<void> {
+  // Best effort: an older node has no snapshots, and the drain is done anyway.
+  const answer = await caller.call('snapshot.list', { isLocal: true }).catch(() => undefined)
+  const machines = new Set(answer === undefined ? [] : answerWith<Listing>(answer, 'snapshots').snapshots.map(({ workload }) => workload))
+  if (machines.size > 0)
+    printWarning(`the snapshots of ${[...machines].join(', ')} stay on this node, and can be restored only while it runs`)
+}

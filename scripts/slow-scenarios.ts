@@ -21,6 +21,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/machines/exec/exec.scenario.test.ts',
   'packages/cli/test/machines/images.scenario.test.ts',
   'packages/cli/test/machines/interrupted.scenario.test.ts',
+  'packages/cli/test/machines/snapshots.scenario.test.ts',
   'packages/cli/test/recovery.scenario.test.ts',
   'packages/cli/test/released-abbbe3a3.scenario.test.ts',
   'packages/cli/test/revert.scenario.test.ts',

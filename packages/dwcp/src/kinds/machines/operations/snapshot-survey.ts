@@ -39,7 +39,11 @@ export async function ownSnapshots(workload: WorkloadId | undefined, { context }
 }
 
 /** Asks all nodes for the snapshots of one machine, or of all. A node outside the trusted domain has none, and is not believed. */
-export async function surveySnapshots(workload: WorkloadId | undefined, context: OperationContext, isLocal = false): Promise<SnapshotSurvey> {
+export async function surveySnapshots(
+  workload: WorkloadId | undefined,
+  context: OperationContext,
+  isLocal = false,
+): Promise<SnapshotSurvey> {
   const { fleet, signal } = context
   const { calls, disks, view } = fleet
   const unanswered: NodeId[] = []

@@ -18,6 +18,7 @@ const READERS: Readonly<Record<string, string>> = {
   'interface/src/older-messages.ts': 'released nodes',
   'migration/src/machines/backup/archive-file.ts': 'the addon',
   'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
+  'migration/src/machines/stream/nbd-client.ts': 'the C library, through the addon',
   'migration/src/programs/log/piped-pages.ts': 'the addon',
   'migration/src/programs/log/recovery.ts': 'V8',
   'program/src/messages/values.ts': 'the JavaScript engines, and only the wording of a refusal depends on it',

@@ -63,7 +63,7 @@ export function addStartCommands(program: Command): void {
     )
     .option('--force-disks', 'boot the disks that the node has of a machine, although they are not its newest; later writes are lost')
     .conflicts('blankDisks')
-    .yes('with --blank-disks or --force-disks: do not ask at a terminal')
+    .yes('with --blank-disks, --force-disks or a volume to delete: do not ask at a terminal')
     .option('--id <name>', 'the name of the workload on all nodes (default: the name of the program or machine)')
     .option('--on <node>', 'the name of a node of the fleet, or auto for the best one')
     .parsed('--demand <resources>', 'what the workload reserves on its node, such as cpu=0.5,memory=256MiB', parseResources)

@@ -34,6 +34,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/control/test/going-back.scenario.test.ts',
   'packages/control/test/identities.scenario.test.ts',
   'packages/control/test/loop.scenario.test.ts',
+  'packages/control/test/cluster-reboot.scenario.test.ts',
   'packages/control/test/lost-machines.scenario.test.ts',
   'packages/control/test/lost-state.scenario.test.ts',
   'packages/control/test/machine-backups.scenario.test.ts',

@@ -37,7 +37,8 @@ off() {
   boot_former
   poweroff -f
 }
-fail() { say error "$1"; take_back "$1"; off; }
+# A stop takes the disks away from a boot that is under way, which says nothing about the image.
+fail() { [ -e /stopping ] || { say error "$1"; take_back "$1"; }; off; }
 part() { dd if=/dev/vda bs=1M iflag=skip_bytes,count_bytes skip="$1" count="$2" status=none; }
 ${INSIDE}
 tool() { name=$1; shift; "$tools/ld-linux-x86-64.so.2" --library-path "$tools" "$tools/$name" "$@"; }

@@ -1,8 +1,9 @@
 // Nodes and hosts are cut short at the steps of an order, and the next process goes on. The guest hears its power button.
 import { existsSync, readFileSync, writeFileSync } from 'node:fs'
 import { join } from 'node:path'
+import { createQemuDriver } from '@dwcp/migration/qemu'
 import { politeArgs, politeFirmware } from '@dwcp/sim'
-import { describe, expect, test } from 'vitest'
+import { describe, expect, onTestFinished, test } from 'vitest'
 import { killHost, openTrio, SOON, whole } from './kept-sites.ts'
 import { byteOf, DISK, runAndWrite, start, stop, twoSites } from './off-sites.ts'
 import { host, openSite, type Site } from './tiny-machines.ts'
@@ -62,6 +63,22 @@ describe.runIf(host.problem === undefined)('a machine', { timeout: 180_000 }, ()
       await expectNoProblem(a)
       expect([statusOn(a), await a.pid()]).toEqual(['stopped', 0])
     }
+  })
+
+  test('reboots by the order of a driver that has no node', async () => {
+    const a = await politeSite()
+    await stop(a)
+    const before = lifeOn(a)
+    const driver = createQemuDriver({ definitions: a.definitions, directory: join(a.definitions, 'alone') })
+    const machine = await driver.run({ id: 'alone', machine: 'vm' })
+    onTestFinished(() => machine.close())
+    await machine.resume()
+    await lives(a, `${before}B`)
+    const reboot = (timeoutMs: number) => machine.orders?.['reboot']?.({ timeoutMs }, new AbortController().signal)
+    expect(await reboot(60_000)).toMatchObject({ isClean: true })
+    await lives(a, `${before}BSB`)
+    expect(await reboot(0)).toMatchObject({ isClean: false })
+    await lives(a, `${before}BSBB`)
   })
 
   test('is pending while it cannot start again, which becomes a problem, and starts when it can', async () => {

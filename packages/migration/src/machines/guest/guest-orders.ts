@@ -16,7 +16,7 @@ import type { InnerSocket } from '../network/inner-socket.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { growDisk } from './disk-growth.js'
 import type { GuestCondition } from './guest-condition.js'
-import { holdPower, powerIn, pressPowerButton, resetGuest, restoreActions, resumeGuest } from './guest-power.js'
+import { awaitShutdown, holdPower, powerIn, pressPowerButton, resetGuest, restoreActions, resumeGuest } from './guest-power.js'
 import type { SerialConsole } from './serial-console.js'
 
 export interface OrderParts {
@@ -42,6 +42,7 @@ export interface OrderParts {
 
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
+const Reboot = v.object({ timeoutMs: v.number() })
 const Growth = v.object({ disk: v.number(), sizeBytes: v.number() })
 const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
 const Typed = v.object({ data: v.string() })
@@ -65,6 +66,11 @@ export class GuestOrders {
       await holdPower(qmp, parts.definition())
       condition.isRebooting = true
       return {}
+    }
+    const release = async (): Promise<void> => {
+      if (!condition.isRebooting) return
+      condition.isRebooting = false
+      await unlessAborted(condition.hang, restoreActions(qmp, parts.definition()))
     }
     this.table = {
       ...(versions &&
@@ -94,11 +100,18 @@ export class GuestOrders {
         })),
       'guest.hold': () => this.#step('rebooting', hold),
       'guest.reset': () => this.#step('rebooting', async () => ({ isClean: await resetGuest(qmp) })),
-      'guest.release': async () => {
-        if (!condition.isRebooting) return
-        condition.isRebooting = false
-        await unlessAborted(condition.hang, restoreActions(qmp, parts.definition()))
-      },
+      'guest.release': release,
+      // For a program that uses the driver without a node.
+      reboot: (args, signal) =>
+        this.#change('rebooting', async () => {
+          const { timeoutMs } = v.parse(Reboot, args)
+          await hold()
+          await using _held = { [Symbol.asyncDispose]: release }
+          if (timeoutMs > 0) await awaitShutdown(qmp, timeoutMs, signal)
+          if (timeoutMs > 0 && isImage && !signal.aborted) await kill(signal)
+          if ((await qmp.status()) !== 'shutdown') signal.throwIfAborted()
+          return { isClean: await resetGuest(qmp) }
+        }),
       'grow-disk': (args) =>
         this.#change('being given a larger disk', async () => {
           const { disk, sizeBytes } = v.parse(Growth, args)

@@ -1,5 +1,7 @@
 // The buttons of a machine. None of them ends QEMU, whatever state the guest is in, but a guest may answer the power button by shutting down.
 import { once } from 'node:events'
+import { LinkedAbort } from '@dwcp/base'
+import { systemClock } from '@dwcp/interface'
 import type { MachineDefinition } from '../definition.js'
 import { machineError } from '../errors.js'
 import type { Qmp } from '../qmp.js'
@@ -35,6 +37,14 @@ export async function holdPower(qmp: Qmp, definition: MachineDefinition): Promis
       `the "args" of ${definition.file} turn a reset into a shutdown, as -no-reboot does: stop the machine, and start it again`,
     )
   await qmp.call('set-action', { shutdown: 'pause', reboot: 'reset' })
+}
+
+/** Asks a guest whose power is held to shut down, and waits for that, for at most `timeoutMs`. */
+export async function awaitShutdown(qmp: Qmp, timeoutMs: number, signal: AbortSignal): Promise<void> {
+  using late = new LinkedAbort(signal, qmp.closed).abortAfter(systemClock, timeoutMs, () => undefined)
+  const shutdown = once(qmp.events, 'SHUTDOWN', { signal: late.signal }).catch(() => undefined)
+  if (await pressPowerButton(qmp)) await shutdown
+  late.abort()
 }
 
 /** Boots the guest anew. @returns whether it had shut down */

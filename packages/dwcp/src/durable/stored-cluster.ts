@@ -26,7 +26,8 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   const stored = await storedCluster(dataDirectory)
   if (stored === undefined || !(await readdir(directory)).some((name) => name.endsWith('.image'))) return
   const refusal = (problem: string): DwcpError => new DwcpError('ERR_CORE_STORED_WORKLOAD', `${directory} has durable workloads ${problem}`)
-  if (stored !== clusterOf(group) && stored !== (group?.recoverFromCluster ?? group?.successorOf)) {
+  const expected = [clusterOf(group), group?.recoverFromCluster ?? group?.successorOf]
+  if (!expected.includes(stored) && !(await isDamaged(stored, expected, join(dataDirectory, 'consensus')))) {
     if (stored === NO_GROUP) throw refusal('that ran without a group: start the node as before')
     const along = group === undefined ? '' : `, or add --successor-of ${stored} to take them along if this group succeeds that one`
     throw refusal(`that ran in the group of the cluster "${stored}": start the node as before, with its --group and --cluster${along}`)
@@ -34,6 +35,15 @@ export async function requireOwnershipRecords(dataDirectory: string, group: Grou
   const records = join(dataDirectory, stored === NO_GROUP ? 'ownership/ownership.journal' : 'consensus')
   if (!existsSync(records))
     throw refusal(`whose ownership is unknown, since ${records} is missing: restore it, or move that folder away to give them up`)
+}
+
+/** The name has no checksum, but the group's log has. It is damaged if the log knows only of the clusters that the node was started for. */
+async function isDamaged(stored: string, expected: readonly (string | undefined)[], consensus: string): Promise<boolean> {
+  if (stored === NO_GROUP || !existsSync(consensus)) return false
+  const { openWal } = await import('@dwcp/acp')
+  await using wal = await openWal(consensus)
+  const logs = wal.logs()
+  return logs.length > 0 && logs.every(({ cluster }) => expected.includes(cluster))
 }
 
 async function storedCluster(dataDirectory: string): Promise<string | undefined> {

@@ -14,7 +14,7 @@ const RETRY_MS = 250
 const WARN_AT_ATTEMPT = 8
 /** How much later another host may begin a shutdown of the whole cluster, and still be known to go down before anything moves. */
 const SKEW_MS = 3000
-/** How long the end of a guest may take after its time-out: the kill of an image's command, and QEMU's last writes. */
+/** How long the end of a guest may take after its time-out: the kill of an image's command, and the machine's last writes. */
 const POWER_OFF_MS = 15_000
 /** How long the group gets to record an end. It may have lost its majority, and then hears of it after the boot. */
 const RECORD_MS = 3000

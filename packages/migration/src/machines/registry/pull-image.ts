@@ -3,12 +3,12 @@ import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { closeSync, fstatSync, openSync, read } from 'node:fs'
-import { mkdtemp, readdir, readFile, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { promisify } from 'node:util'
-import { checkString, codeOf } from '@dwcp/base'
+import { checkString, codeOf, readFileLimited } from '@dwcp/base'
 import type { WorkloadImage } from '@dwcp/interface'
 import { badImage } from '../containers/archive.js'
 import { tarOfImage } from '../containers/open-image.js'
@@ -28,6 +28,8 @@ const PREFIX = 'docker://'
 const POLL_MS = 250
 const PIECE_BYTES = 1 << 20
 const MAX_REPORT_LENGTH = 4096
+/** The most that skopeo takes from a registry. */
+const MAX_MANIFEST_BYTES = 4 << 20
 /** What to do about the usual failures, by the words of skopeo. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
   [/unauthorized|denied|authentication required/i, 'If the name is right, log in first with "skopeo login" or "docker login"'],
@@ -115,7 +117,7 @@ async function bytesIn(folder: string): Promise<number> {
 async function asLayout(folder: string): Promise<readonly string[]> {
   const manifest = join(folder, 'manifest.json')
   const digest = createHash('sha256')
-    .update(await readFile(manifest))
+    .update(await readFileLimited(manifest, { maxBytes: MAX_MANIFEST_BYTES }))
     .digest('hex')
   await rename(manifest, join(folder, digest))
   await writeFile(join(folder, 'index.json'), JSON.stringify({ manifests: [{ digest: `sha256:${digest}` }] }))

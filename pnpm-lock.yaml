@@ -96,6 +96,9 @@ importers:
       '@vitest/coverage-v8':
         specifier: 4.1.12
         version: 4.1.12(vitest@4.1.12)
+      fast-check:
+        specifier: 4.10.2
+        version: 4.10.2
       pnpm:
         specifier: 12.21.0
         version: 12.21.0

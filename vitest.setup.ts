@@ -1,4 +1,5 @@
 import { join } from 'node:path'
+import fc from 'fast-check'
 import { afterAll, afterEach, expect } from 'vitest'
 
 /** Compares bytes at once. Vitest would compare them one by one, which takes a second for a few hundred thousand. */
@@ -7,6 +8,9 @@ function areBytesEqual(one: unknown, other: unknown): boolean | undefined {
 }
 
 expect.addEqualityTesters([areBytesEqual])
+
+// By itself, fast-check would draw from the clock, and the same commit could pass once and then fail.
+fc.configureGlobal({ seed: Number(process.env['DWCP_SEED'] ?? 1) })
 
 // The code that breaks an invariant may catch the error, and a test would then pass.
 const broken: Error[] = []

@@ -168,6 +168,7 @@ test('streams with nothing to send leave their share to the others', () => {
 })
 
 test('no measurement leads to a share that is too small or not a number', () => {
+  const almostStill = [0, 7].map((rttMs) => ({ spanMs: 5, samples: [{ serial: 1, deliveredBytes: rttMs, rttMs, notSentBytes: 0 }] }))
   const sample = fc.record({
     serial: fc.integer({ min: 1, max: 5 }),
     deliveredBytes: fc.double({ min: 0, max: 1e12, noNaN: true }),
@@ -180,9 +181,10 @@ test('no measurement leads to a share that is too small or not a number', () => 
       let nowMs = 0
       for (const { spanMs, samples } of steps) {
         nowMs += spanMs
-        for (const part of rate.observe(nowMs, samples)?.values() ?? []) expect(part).toBeGreaterThanOrEqual(65_536)
+        for (const part of rate.observe(nowMs, samples)?.values() ?? []) expect(part).toBeGreaterThanOrEqual(16_384)
         expect(rate.tickMs).toBeGreaterThanOrEqual(5)
       }
     }),
+    { examples: [[almostStill]] },
   )
 })

@@ -56,6 +56,10 @@ test.runIf(IS_WHOLE)('three members keep the newest images of a spec, and delete
   await expect(read()).rejects.toThrow('is damaged')
   await eventually(async () => expect(await read()).toBe(third.image.lengthBytes))
 
+  for (const volumes of [['data:delete', 'logs:/logs'], ['data:/data']]) await a.control.apply(spec({ image: third.image, volumes }))
+  await a.control.rollback('db')
+  expect((await a.control.history('db')).revisions.at(-1)?.spec['volumes']).toEqual(['logs:/logs'])
+
   await a.control.delete('db', { wait: true })
   members.skip(3_600_000)
   await allHave()

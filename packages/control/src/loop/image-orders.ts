@@ -8,7 +8,7 @@ import { releaseTakenBack } from '../plan/outcome.js'
 import type { Action } from '../plan/plan-types.js'
 import { parseSpec } from '../specs/check-specs.js'
 import { healthRulesOf } from '../specs/health.js'
-import { machineOptionsOf, programIn, UNKNOWN_VERSION } from '../specs/image-specs.js'
+import { machineOptionsOf, programIn, UNKNOWN_VERSION, withoutDeletions } from '../specs/image-specs.js'
 import type { WorkloadSpec } from '../specs/spec.js'
 import { fileOf, obtainImage } from '../store/image-copies.js'
 import type { Parts } from './parts.js'
@@ -87,10 +87,12 @@ function unlessForDisks(error: unknown): Promise<boolean> {
 }
 
 /** The loop judges this start itself, since the guest could go back to the former image, but not to the former options. */
-async function run({ node }: Parts, { memo, options }: ImageOrder, { label, spec }: Version, image: WorkloadImage): Promise<void> {
+async function run({ node }: Parts, order: ImageOrder, { label, spec }: Version, image: WorkloadImage): Promise<void> {
+  const { memo, options, workload } = order
+  const former = label !== workload.program && withoutDeletions(spec)
   // A machine that was made by hand may have its data outside of volumes.
   const replacesImage = (memo?.release?.from ?? UNKNOWN_VERSION) !== UNKNOWN_VERSION
-  const what = { image, ...machineOptionsOf(spec), ...withoutUndefined({ command: spec.command }), label }
+  const what = { image, ...machineOptionsOf(spec), ...withoutUndefined({ command: spec.command }), ...former, label }
   await node.run({ ...what, replacesImage, replacesEnv: true, health: false }, { ...options, env: spec.env ?? {} })
 }
 

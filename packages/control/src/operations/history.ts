@@ -4,6 +4,7 @@ import { programsSince, whyNoWayBack } from '../loop/going-back.js'
 import type { Parts } from '../loop/parts.js'
 import { refusal } from '../specs/check-specs.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
+import { withoutDeletions } from '../specs/image-specs.js'
 import { namesOf, type Spec, type SpecName } from '../specs/spec.js'
 import { holdersOf } from '../store/image-copies.js'
 import { isSameRelease, type Revision, releaseOf } from '../store/revisions.js'
@@ -89,6 +90,7 @@ export async function rollBack(
   const keepsCount = Number(count) > Number(target.spec['count']) && (call.tenant !== undefined || revisions.at(-1)?.halt !== undefined)
   const spec = {
     ...releaseOf(target.spec),
+    ...withoutDeletions(target.spec),
     ...(keepsCount && { count }),
     ...('stopped' in stored.spec && { stopped: stored.spec.stopped }),
   }

@@ -37,6 +37,10 @@ export const isImageVersion = (program: string): boolean => program.startsWith(P
 export const machineOptionsOf = (spec: Keys): Readonly<Record<string, unknown>> =>
   Object.fromEntries(MACHINE_KEYS.flatMap((key) => (spec[key] === undefined ? [] : [[key, spec[key]]])))
 
+/** What a former revision has deleted may have been made again since, so going back to that revision must delete nothing. */
+export const withoutDeletions = ({ volumes }: Keys): Pick<WorkloadSpec, 'volumes'> =>
+  Array.isArray(volumes) ? { volumes: volumes.filter((text: string) => !text.endsWith(':delete')) } : {}
+
 /** What the rollouts release for a spec: the digest of its program, or the version of its image. */
 export function programIn(spec: Keys): string | undefined {
   const { command, env, image, program } = spec

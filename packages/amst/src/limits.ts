@@ -1,3 +1,5 @@
+import { STREAM_PING_MS, STREAM_SILENCE_MS } from '@dwcp/base'
+
 /** Limits on what a peer may use, and on what may wait at this end. Each is an option; the defaults are {@link DEFAULT_LIMITS}. */
 export interface AmstLimits {
   /** The largest number of object bytes in one chunk. Must be at most a quarter of each window. */
@@ -68,8 +70,8 @@ export const DEFAULT_LIMITS: AmstLimits = {
   // A caller has up to 16 such connections, for a few round trips.
   unauthenticatedConnections: 512,
   handshakeTimeoutMs: 10_000,
-  keepAliveMs: 5000,
-  idleTimeoutMs: 20_000,
+  keepAliveMs: STREAM_PING_MS,
+  idleTimeoutMs: STREAM_SILENCE_MS,
   restMs: 0,
   // Long enough for a network outage of two minutes. What waits meanwhile stays within the other limits.
   reconnectMs: 120_000,

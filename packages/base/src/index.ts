@@ -39,6 +39,29 @@ export { Deferred } from './deferred.js'
 export { disposable, disposeOnError, registerOnce } from './disposable.js'
 export { type ReplaceFileOptions, replaceFile, type UntilRoomOptions, untilRoom, writeAgain, writeAll } from './durable-file.js'
 export { asError, codeOf, ignoring, isAddressInUse, isSystemError, messageOf } from './error-text.js'
+export {
+  APPEND_TIMEOUT_MS,
+  CHECKPOINT_TIMEOUT_MS,
+  cutOffLimitMs,
+  DEFERRAL_MS_MAX,
+  DISCONNECTED_MS,
+  ELECTION_TIMEOUT_MS,
+  FAILBACK_COOLDOWN_MS,
+  FAILOVER_AFTER_MS,
+  GONE_AFTER_MS,
+  GRACE_MS,
+  HEARTBEAT_MS,
+  LATE_MS,
+  PROBE_INTERVAL_MS,
+  QEMU_COMMAND_MS,
+  replicaSilenceMs,
+  STAGGER_MS,
+  STALL_MS,
+  STREAM_PING_MS,
+  STREAM_SILENCE_MS,
+  SUSPICION_INTERVALS,
+  stuckLimitMs,
+} from './failover-limits.js'
 export { HANG_MS, HangWatch } from './hang-watch.js'
 export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'

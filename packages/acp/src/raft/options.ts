@@ -1,3 +1,5 @@
+import { ELECTION_TIMEOUT_MS } from '@dwcp/base'
+
 /** Timeouts of a member, and how much it sends before it waits for acknowledgements. */
 export interface RaftOptions {
   /** A member that hears no leader for one to two times this long starts an election. @defaultValue 1000 */
@@ -22,7 +24,7 @@ export interface RaftOptions {
 
 export const RAFT_DEFAULTS: RaftOptions = {
   // This is ten heartbeats, and many round trips between any two places on earth (thesis, § 9.2).
-  electionTimeoutMs: 1000,
+  electionTimeoutMs: ELECTION_TIMEOUT_MS,
   heartbeatMs: 100,
   appendBytes: 1_048_576,
   // 64 appends of 1 MiB allow a gigabyte a second at a round trip of 60 ms.

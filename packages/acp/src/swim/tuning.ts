@@ -1,3 +1,5 @@
+import { PROBE_INTERVAL_MS, SUSPICION_INTERVALS } from '@dwcp/base'
+
 /** The pace and the limits of membership. All members of a fleet should have the same. */
 export interface SwimTuning {
   /** How often a member probes one of its neighbours. The timeouts are multiples of it. */
@@ -11,7 +13,12 @@ export interface SwimTuning {
 }
 
 /** The defaults suit a datacenter and the internet alike, because timeouts grow with the measured round trips. */
-export const SWIM_DEFAULTS: SwimTuning = { probeIntervalMs: 1000, suspicionIntervals: 2, goneListedMs: 3_600_000, membersMax: 10_000 }
+export const SWIM_DEFAULTS: SwimTuning = {
+  probeIntervalMs: PROBE_INTERVAL_MS,
+  suspicionIntervals: SUSPICION_INTERVALS,
+  goneListedMs: 3_600_000,
+  membersMax: 10_000,
+}
 
 /** How often the driver calls `tick` in a probe interval. */
 export const TICKS_PER_INTERVAL = 10

@@ -4,7 +4,7 @@ import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSyn
 import { connect, createServer, Socket } from 'node:net'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { onAbort, readStartSync, unlessAborted } from '@dwcp/base'
+import { onAbort, QEMU_COMMAND_MS, readStartSync, unlessAborted } from '@dwcp/base'
 import { CONSOLE_LOG, ConsoleHistory } from './console-history.js'
 import { DISK_NAME, type DriveRole, hasOwnSerial, type MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
@@ -35,7 +35,6 @@ const CABLE = [
   ['-device', `virtio-net-pci,netdev=dwcp,mac=${GUEST_MAC},host_mtu=${MTU_BYTES},guest_announce=off,romfile=`],
 ].flat()
 const POLL_MS = 4
-const ANSWER_TIMEOUT_MS = 30_000
 /** How long QEMU may take to write its disks out before it is killed. */
 const QUIT_TIMEOUT_MS = 10_000
 const LOG_TAIL_BYTES = 1500
@@ -102,7 +101,7 @@ export class QemuProcess {
 
   static async #open(files: MachineFiles, pid: number): Promise<QemuProcess> {
     const descriptor = openSync(files.directory, 'r')
-    const late = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
+    const late = AbortSignal.timeout(QEMU_COMMAND_MS)
     let socket: Socket | undefined
     try {
       while (socket === undefined) {
@@ -125,7 +124,7 @@ export class QemuProcess {
 
   /** @throws `ERR_MACHINE_QEMU` if QEMU hangs */
   async requireAnswer(): Promise<void> {
-    const late = AbortSignal.timeout(ANSWER_TIMEOUT_MS)
+    const late = AbortSignal.timeout(QEMU_COMMAND_MS)
     await unlessAborted(late, this.qmp.status()).catch((error: unknown) => {
       throw late.aborted ? silentError(this.#files, this.pid) : error
     })
@@ -262,7 +261,7 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
 }
 
 function silentError({ directory }: MachineFiles, pid: number): Error {
-  return machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${directory}) has not answered for ${ANSWER_TIMEOUT_MS} ms`)
+  return machineError('ERR_MACHINE_QEMU', `QEMU (process ${pid}, ${directory}) has not answered for ${QEMU_COMMAND_MS} ms`)
 }
 
 function endedError(files: MachineFiles): Error {

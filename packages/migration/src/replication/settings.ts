@@ -1,3 +1,4 @@
+import { FAILOVER_AFTER_MS } from '@dwcp/base'
 import type { DurableSettings } from '@dwcp/interface'
 import * as v from 'valibot'
 import { Count } from '../engine/parser.js'
@@ -5,7 +6,7 @@ import { Count } from '../engine/parser.js'
 export const Positive: v.GenericSchema<number> = v.pipe(v.number(), v.finite(), v.gtValue(0))
 const Settings = v.object({
   replicas: v.optional(Count, 0),
-  takeOverMs: v.optional(Positive, 3000),
+  takeOverMs: v.optional(Positive, FAILOVER_AFTER_MS),
   whenFewer: v.optional(v.picklist(['go on', 'wait']), 'go on'),
   replayMs: v.optional(Positive, 1000),
   logBytes: v.optional(Positive, 64 << 20),

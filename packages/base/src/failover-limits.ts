@@ -1,0 +1,49 @@
+// Each time limit that bears on failover. A wrong one costs a pause or a needless failover, and never an answer.
+
+/** A healthy node on a host with processor time to spare answers within this time, wherever on earth it is. */
+export const LATE_MS = 1_000
+/** How long a disk, a QEMU, a `qemu-nbd` or a worker may give no answer before it counts as failed. A slow one answers sooner. */
+export const HANG_MS = 10_000
+/** The longest that a verdict is put off, be it because the judge's host is starved or because nobody calls the workload. */
+export const DEFERRAL_MS_MAX = 30_000
+
+/** The transport gives a stream up when nothing has arrived on it for this long. */
+export const STREAM_SILENCE_MS: number = 2 * HANG_MS
+export const STREAM_PING_MS: number = STREAM_SILENCE_MS / 4
+/** How often membership probes a neighbour, and for how many of these intervals a confirmed suspect may refute in a small fleet. */
+export const PROBE_INTERVAL_MS: number = LATE_MS
+export const SUSPICION_INTERVALS = 2
+/** A node that membership has just declared gone has been silent for about this long, or longer. */
+export const GONE_AFTER_MS: number = (1 + SUSPICION_INTERVALS) * PROBE_INTERVAL_MS
+/** A voter that hears no leader for one to two times this long starts an election. */
+export const ELECTION_TIMEOUT_MS: number = LATE_MS
+/** How long QEMU may take for a command, while it still answers others. */
+export const QEMU_COMMAND_MS: number = 3 * HANG_MS
+
+/** How often an owner tells its replicas that it lives. */
+export const HEARTBEAT_MS: number = LATE_MS / 4
+/** The default of `failoverAfterMs`: for how long an owner may be silent. */
+export const FAILOVER_AFTER_MS: number = 3 * LATE_MS
+/** After its connection has ended, an owner that lives has this long to send another heartbeat. Machines wait for silence instead. */
+export const DISCONNECTED_MS: number = HEARTBEAT_MS + 50
+/** Each replica tries to take over this much later than the one before it. */
+export const STAGGER_MS: number = LATE_MS
+/** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. */
+export const FAILBACK_COOLDOWN_MS: number = HANG_MS
+/** A replica that answers heartbeats, but makes no progress with an append or a checkpoint for this long, has a disk that hangs. */
+export const APPEND_TIMEOUT_MS: number = HANG_MS
+export const CHECKPOINT_TIMEOUT_MS: number = 6 * HANG_MS
+/** For how long an owner's disk may be full, or its group silent, before that counts. An election takes up to this long. */
+export const STALL_MS: number = 2 * ELECTION_TIMEOUT_MS
+/**
+ * How much longer a silent node is given while no answer waits for it. If its host is only busy, each replacement makes further hosts
+ * busy. The rest of {@link DEFERRAL_MS_MAX} is for membership and for the failover itself.
+ */
+export const GRACE_MS: number = DEFERRAL_MS_MAX / 2
+
+/** An owner replaces a replica that has been silent for this long. */
+export const replicaSilenceMs = (failoverAfterMs: number): number => Math.max(LATE_MS, failoverAfterMs / 3)
+/** An owner resigns when it has needed its group for this long in vain. */
+export const cutOffLimitMs = (failoverAfterMs: number): number => Math.max(STALL_MS, failoverAfterMs)
+/** An owner resigns this long after it has learned that its disk or its workload hangs, which has been silent for a while by then. */
+export const stuckLimitMs = (failoverAfterMs: number): number => Math.max(0, failoverAfterMs - HANG_MS)

@@ -139,6 +139,8 @@ export interface ReplicaStats {
   /** Its last failure, also if it was revived since. */
   readonly lastTrap?: string | undefined
   readonly isAsleep?: boolean
+  /** While it sleeps, and only a call or its own timer can wake it: the time until that timer, or `Infinity`. Its heartbeats then end. */
+  readonly wakesInMs?: number | undefined
   readonly checkpointAgeMs?: number
   /** Why the last checkpoint was not stored, if it was not. */
   readonly checkpointError?: unknown

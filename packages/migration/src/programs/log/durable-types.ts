@@ -29,6 +29,8 @@ export interface DurableStats {
   readonly isStoppedForMove?: boolean
   /** Whether the program has been idle, and so has no worker now. */
   readonly isAsleep?: boolean
+  /** While it sleeps and waits for no effect: how long it is until its next timer, or `Infinity`. */
+  readonly wakesInMs?: number | undefined
   /** The bytes of the records that not all disks have yet. */
   readonly unsafeBytes: number
   readonly checkpointAgeMs: number

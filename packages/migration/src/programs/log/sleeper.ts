@@ -93,6 +93,12 @@ export class Sleeper implements WorkloadSleep {
     return Math.floor(this.#mark.hasTimeOfDay ? Math.max(countedMs, Date.now() - this.#stats.nowMs) : countedMs)
   }
 
+  /** How long it is until the program's next timer. Undefined if the result of an effect may wake it before. */
+  get wakesInMs(): number | undefined {
+    if (this.profile.stoppedBy !== undefined) return Number.POSITIVE_INFINITY
+    return this.isBusy ? undefined : this.#wakeMs - this.#stats.nowMs - this.sinceMs
+  }
+
   /** Whether the program's clock would lose time if the node stopped without a checkpoint. */
   get isUnsaved(): boolean {
     return !this.#mark.hasTimeOfDay

@@ -168,6 +168,7 @@ export class DurableProgram implements DurableWorkload {
       checkpointError: this.#schedule.error,
       isStoppedForMove: this.#move === 'stopped',
       isAsleep: this.sleep !== undefined,
+      wakesInMs: this.#cycle.sleeper?.wakesInMs,
       unsafeBytes: this.#disks.unsafeBytes,
       answers: this.#requests.answers,
       replayedRecords: this.#replayedRecords,

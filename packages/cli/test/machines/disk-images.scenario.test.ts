@@ -84,7 +84,7 @@ test.runIf(hasQemu)('a definition and its pending change outlast a move, a failo
   await expect.poll(seen, WAIT).toMatchObject({ node: 'c', status: 'running', pending: expect.stringContaining(PENDING) })
 
   // Only the replica's own note can keep this one.
-  await on('a', 'start', '--machine', 'db', '--cpus', '2')
+  await on('c', 'start', '--machine', 'db', '--cpus', '2')
   await nodeOf('c').stop('SIGKILL')
   for (const pid of processesIn(folderOf('c'))) process.kill(pid, 'SIGKILL')
   await expect.poll(seen, WAIT).toMatchObject({ node: expect.stringMatching(/a|b/), pending: expect.stringContaining('48MiB, cpus 2') })

@@ -166,7 +166,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
       const what = asRunnable(given)
       if (options.env) return runWithEnv(what, options, { env, run, view })
       const call: NodeOperations['call'] = (...args) => parts.operations.call(...args)
-      return isMachineSpec(what) ? runMachine({ rules: context.rules, view, run, call }, what, options) : run(what, options)
+      return isMachineSpec(what) ? runMachine({ self: id, rules: context.rules, view, run, call }, what, options) : run(what, options)
     },
     env,
     logs,

@@ -1,7 +1,7 @@
 // Machines that are made from a disk image and have no file. Their driver gets the options as the field `inline`.
 import { types } from 'node:util'
 import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type Principal, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import type { Rulebook } from '../../rulebook.js'
@@ -13,6 +13,7 @@ import type { MachineSpec, Runnable } from '../run-spec.js'
 type Options = RunOptions & { readonly onBehalfOf?: Principal }
 
 interface InlineParts {
+  readonly self: NodeId
   readonly rules: Pick<Rulebook, 'declaredOf'>
   readonly view: FleetView
   readonly run: (what: Runnable, options: Options) => Promise<StartedWorkload>
@@ -41,7 +42,8 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
   const inline = { ...(declared?.inline ?? given), ...withoutUndefined({ digest }) }
   const running = parts.view.workloads().find((one) => one.id === id && one.condition?.name !== 'off')
-  if (running === undefined || declared !== undefined || spec.useDisks !== undefined || !parts.view.isAlive(running.node)) {
+  const isOn = running !== undefined && (running.node === parts.self || parts.view.isAlive(running.node))
+  if (!isOn || declared !== undefined || spec.useDisks !== undefined) {
     const image = bytes && digest && { image: withDigest(bytes, digest) }
     return parts.run({ kind: MACHINE_KIND, id, ...plain, inline, ...image }, options)
   }

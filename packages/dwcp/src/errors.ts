@@ -11,6 +11,7 @@ import type { SecurityErrorCode } from '@dwcp/security'
 /** What goes wrong with a node or a client; causes and remedies are in this package's README. */
 export type CoreErrorCode =
   | 'ERR_CORE_ADDRESS'
+  | 'ERR_CORE_BUSY'
   | 'ERR_CORE_CLOSED'
   | 'ERR_CORE_DATA_AT_RISK'
   | 'ERR_CORE_DISKS'

@@ -16,6 +16,7 @@ import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
 import type { Rulebook } from '../rulebook.js'
+import type { NodeQueue } from '../node-queue.js'
 import type { WorkloadTable } from '../workloads/workload-table.js'
 import type { GroupNames } from './stored-cluster.js'
 
@@ -41,6 +42,7 @@ export interface DurableParts {
   readonly usesPipe: (peer: NodeId) => boolean
   readonly kinds: Kinds
   readonly table: WorkloadTable
+  readonly queue: NodeQueue
   readonly room: Room
   readonly rules: Rulebook
   readonly probeDisks: () => Promise<unknown>

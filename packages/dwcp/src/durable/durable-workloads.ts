@@ -1,5 +1,4 @@
-import { availableParallelism } from 'node:os'
-import { Deferred, disposable, invariant, KeyedSerialQueue, LoadQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
+import { Deferred, disposable, invariant, KeyedSerialQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
 import {
   type DiskContent,
   type DurableSettings,
@@ -62,8 +61,6 @@ export class DurableWorkloads implements AsyncDisposable {
   readonly stores: ReplicaStores
   readonly loaded: LoadedWorkloads
   readonly checks: CopyChecks
-  /** After a restart, workloads are read a few at a time, and first those for which a client asks. */
-  readonly loads: LoadQueue<WorkloadId> = new LoadQueue(availableParallelism())
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
@@ -353,7 +350,7 @@ export class DurableWorkloads implements AsyncDisposable {
 
   /** Goes on with the workload that has outlived an earlier process, or else from this node's copy. */
   async #resume(grant: Grant): Promise<void> {
-    const { kinds, onChange, room, table } = this.#parts
+    const { kinds, onChange, queue, room, table } = this.#parts
     const { workload: id, epoch } = grant
     const survivor = table.find(id)
     let workload = survivor
@@ -366,8 +363,8 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.#marks.check(id, stored?.content, this.closing)
       room.restore(id, withKind(needsIn(stored?.settings), kind))
       // A machine's clients send no requests, which would hurry it.
-      if (stored?.outlivesNode) this.loads.hurry(id)
-      const booted = await this.loads.run(id, () => this.stores.of(kind).boot(id, epoch), this.closing)
+      if (stored?.outlivesNode) queue.hurry(id)
+      const booted = await queue.run(id, () => this.stores.of(kind).boot(id, epoch), this.closing, 'healing')
       workload = booted
       await this.#run(booted, { kind, grant, found: stored?.content, start: () => booted.start(grant) })
     } catch (error) {

@@ -15,7 +15,7 @@ export function serveRequests(
   runtime: Runtime,
   { locate, statuses, view }: FleetParts,
 ): Requester {
-  const { durable, migrator, ownership, phases, table } = runtime
+  const { durable, migrator, ownership, phases, queue, table } = runtime
   const { peers, transport } = network
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
   const isOutdated = (workload: WorkloadId, owner: NodeId): boolean =>
@@ -38,7 +38,7 @@ export function serveRequests(
       showMark: (workload, mark) => durable.current?.showMark(workload, mark),
       find: (workload) => {
         const local = table.answering(workload)
-        if (local === undefined) durable.current?.loads.hurry(workload)
+        if (local === undefined) queue.hurry(workload)
         return local
       },
       location: (workload) => {

@@ -42,6 +42,7 @@ import { type CrashRecovery, recoverFromCrash } from '../workloads/crash-recover
 import { deleteEndedBaselines } from '../workloads/ended-baselines.js'
 import { endAbandonedHandovers } from '../workloads/group-recovery.js'
 import type { NodeCounter } from '../workloads/node-counts.js'
+import { NodeQueue } from '../node-queue.js'
 import { openPausedCopies } from '../workloads/paused-copies.js'
 import { WorkloadTable } from '../workloads/workload-table.js'
 import type { NodeGroup } from './node-group.js'
@@ -79,6 +80,7 @@ export interface NodeContext {
 export interface Runtime extends AsyncDisposable {
   readonly ownership: OwnershipLedger
   readonly table: WorkloadTable
+  readonly queue: NodeQueue
   readonly durable: LazyDurable
   readonly migrator: Migrator
   readonly codec: Pick<PageCodec, 'forget'>
@@ -126,6 +128,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
     forget: async (workloads) =>
       void (await Promise.all([codec.forget(workloads), ...kinds.drivers.map((each) => each.forgetBaselines?.(workloads))])),
   }
+  const queue = new NodeQueue(id)
   const durable = own(
     new LazyDurable({
       ...common,
@@ -139,6 +142,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       usesPipe,
       kinds,
       table,
+      queue,
       room,
       rules,
     }),
@@ -178,6 +182,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   const parts = {
     ownership,
     table,
+    queue,
     durable,
     migrator,
     codec: baselines,

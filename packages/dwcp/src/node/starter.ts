@@ -1,5 +1,5 @@
 import { randomUUID } from 'node:crypto'
-import { messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, messageOf, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { settingsOfStart } from '../durable/durable-start.js'
@@ -17,10 +17,10 @@ import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableRunParts } from './durable-run.js'
 import { hostsOfImage } from './host-traits.js'
-import type { NodeContext } from './runtime.js'
+import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
-interface StarterParts extends DurableRunParts, Pick<NodeContext, 'kinds' | 'room' | 'survivors'> {
+interface StarterParts extends DurableRunParts, Pick<NodeContext, 'kinds' | 'room' | 'rules' | 'survivors'>, Pick<Runtime, 'queue'> {
   readonly scheduler: Scheduler
   readonly view: FleetView
   readonly publisher: Publisher
@@ -140,7 +140,7 @@ export class Starter {
   }
 
   async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
-    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, room, survivors, table } = this.#parts
+    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, queue, room, rules, survivors, table } = this.#parts
     const { workload, needs } = launch
     if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))
@@ -151,8 +151,7 @@ export class Starter {
     await disks.freeName(launch)
     if (group === undefined) await freeName(workload, { self: this.#self, migrator, ownership })
     if (table.has(workload) || migrator.arrival(workload)) throw nameTaken(workload, `it is on ${this.#self}; end it there`)
-    // In a group, the log decides who has a name.
-    return names.claim(workload, group === undefined ? { asksFleet } : undefined, async () => {
+    const start = async (): Promise<WorkloadStatus> => {
       signal?.throwIfAborted()
       const driver = kinds.require(needs.kind)
       const settings = await settingsOfStart(launch, driver, group !== undefined)
@@ -171,7 +170,15 @@ export class Starter {
         throw error
       }
       return table.status(workload)
-    })
+    }
+    // Nobody repeats a start from a checkpoint, and an older loop would count a refusal against the image of a machine.
+    const isNewProgram = needs.kind === undefined && launch.fields['isCheckpoint'] !== true
+    const isRepeatable = isNewProgram && rules.declaredOf(workload) !== undefined
+    using ending = new LinkedAbort(signal, closing)
+    // In a group, the log decides who has a name.
+    return await names.claim(workload, group === undefined ? { asksFleet } : undefined, () =>
+      queue.change(workload, start, { isRepeatable, signal: ending.signal }),
+    )
   }
 
   async #runThere(node: NodeId, launch: Launch, signal: AbortSignal | undefined): Promise<WorkloadStatus> {

@@ -2,7 +2,7 @@ import { randomUUID } from 'node:crypto'
 import { readdir, rm } from 'node:fs/promises'
 import { availableParallelism } from 'node:os'
 import { join } from 'node:path'
-import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, LoadQueue, untilAborted } from '@dwcp/base'
+import { checkInteger, checkNumber, checkObject, checkString, KeyedSerialQueue, LinkedAbort, untilAborted, WorkQueue } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict, LogRecord, StoredWorkload } from '@dwcp/interface'
 import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
@@ -33,6 +33,8 @@ export interface DurableStoreOptions extends WasmDriverOptions {
   readonly wal: WriteAheadLog
   /** Whether the answers of a workload wait for `replica.open()`, so that its keepers can be required after its start. @defaultValue false */
   readonly waitsForOpen?: boolean
+  /** Where sleepers take turns to be loaded, among the other work of their node. @defaultValue a queue of the store's own */
+  readonly wakes?: Runtime['wakes']
 }
 
 const SLEEP_AFTER_MS = 60_000
@@ -53,7 +55,7 @@ export async function openDurableStore(directory: string, given: DurableStoreOpt
     checkString('directory', directory)
     const { sleepAfterMs = SLEEP_AFTER_MS } = options
     checkNumber('sleepAfterMs', sleepAfterMs, { min: 0 })
-    const sleep = { sleepAfterMs, wakes: new LoadQueue<string>(availableParallelism()) }
+    const sleep = { sleepAfterMs, wakes: options.wakes ?? new WorkQueue(availableParallelism()) }
     const runtime = { ...options, ...sleep, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
     const store = new FileStore(directory, wal, { ...runtime, scratchDirectory: directory })
     await store.open()

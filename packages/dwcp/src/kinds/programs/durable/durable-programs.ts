@@ -30,6 +30,7 @@ import { ForeignArrival } from '../../../workloads/handed-over.js'
 import { traitsOf } from '../../../workloads/owned-programs.js'
 import { requireNotStopped } from '../../../workloads/stopped.js'
 import { kindInWords, PROGRAM_KIND } from '../../kind-names.js'
+import { isLaterShard } from '../calls/shards.js'
 import { logUpgrade, type UpgradeOutcome, withWarning } from '../calls/upgrade-reports.js'
 import { programOf } from '../driver.js'
 import { type FormerState, FormerStates } from './former-states.js'
@@ -41,10 +42,10 @@ export interface ProgramStoreParts extends DurableParts {
 }
 
 /** Opens the store in `durable` of the data directory. */
-export async function openProgramStore({ dataDirectory, logger, rules, wasm }: ProgramStoreParts): Promise<DurableStore> {
+export async function openProgramStore({ dataDirectory, logger, queue, rules, wasm }: ProgramStoreParts): Promise<DurableStore> {
   const directory = join(dataDirectory, 'durable')
   const wal = await openWal(join(directory, 'wal'), { shortRecords: true })
-  return openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal, waitsForOpen: true })
+  return openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal, wakes: queue, waitsForOpen: true })
 }
 
 /** The copies of durable programs, and what only programs can be told: upgrades, reverts and hand-overs between clusters. */
@@ -182,8 +183,8 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
    * since the same order may be under way.
    */
   upgrade(id: WorkloadId, module: Uint8Array, isDeclared: boolean): Promise<UpgradeOutcome> {
-    const { logger, rules, table } = this.#parts
-    return this.#life.inTurn(id, async () => {
+    const { logger, queue, rules, table } = this.#parts
+    const upgrade = async (): Promise<UpgradeOutcome> => {
       const workload = this.require(id)
       const program = programDigest(module)
       if (isDeclared && workload.program === program) return {}
@@ -203,7 +204,10 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
       table.changed(id)
       logUpgrade(logger, id, outcome.report)
       return outcome
-    })
+    }
+    // The refusal of a later shard would leave the class with two programs meanwhile.
+    const isRepeatable = isDeclared && !isLaterShard(id) && rules.declaredOf(id) !== undefined
+    return this.#life.inTurn(id, () => queue.change(id, upgrade, { isRepeatable, signal: this.#life.closing }))
   }
 
   /** Says what `upgrade` would do, by trying it on a copy of the state. */

@@ -140,7 +140,8 @@ export class Starter {
   }
 
   async #runHere(launch: Launch, asksFleet: boolean, signal: AbortSignal | undefined): Promise<WorkloadStatus> {
-    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, queue, room, rules, survivors, table } = this.#parts
+    const { closing, crashRecovery, disks, durable, group, kinds, migrator, names, ownership, queue, room, rules, survivors, table } =
+      this.#parts
     const { workload, needs } = launch
     if (launch.durable !== undefined) kinds.requireCapability(needs.kind, 'durable')
     await unlessAborted(signal, Promise.resolve(group?.recovered ?? crashRecovery?.nameSettled(workload)))

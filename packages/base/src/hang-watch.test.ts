@@ -1,6 +1,7 @@
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
 import { Deferred } from './deferred.js'
-import { HANG_MS, HangWatch } from './hang-watch.js'
+import { HANG_MS } from './failover-limits.js'
+import { HangWatch } from './hang-watch.js'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())

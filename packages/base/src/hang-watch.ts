@@ -1,7 +1,9 @@
+import { systemClock } from '@dwcp/interface'
 import { SharedAbort } from './abort.js'
+import { HANG_MS } from './failover-limits.js'
+import { OwnTime } from './host/own-time.js'
+import { every } from './sleep.js'
 
-/** How long a disk, a QEMU or a worker may give no answer before it counts as failed. A slow one answers sooner. */
-export const HANG_MS = 10_000
 const TICK_MS = 1_000
 
 interface HangWatchOptions {
@@ -17,17 +19,20 @@ interface HangWatchOptions {
   readonly limitMs?: number
 }
 
-/** Tells when something has not answered for too long. It counts ticks, so that a process which was suspended blames nobody. */
+/** Tells when something has not answered for too long. A process that was suspended or is starved blames nobody for that. */
 export class HangWatch implements Disposable {
   readonly #options: HangWatchOptions
-  readonly #timer: NodeJS.Timeout
+  readonly #time = new OwnTime(systemClock)
+  readonly #silence = this.#time.stopwatch()
+  readonly #ticks: Disposable
   #hang = new SharedAbort()
   #question: 'answered' | 'open' | 'failed' | 'disposed' = 'answered'
-  #silentMs = 0
+  /** How much of the silence does not count. */
+  #excusedMs = 0
 
   constructor(options: HangWatchOptions) {
     this.#options = options
-    this.#timer = setInterval(() => this.#tick(), TICK_MS).unref()
+    this.#ticks = every(this.#time, TICK_MS, () => this.#tick())
   }
 
   /** Aborts when it hangs. Once it has answered again, this is a new signal. */
@@ -37,7 +42,8 @@ export class HangWatch implements Disposable {
 
   /** Notes a sign of life that has come in another way than by `ask`. */
   heard(): void {
-    this.#silentMs = 0
+    this.#silence.reset()
+    this.#excusedMs = 0
     if (!this.signal.aborted || this.#question === 'disposed') return
     this.#hang = new SharedAbort()
     this.#options.onChange()
@@ -45,14 +51,15 @@ export class HangWatch implements Disposable {
 
   [Symbol.dispose](): void {
     this.#question = 'disposed'
-    clearInterval(this.#timer)
+    this.#ticks[Symbol.dispose]()
   }
 
   #tick(): void {
     const { isExcused, limitMs = HANG_MS, onChange, reason } = this.#options
-    if (this.#question !== 'answered' && !isExcused?.()) this.#silentMs += TICK_MS
+    if (this.#question === 'answered') this.#silence.reset()
+    else if (isExcused?.()) this.#excusedMs += TICK_MS
     if (this.#question !== 'open') void this.#ask()
-    if (this.#silentMs < limitMs || this.signal.aborted) return
+    if (!this.#silence.hasReached(limitMs + this.#excusedMs) || this.signal.aborted) return
     this.#hang.abort(reason())
     onChange()
   }

@@ -50,6 +50,7 @@ export {
   FAILOVER_AFTER_MS,
   GONE_AFTER_MS,
   GRACE_MS,
+  HANG_MS,
   HEARTBEAT_MS,
   LATE_MS,
   PROBE_INTERVAL_MS,
@@ -62,11 +63,11 @@ export {
   SUSPICION_INTERVALS,
   stuckLimitMs,
 } from './failover-limits.js'
-export { HANG_MS, HangWatch } from './hang-watch.js'
+export { HangWatch } from './hang-watch.js'
 export { cgroupFolders, memoryLimits, readKernelFile } from './host/cgroups.js'
 export { authorityFault, chainFault, credentialsOf, credentialWarnings } from './host/credential-warnings.js'
 export { buildFromDebian, cacheFolder, KERNEL_PACKAGE, type UnpackedPackages } from './host/debian-packages.js'
-export { OwnTime, patientClock, STARVED_WAIT_MS, type Stopwatch } from './host/own-time.js'
+export { OwnTime, patientClock, type Stopwatch } from './host/own-time.js'
 export { invariant } from './invariant.js'
 export { isRecord } from './is-record.js'
 export { isZeros } from './is-zeros.js'

@@ -1,6 +1,6 @@
 import type { Socket } from 'node:net'
 import { createServer as createTlsServer, type TLSSocket, type Server as TlsServer } from 'node:tls'
-import { asError, codeOf, messageOf, reportThrown } from '@dwcp/base'
+import { asError, codeOf, messageOf, patientClock, reportThrown } from '@dwcp/base'
 import { type Clock, type CredentialSource, isDwcpError, type Logger, type NodeId, type TlsCredentials } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
@@ -11,7 +11,6 @@ import type { Stream } from '../streams/stream.js'
 import { answerEnrollments } from './enrollment.js'
 import { inHandshakeTurn } from './handshake-turns.js'
 import type { JoinableSessions } from './joinable-sessions.js'
-import { patientClock } from './patient-clock.js'
 import type { ListenOptions } from './server-types.js'
 
 export interface AcceptorEnvironment {

@@ -1,7 +1,7 @@
 import { once } from 'node:events'
 import { connect as connectTcp, type Socket } from 'node:net'
 import { type ConnectionOptions, connect as connectTls } from 'node:tls'
-import { asError, codeOf, LinkedAbort, writeAddress } from '@dwcp/base'
+import { asError, codeOf, LinkedAbort, patientClock, writeAddress } from '@dwcp/base'
 import type { Address, Clock, NodeId } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import {
@@ -14,7 +14,6 @@ import {
 } from '../protocol/credentials.js'
 import { mismatch } from '../protocol/handshake-messages.js'
 import { keyExchangeOptions, POST_QUANTUM_GROUP } from '../protocol/key-exchange.js'
-import { patientClock } from './patient-clock.js'
 
 /** The credentials of the dialling end. Without `tls` it speaks plaintext; `'anonymous'` is TLS that authenticates neither end. */
 export interface DialSecurity extends Pick<SecurityOptions, 'trust' | 'notices'> {

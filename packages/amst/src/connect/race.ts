@@ -1,11 +1,10 @@
 // The staggered start of connections follows RFC 8305 ("Happy Eyeballs").
 
 import { setMaxListeners } from 'node:events'
-import { asError, codeOf, Deferred, LinkedAbort, sleepUntilAborted, unlessLate } from '@dwcp/base'
+import { asError, codeOf, Deferred, LinkedAbort, patientClock, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import { BROKEN_OFF } from './open-session.js'
-import { patientClock } from './patient-clock.js'
 import type { Route, RouteConnection } from './routes.js'
 
 export interface RaceOptions<T> {

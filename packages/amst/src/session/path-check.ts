@@ -1,11 +1,10 @@
-import { sleep } from '@dwcp/base'
+import { patientClock, sleep } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 import { amstError } from '../errors.js'
 import type { Stream } from '../streams/stream.js'
 
-/** Steps are counted and not the time, so that a pause of this process is not taken for a dead path. */
-const STEP_MS = 250
-const STEPS = 12
+const READ_MS = 250
+const ANSWER_MS = 3000
 
 /**
  * Finds the streams that a sleep or a new address of this host has broken, without waiting for the idle timeout. All are pinged. Those
@@ -24,12 +23,12 @@ export async function checkPaths(
       giveUp(stream, amstError('ERR_AMST_PEER_LOST', `this host has lost its address ${stream.hostBehindNat}`, { retryable: true }))
   }
   // What had arrived before the sleep is read first, because it proves nothing.
-  await sleep(clock, STEP_MS)
+  await sleep(clock, READ_MS)
   // A relay's acknowledgements cannot be seen here. The session with that relay is checked instead.
   const doubted = streams.filter(({ hostBehindNat, isRelayed }) => hostBehindNat !== undefined && !isRelayed)
   const before = new Map(doubted.map((stream) => [stream, stream.signsOfLife]))
   for (const stream of streams) stream.probe()
-  for (let step = 0; step < STEPS; step += 1) await sleep(clock, STEP_MS)
+  await sleep(patientClock(clock), ANSWER_MS)
   for (const [stream, signs] of before) {
     if (stream.signsOfLife === signs)
       giveUp(stream, amstError('ERR_AMST_TIMEOUT', 'nothing has arrived since this host woke or changed its network', { retryable: true }))

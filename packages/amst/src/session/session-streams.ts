@@ -1,3 +1,4 @@
+import { OwnTime } from '@dwcp/base'
 import type { TcpInfo } from '@dwcp/native-rdma/socket'
 import type { Carrier, CarrierKind, DirectCarrierKind } from '../carriers/carrier.js'
 import { amstError } from '../errors.js'
@@ -37,6 +38,7 @@ export class SessionStreams {
   readonly #environment: SessionEnvironment
   readonly #controlQueue: ControlQueue
   readonly #events: SessionStreamsEvents
+  readonly #time: OwnTime
   readonly #streams = new Map<number, Stream>()
   /** Streams whose callers have not yet proven that they have this session's keys. They carry nothing. */
   readonly #unproven = new Set<Stream>()
@@ -55,6 +57,7 @@ export class SessionStreams {
     this.#environment = environment
     this.#controlQueue = controlQueue
     this.#events = events
+    this.#time = new OwnTime(environment.clock)
     this.#scheduleKeepAlive()
   }
 
@@ -149,7 +152,7 @@ export class SessionStreams {
     const mode = index === DIRECT_INDEX ? 'datacenter' : this.#mode
     this.#lastSerial += 1
     const isRelayed = this.#environment.origin.relay !== undefined
-    return new Stream({ index, serial: this.#lastSerial, clock, limits, mode, isRelayed }, carrier, {
+    return new Stream({ index, serial: this.#lastSerial, clock, silence: this.#time.stopwatch(), limits, mode, isRelayed }, carrier, {
       proven: (proven) => this.#attach(proven),
       frame: this.#events.frame,
       drained: this.#events.ready,
@@ -230,17 +233,14 @@ export class SessionStreams {
   }
 
   #scheduleKeepAlive(): void {
-    const { clock, limits, streamDied } = this.#environment
+    const { limits, streamDied } = this.#environment
     // The listener rests longer, so that the caller's ping serves both ends.
     const extraMs = streamDied ? 0 : 2 * limits.keepAliveMs
-    const dueMs = clock.monotonicMs() + limits.keepAliveMs
-    this.#keepAliveTimer = clock.after(limits.keepAliveMs, () => {
-      // A late timer means that this process was stalled, not the peer: the peer's data still waits in the kernel.
-      const isLate = clock.monotonicMs() - dueMs > limits.keepAliveMs / 2
+    this.#keepAliveTimer = this.#time.after(limits.keepAliveMs, () => {
       for (const stream of [...this.#streams.values(), ...(this.#direct ? [this.#direct.stream] : [])]) {
         if (!this.#events.isBusy() && stream.rest(extraMs)) continue
         const silentMs = stream.probe()
-        if ((silentMs <= limits.idleTimeoutMs && !stream.isLostByNat) || isLate) continue
+        if (!stream.isSilent) continue
         const reason = amstError('ERR_AMST_TIMEOUT', `nothing has arrived for ${Math.round(silentMs)} ms`, { retryable: true })
         this.#giveUp(stream, reason, !stream.isDelivering)
       }

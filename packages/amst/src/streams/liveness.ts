@@ -1,3 +1,4 @@
+import type { Stopwatch } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
 
 export interface StreamProgress {
@@ -9,10 +10,11 @@ export interface StreamProgress {
 
 /** Measures how long the peer has been silent on a stream, and the round trip of pings. */
 export class Liveness {
+  /** How long the peer has been silent, without the time in which the stream rested. */
+  readonly silence: Stopwatch
   readonly #clock: Clock
   #lastAliveMs: number
   #last: Pick<StreamProgress, 'receivedBytes' | 'deliveredSegments'> = { receivedBytes: 0, deliveredSegments: 0 }
-  #restedMs = Number.NEGATIVE_INFINITY
   #awaitsPeer = false
   #pings = 0
   /** When the last ping was sent, until it is answered. */
@@ -25,18 +27,15 @@ export class Liveness {
   /** How many pings in a row neither the peer nor its kernel has answered. */
   missedPings = 0
 
-  constructor(clock: Clock) {
+  constructor(clock: Clock, silence: Stopwatch) {
+    this.silence = silence
     this.#clock = clock
     this.#lastAliveMs = clock.monotonicMs()
   }
 
-  /** How long the peer has been silent, without the time in which the stream rested. */
-  get silentMs(): number {
-    return this.#clock.monotonicMs() - Math.max(this.#lastAliveMs, this.#restedMs)
-  }
-
   heard(): void {
     this.#lastAliveMs = this.#clock.monotonicMs()
+    this.silence.reset()
     this.#awaitsPeer = false
   }
 
@@ -46,9 +45,8 @@ export class Liveness {
 
   /** Excuses the peer's silence, unless it has lasted `mostMs` or something was sent during it. @returns whether it is excused. */
   rest(mostMs: number): boolean {
-    const nowMs = this.#clock.monotonicMs()
-    if (this.#awaitsPeer || nowMs - this.#lastAliveMs >= mostMs) return false
-    this.#restedMs = nowMs
+    if (this.#awaitsPeer || this.#clock.monotonicMs() - this.#lastAliveMs >= mostMs) return false
+    this.silence.reset()
     return true
   }
 

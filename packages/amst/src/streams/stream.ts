@@ -1,4 +1,4 @@
-import { asError, Deferred, messageOf } from '@dwcp/base'
+import { asError, Deferred, messageOf, type Stopwatch } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { getCongestionControl, type TcpInfo, tcpInfo } from '@dwcp/native-rdma/socket'
 import type { FrameStream, ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
@@ -29,6 +29,8 @@ export interface StreamEnvironment {
   readonly index: number
   readonly serial: number
   readonly clock: Clock
+  /** The stream resets it with each sign of life. */
+  readonly silence: Stopwatch
   readonly limits: AmstLimits
   readonly mode: SessionMode
   readonly isRelayed: boolean
@@ -85,7 +87,7 @@ export class Stream {
   /** The rest that both ends have offered in their pings. */
   restMs = 0
 
-  constructor({ index, serial, clock, limits, mode, isRelayed }: StreamEnvironment, carrier: Carrier, events: StreamEvents) {
+  constructor({ index, serial, clock, silence, limits, mode, isRelayed }: StreamEnvironment, carrier: Carrier, events: StreamEvents) {
     this.index = index
     this.serial = serial
     this.path = carrier.path
@@ -96,7 +98,7 @@ export class Stream {
     this.#clock = clock
     this.#limits = limits
     this.congestion = new CongestionControl({ clock, mode, isFar: carrier.isFar, isControl: index === 0 })
-    this.#liveness = new Liveness(clock)
+    this.#liveness = new Liveness(clock, silence)
     this.#events = events
     this.#isProven = carrier.prove === undefined
   }
@@ -198,7 +200,12 @@ export class Stream {
     const deliveredSegments = this.info()?.deliveredSegments ?? 0
     const id = this.#liveness.ping({ receivedBytes, deliveredSegments, isSending: this.#awaitsRoom })
     this.write({ type: FRAME.ping, id, sequence: this.#offeredRestMs, body: EMPTY })
-    return this.#liveness.silentMs
+    return this.#liveness.silence.elapsedMs
+  }
+
+  /** Whether the stream is to be given up, by what the last `probe` has found. */
+  get isSilent(): boolean {
+    return this.#liveness.silence.hasReached(this.isLostByNat ? 0 : this.#limits.idleTimeoutMs + 1)
   }
 
   /** Whether TCP shows that the path works, whether or not the peer answers. False if the kernel does not report that. */

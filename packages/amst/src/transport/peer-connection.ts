@@ -1,4 +1,4 @@
-import { Backoff, Deferred, every, LinkedAbort, messageOf, SharedAbort, unlessAborted } from '@dwcp/base'
+import { Backoff, Deferred, LinkedAbort, messageOf, patientClock, SharedAbort, unlessAborted } from '@dwcp/base'
 import { type Clock, isDwcpError, type Logger, type NodeId, type Principal } from '@dwcp/interface'
 import type { OpenedSession } from '../connect/open-session.js'
 import { ALL_CODES, type AmstError, amstError } from '../errors.js'
@@ -41,11 +41,8 @@ const DOUBT_MS = 5000
  */
 const REPLACED_MAX = 3
 const REPLACED_WITHIN_MS = 10_000
-/**
- * A connected process that has not fallen silent within 3 s keeps its name. Looks are counted, as its pings are, so that a pause of this
- * process does not favour a dead one.
- */
-const RIVALRY = { lookMs: 250, looks: 12 }
+/** A connected process that has not fallen silent within this time keeps its name. */
+const RIVALRY_MS = 3000
 
 /** The pauses between dials, and those after a wasted handshake. */
 const PAUSES = { cheap: { firstMs: 25, maxMs: 1000 }, costly: { firstMs: 250, maxMs: 4000 } }
@@ -234,11 +231,7 @@ export class PeerConnection {
   #settleRivalry(holder: OpenedSession, rival: OpenedSession): void {
     const { clock } = this.#environment
     const silence = destroyWhenSilent(holder.session, clock)
-    let looks = 0
-    const verdict = every(clock, RIVALRY.lookMs, () => {
-      looks += 1
-      if (looks === RIVALRY.looks) rival.session.destroy(this.#refuseNamesake(rival.instance))
-    })
+    const verdict = patientClock(clock).after(RIVALRY_MS, () => rival.session.destroy(this.#refuseNamesake(rival.instance)))
     void Promise.race([holder.session.closed, rival.session.closed]).then(() => {
       silence[Symbol.dispose]()
       verdict[Symbol.dispose]()

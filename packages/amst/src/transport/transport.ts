@@ -9,6 +9,7 @@ import {
   LatestQueue,
   messageOf,
   onAbort,
+  patientClock,
   registerOnce,
   reportThrown,
   TIMER_MS_MAX,
@@ -35,7 +36,6 @@ import { checkMessage, checkName, checkOptions } from '../check-options.js'
 import type { SessionOptions } from '../connect/connect-options.js'
 import { type Listener, openListener } from '../connect/listener.js'
 import { type DialHooks, type OpenedSession, openSession } from '../connect/open-session.js'
-import { patientClock } from '../connect/patient-clock.js'
 import type { RouteConnection } from '../connect/routes.js'
 import { LANES_MAX } from '../connect/session-lanes.js'
 import { type TurnLimits, Turns } from '../connect/turns.js'

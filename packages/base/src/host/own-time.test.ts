@@ -1,7 +1,8 @@
 import { type Clock, systemClock } from '@dwcp/interface'
 import { afterEach, beforeEach, expect, test, vi } from 'vitest'
+import { DEFERRAL_MS_MAX } from '../failover-limits.js'
 import { every } from '../sleep.js'
-import { OwnTime, patientClock, STARVED_WAIT_MS } from './own-time.js'
+import { OwnTime, patientClock } from './own-time.js'
 
 beforeEach(() => void vi.useFakeTimers())
 afterEach(() => void vi.useRealTimers())
@@ -21,7 +22,7 @@ test('a stall counts as one tick, also for a reading before the late timer, and 
   pass(1000)
   expect([silence.elapsedMs, time.isStarved]).toEqual([1000, false])
   stall(60_000)
-  expect([silence.elapsedMs, time.isStarved, silence.hasReached(3000)]).toEqual([1250, true, false])
+  expect([silence.elapsedMs, time.isStarved, silence.hasReached(1000)]).toEqual([1250, true, false])
   pass(1249)
   expect([silence.elapsedMs, time.isStarved, time.stalledMs]).toEqual([2249, true, 60_000])
   pass(1)
@@ -43,7 +44,7 @@ test('a process that stays starved puts a verdict off for 30 s, and no longer', 
   const time = new OwnTime(clock)
   using _ticks = every(time, 250, () => undefined)
   const silence = time.stopwatch()
-  for (let waitedMs = 0; waitedMs < STARVED_WAIT_MS; waitedMs += 500) {
+  for (let waitedMs = 0; waitedMs <= DEFERRAL_MS_MAX; waitedMs += 500) {
     expect(silence.hasReached(3000)).toBe(false)
     stall(250)
     pass(250)

@@ -1,8 +1,7 @@
 import type { Clock } from '@dwcp/interface'
 import { disposable } from '../disposable.js'
+import { DEFERRAL_MS_MAX } from '../failover-limits.js'
 
-/** For how long a starved process may put off the verdict that something is dead. */
-export const STARVED_WAIT_MS = 30_000
 /** A timer that is later than this shows a stall. The timers of Windows and macOS are coarser than those of Linux, but well within it. */
 const LATE_MS = 100
 /** A process counts as starved for this long after a stall, so that it has read what arrived meanwhile. */
@@ -14,8 +13,10 @@ const STEPS = 20
 export interface Stopwatch {
   /** The time since the start or the last `reset`, without stalls. */
   readonly elapsedMs: number
+  /** False while the process is starved, until the silence has lasted {@link DEFERRAL_MS_MAX} with the stalls before the latest. */
+  readonly mayJudge: boolean
   reset(): void
-  /** Whether so much time has elapsed, and the process may act on it. A starved one waits until {@link STARVED_WAIT_MS} after `reset`. */
+  /** Whether so much time has elapsed, and the process may judge. */
   hasReached(limitMs: number): boolean
 }
 
@@ -32,6 +33,8 @@ export class OwnTime implements Clock {
   /** The last reading of the given clock. */
   #readMs = Number.NEGATIVE_INFINITY
   #stalledMs = 0
+  /** When the latest stall began. */
+  #stalledAtMs = 0
   #starvedUntilMs = Number.NEGATIVE_INFINITY
 
   constructor(clock: Clock) {
@@ -79,15 +82,19 @@ export class OwnTime implements Clock {
     let startMs = this.#read()
     let stalledBeforeMs = this.#stalledMs
     const elapsedMs = (): number => this.#read() - startMs - (this.#stalledMs - stalledBeforeMs)
+    const mayJudge = (): boolean => !this.isStarved || this.#stalledAtMs - startMs >= DEFERRAL_MS_MAX
     return {
       get elapsedMs() {
         return elapsedMs()
+      },
+      get mayJudge() {
+        return mayJudge()
       },
       reset: () => {
         startMs = this.#read()
         stalledBeforeMs = this.#stalledMs
       },
-      hasReached: (limitMs) => elapsedMs() >= limitMs && (!this.isStarved || this.#readMs - startMs >= STARVED_WAIT_MS),
+      hasReached: (limitMs) => elapsedMs() >= limitMs && mayJudge(),
     }
   }
 
@@ -98,6 +105,7 @@ export class OwnTime implements Clock {
     for (const timer of this.#timers) dueMs = Math.min(dueMs, timer.dueMs)
     if (nowMs - dueMs > LATE_MS) {
       this.#stalledMs += nowMs - Math.max(dueMs, this.#readMs)
+      this.#stalledAtMs = dueMs
       this.#starvedUntilMs = nowMs + STARVED_MS
     }
     this.#readMs = nowMs

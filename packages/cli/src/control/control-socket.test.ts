@@ -62,7 +62,7 @@ describe('a control socket', () => {
       .listen(controlPath(directory))
       .on('connection', (socket) => socket.unref())
     await once(silent, 'listening')
-    vi.useFakeTimers({ toFake: ['setTimeout', 'setInterval'] })
+    vi.useFakeTimers({ toFake: ['setTimeout', 'clearTimeout', 'performance'] })
     try {
       const caller = await callNode(directory)
       const interruption = new AbortController()

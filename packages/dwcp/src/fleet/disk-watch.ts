@@ -3,7 +3,8 @@ import { type FileHandle, open, readdir, rm, stat, statfs } from 'node:fs/promis
 import { join } from 'node:path'
 import { performance } from 'node:perf_hooks'
 import { Worker } from 'node:worker_threads'
-import { HANG_MS, HangWatch, isSystemError, messageOf, withoutUndefined } from '@dwcp/base'
+import { every, HANG_MS, HangWatch, isSystemError, messageOf, OwnTime, withoutUndefined } from '@dwcp/base'
+import { systemClock } from '@dwcp/interface'
 import { Broadcast } from '../broadcast.js'
 import type { DiskFault, DiskStatus, ReportedProblem } from '../workloads/health-types.js'
 
@@ -21,8 +22,8 @@ const OVERDUE_MS = 3_000
 const FULL_BYTES = 256 << 10
 /** A disk is slow when so many syncs in a row have each taken this long. */
 const SLOW = { syncs: 8, ms: 400 }
-/** An event loop that is busier than this is late to see the end of a sync, so its time says nothing about the disk. */
-const BUSY_RATIO = 0.95
+/** How often the process looks during a sync whether it stalls. It is then late to see the end, so the time says nothing about the disk. */
+const STALL_LOOK_MS = 25
 const PROBE_NAME = '.disk-probe'
 const BYTE = Uint8Array.of(1)
 const SYNC_IN_THREAD = `
@@ -143,17 +144,19 @@ class DiskProbe implements Disposable {
     if (performance.now() < this.#doneMs + (isUrgent ? PAUSE_MS.inUse : PAUSE_MS.idle)) return
     let isFull = false
     this.#beganMs = performance.now()
-    const loopBefore = performance.eventLoopUtilization()
+    const time = new OwnTime(systemClock)
+    const looks = every(time, STALL_LOOK_MS, () => undefined)
     try {
       await this.#sync()
       this.#syncMs = performance.now() - this.#beganMs
       if (this.#syncMs < SLOW.ms) this.#slowSyncs = 0
-      else if (performance.eventLoopUtilization(loopBefore).utilization < BUSY_RATIO) this.#slowSyncs += 1
+      else if (time.stalledMs === 0) this.#slowSyncs += 1
     } catch (error) {
       isFull = isSystemError(error, 'ENOSPC', 'EDQUOT')
       this.#error = error
       if (!isFull) throw error
     } finally {
+      looks[Symbol.dispose]()
       this.#beganMs = undefined
     }
     this.#error = undefined

@@ -1,5 +1,5 @@
 import type { Membership } from '@dwcp/acp/swim'
-import { everyWhile, type Repetition } from '@dwcp/base'
+import { everyWhile, OwnTime, type Repetition } from '@dwcp/base'
 import type { Clock, DwcpError, Logger, NodeId } from '@dwcp/interface'
 import type { Network } from '../links/network.js'
 import { type FleetRecord, REACH_LISTED_MAX, REASON_LENGTH_MAX } from './fleet-messages.js'
@@ -29,8 +29,6 @@ interface Missing {
 }
 
 const LOOK_MS = 1000
-/** A look that comes later than this does not count: on a host that busy, a handshake is slow too. */
-const LATE_MS = 1.25 * LOOK_MS
 /** In a fleet with up to this many other members, membership keeps a session with each. A dial of this node's own then costs nothing. */
 const NEIGHBOURS_MAX = 6
 /** A member that has died or stands still is a suspect by then, and a new one has found its homes. */
@@ -50,25 +48,24 @@ export class Reach implements Disposable {
   /** The relay of each relayed session, by its peer. */
   readonly #relays = new Map<NodeId, NodeId>()
   readonly #closing = new AbortController()
+  readonly #time: OwnTime
   readonly #looking: Repetition
   readonly #watch: Disposable
   #relayed: readonly { readonly to: NodeId; readonly relay: NodeId }[] = []
   #unreachable: readonly { readonly to: NodeId; readonly reason: string }[] = []
   #looks = 0
-  /** Undefined while no look is due. */
-  #lookedAtMs: number | undefined
 
   constructor(parts: ReachParts) {
     const { clock, membership, network } = parts
     this.#parts = parts
-    this.#lookedAtMs = clock.monotonicMs()
+    this.#time = new OwnTime(clock)
     network.failedDials.follow(({ peer, error }) => this.#noteFailure(peer, error))
     this.#followSessions().catch((error: unknown) => parts.logger.error({ error }, 'relayed links are no longer reported'))
-    this.#looking = everyWhile(clock, LOOK_MS, () => this.#look())
+    this.#looking = everyWhile(this.#time, LOOK_MS, () => this.#look())
     // The count begins again for a suspect, which may be dead or restarting. A finding outlasts a suspicion, or it would flicker.
     this.#watch = membership.onChange(({ id, state }) => {
       if (state === 'gone' || (state === 'suspect' && !this.isUnreachable(id))) this.#missing.delete(id)
-      this.#wake()
+      this.#looking.wake()
     })
   }
 
@@ -95,18 +92,13 @@ export class Reach implements Disposable {
     for (const resource of [this.#looking, this.#watch]) resource[Symbol.dispose]()
   }
 
-  #wake(): void {
-    this.#lookedAtMs ??= this.#parts.clock.monotonicMs()
-    this.#looking.wake()
-  }
-
   async #followSessions(): Promise<void> {
     const { transport } = this.#parts.network
     for await (const { peer } of transport.peers({ signal: this.#closing.signal })) {
       const relay = transport.sessionStats(peer.nodeId)?.relay
       if (relay === undefined) this.#relays.delete(peer.nodeId)
       else this.#relays.set(peer.nodeId, relay)
-      this.#wake()
+      this.#looking.wake()
     }
   }
 
@@ -117,13 +109,12 @@ export class Reach implements Disposable {
     // A message may contain the time, and each new one would be published.
     if (missing.error?.code !== error.code) missing.error = error
     this.#missing.set(peer, missing)
-    this.#wake()
+    this.#looking.wake()
   }
 
   /** @returns whether another look is needed although nothing happens. */
   #look(): boolean {
-    const { clock, membership, network } = this.#parts
-    const isOnTime = clock.monotonicMs() - (this.#lookedAtMs ?? 0) <= LATE_MS
+    const { membership, network } = this.#parts
     this.#looks += 1
     const present = membership.members().filter(({ state }) => state !== 'gone')
     const isSmall = present.length <= NEIGHBOURS_MAX
@@ -135,16 +126,15 @@ export class Reach implements Disposable {
       if (missing.looks % LOOKS_UNTIL_FORGOTTEN === 1) network.greetings.dial(id)
     }
     for (const [peer, missing] of this.#missing) {
-      if (isOnTime) missing.looks += 1
+      // On a starved host a handshake is slow too.
+      if (!this.#time.isStarved) missing.looks += 1
       this.#judge(peer, missing, isSmall)
     }
     const isDue = (list: keyof typeof LOOKS_BETWEEN_CHANGES): boolean => isSmall || this.#looks % LOOKS_BETWEEN_CHANGES[list] === 0
     if (isDue('unreachable'))
       this.#unreachable = listed([...this.#missing].flatMap(([to, { reason }]) => (reason === undefined ? [] : [{ to, reason }])))
     if (isDue('relayed')) this.#relayed = listed(this.#lastingRelayed())
-    const goesOn = this.#missing.size + this.#relays.size + this.#unreachable.length + this.#relayed.length > 0
-    this.#lookedAtMs = goesOn ? clock.monotonicMs() : undefined
-    return goesOn
+    return this.#missing.size + this.#relays.size + this.#unreachable.length + this.#relayed.length > 0
   }
 
   #judge(peer: NodeId, missing: Missing, isSmall: boolean): void {

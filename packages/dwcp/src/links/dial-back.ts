@@ -1,6 +1,6 @@
 import { connect } from 'node:net'
 import type { AmstTransport } from '@dwcp/amst'
-import { disposable, SharedAbort } from '@dwcp/base'
+import { disposable, patientClock, SharedAbort } from '@dwcp/base'
 import type { Address, Clock, NodeId } from '@dwcp/interface'
 import { isLoopback, isPrivate } from './advertised-address.js'
 import type { PeerList } from './peer-directory.js'
@@ -65,8 +65,7 @@ function connects({ host, port }: Address, clock: Clock, signal: AbortSignal): P
       resolve(isConnected)
     }
     const fail = (): void => end(false)
-    // After a pause of this process the timer fires before the event of a connection that was made in time.
-    const timer = clock.after(CONNECT_MS, () => void setImmediate(fail))
+    const timer = patientClock(clock).after(CONNECT_MS, fail)
     signal.addEventListener('abort', fail)
     socket.on('error', fail).once('connect', () => end(true))
   })

@@ -9,12 +9,13 @@ import {
   KeyedSerialQueue,
   Listeners,
   messageOf,
+  OwnTime,
   reportThrown,
   SerialQueue,
   TIMER_MS_MAX,
   withoutUndefined,
 } from '@dwcp/base'
-import { type Clock, type Logger, type MemberState, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
+import { type Logger, type MemberState, type MessageTransport, type NodeId, silentLogger, systemClock } from '@dwcp/interface'
 import { Budgets } from '../swim/budgets.js'
 import type { SwimOutput } from '../swim/context.js'
 import {
@@ -65,7 +66,7 @@ export function startMembership(transport: GossipTransport, options: MembershipO
 class SwimMembership implements Membership {
   readonly #transport: GossipTransport
   readonly #options: MembershipOptions
-  readonly #clock: Clock
+  readonly #clock: OwnTime
   readonly #logger: Logger
   readonly #swim: Swim
   readonly #signatures: RumourSignatures | undefined
@@ -95,11 +96,11 @@ class SwimMembership implements Membership {
     this.#profile = changedProfile({ address: '', region: '', metadata: NO_BYTES }, options)
     this.#transport = transport
     this.#options = options
-    this.#clock = options.clock ?? systemClock
+    this.#clock = new OwnTime(options.clock ?? systemClock)
     this.#logger = options.logger ?? silentLogger
     this.#signatures = options.signer && new RumourSignatures(options.signer, options.fleet)
     const incarnation = Math.floor(this.#clock.nowMs())
-    this.#swim = new Swim(transport.self, { profile: this.#profile, incarnation, seed: randomInt(2 ** 32), tuning })
+    this.#swim = new Swim(transport.self, { profile: this.#profile, incarnation, seed: randomInt(2 ** 32), tuning, time: this.#clock })
     this.#receiver = transport.receive(MEMBERSHIP_CHANNEL, ({ nodeId }, payload) => this.#receive(nodeId, payload))
     this.#probeIntervalMs = tuning.probeIntervalMs
     this.#checkedAtMs = this.#clock.monotonicMs()
@@ -158,17 +159,17 @@ class SwimMembership implements Membership {
 
   #tick(): void {
     const nowMs = this.#clock.monotonicMs()
-    this.#timer = undefined
-    this.#step(() => this.#swim.tick(nowMs))
+    // A stall is noticed only while a timer waits, so the next one is set first.
+    this.#scheduleTick(undefined)
+    this.#step(() => this.#swim.tick())
     if (nowMs - this.#checkedAtMs < SIGNATURE_CHECK_INTERVALS * this.#probeIntervalMs) return
     this.#checkedAtMs = nowMs
     this.#inBackground(this.#renewStaleClaim())
   }
 
   /** A member at rest wakes only for its next probe. */
-  #scheduleTick(): void {
-    const restMs = this.#swim.rest()
-    if (this.#closed.signal.aborted || (this.#timer !== undefined && this.#isResting === (restMs !== undefined))) return
+  #scheduleTick(restMs: number | undefined): void {
+    if (this.#closed.signal.aborted) return
     this.#isResting = restMs !== undefined
     this.#timer?.[Symbol.dispose]()
     // Node's timers may fire a millisecond early, which would cost another one.
@@ -196,7 +197,7 @@ class SwimMembership implements Membership {
     this.#step(() => {
       const message = this.#swim.admit(from, decoded)
       if (message?.kind === 'rumours' && this.#signatures) this.#inBackground(this.#verify(from, message.rumours, this.#signatures))
-      else if (message) this.#swim.receive(from, message, this.#clock.monotonicMs())
+      else if (message) this.#swim.receive(from, message)
     })
   }
 
@@ -220,7 +221,7 @@ class SwimMembership implements Membership {
     this.#verifyingCount += 1
     try {
       const rumours = await this.#verifying.run(from, () => signatures.verified(this.#swim.newsIn(unverified)))
-      this.#step(() => this.#swim.receive(from, { kind: 'rumours', rumours }, this.#clock.monotonicMs()))
+      this.#step(() => this.#swim.receive(from, { kind: 'rumours', rumours }))
     } finally {
       this.#verifyingCount -= 1
     }
@@ -229,14 +230,15 @@ class SwimMembership implements Membership {
   /** Calls the protocol and carries out what follows. If a listener calls back, its outputs wait for the earlier ones. */
   #step(call: () => void): void {
     if (this.#closed.signal.aborted) return
-    this.#swim.advance(this.#clock.monotonicMs())
+    this.#swim.advance()
     call()
     if (this.#isCarryingOut) return
     this.#isCarryingOut = true
     for (let outputs = this.#swim.drain(); outputs.length > 0; outputs = this.#swim.drain())
       for (const output of outputs) this.#guarded(() => this.#carryOut(output))
     this.#isCarryingOut = false
-    this.#scheduleTick()
+    const restMs = this.#swim.rest()
+    if (this.#isResting !== (restMs !== undefined)) this.#scheduleTick(restMs)
   }
 
   #carryOut(output: SwimOutput): void {

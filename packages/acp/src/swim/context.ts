@@ -1,3 +1,4 @@
+import type { OwnTime } from '@dwcp/base'
 import type { MemberState, NodeId } from '@dwcp/interface'
 import type { Claim, SwimMessage } from './messages.js'
 import type { SwimTuning } from './tuning.js'
@@ -14,6 +15,7 @@ export interface SwimContext {
   readonly self: NodeId
   readonly tuning: SwimTuning
   readonly outputs: SwimOutput[]
+  readonly time: Pick<OwnTime, 'monotonicMs' | 'stopwatch'>
   readonly random: () => number
   readonly send: (to: NodeId, message: SwimMessage) => void
   /** How long this member has been running. It leaves out stalls, so that they let no timeout expire. */

@@ -1,3 +1,4 @@
+import type { Stopwatch } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { Budgets } from './budgets.js'
 import type { SwimContext } from './context.js'
@@ -8,7 +9,11 @@ import { SMALL_FLEET } from './tuning.js'
 interface Suspicion {
   readonly entry: Entry
   readonly first: Accusation
-  readonly sinceMs: number
+  /** It runs from the first sign of the member's silence. */
+  readonly silence: Stopwatch
+  /** It does not age while this member is starved, since the refutation may only wait to be read. */
+  ageMs: number
+  agedAtMs: number
   /** The credible members whose own probes have failed. */
   readonly witnesses: Set<NodeId>
   timesTold: number
@@ -59,13 +64,21 @@ export class Suspicions {
   }
 
   /** @returns whether the accusation counts, and should be passed on. */
-  add(accusation: Accusation): boolean {
+  add(accusation: Accusation, silence?: Stopwatch): boolean {
     const { id, accuser } = accusation
-    const { nowMs, self } = this.#context
+    const { nowMs, self, time } = this.#context
     const entry = this.#table.get(id)
     if (!entry || !this.isNews(accusation)) return false
     if (accuser !== self && !(this.#table.get(accuser) && this.#accusations.take(accuser, nowMs))) return false
-    const suspicion = this.#open.get(id) ?? { entry, first: accusation, sinceMs: nowMs, witnesses: new Set(), timesTold: 0 }
+    const suspicion = this.#open.get(id) ?? {
+      entry,
+      first: accusation,
+      silence: silence ?? time.stopwatch(),
+      ageMs: 0,
+      agedAtMs: nowMs,
+      witnesses: new Set(),
+      timesTold: 0,
+    }
     this.#open.set(id, suspicion)
     if (this.#isCredible(accusation)) suspicion.witnesses.add(accuser)
     if (suspicion.witnesses.size > 0 && entry.state === 'alive') this.#table.setState(entry, 'suspect')
@@ -88,8 +101,10 @@ export class Suspicions {
       // An expired suspicion is kept while its member is listed, so that a late refutation still counts against the witnesses.
       if (this.#table.get(id) !== suspicion.entry) this.#open.delete(id)
       if (suspicion.entry.state === 'gone') continue
+      if (suspicion.silence.mayJudge) suspicion.ageMs += nowMs - suspicion.agedAtMs
+      suspicion.agedAtMs = nowMs
       shortestMs ??= (tuning.suspicionIntervals * tuning.probeIntervalMs + 4 * roundTripMs()) * Math.max(1, Math.log2(liveCount) / 5)
-      const periods = (nowMs - suspicion.sinceMs) / shortestMs
+      const periods = suspicion.ageMs / shortestMs
       if (periods >= this.#periodsFor(suspicion.witnesses.size)) this.#table.setState(suspicion.entry, 'gone')
       else if (periods >= 1 + suspicion.timesTold / 2 && suspicion.witnesses.size < 2) {
         // Its neighbours would have confirmed a death by now. The accusation may have been kept from it.

@@ -2,7 +2,7 @@
  * One member of a fleet as a pure state machine: SWIM (Das, Gupta and Motivala 2002) with Lifeguard (arXiv 1707.00788).
  * docs/decisions/012-membership.md says where it departs from them, and why.
  */
-import { seededRandom } from '@dwcp/base'
+import { type Stopwatch, seededRandom } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { Budgets } from './budgets.js'
 import { Contacts } from './contacts.js'
@@ -14,7 +14,7 @@ import { type Accusation, type Claim, COUNT_MAX, NO_BYTES, type Rumour, type Swi
 import { OwnClaim, type Profile } from './own-claim.js'
 import { Probes } from './probes.js'
 import { Suspicions } from './suspicions.js'
-import { SMALL_FLEET, type SwimTuning, TICKS_PER_INTERVAL } from './tuning.js'
+import { SMALL_FLEET, type SwimTuning } from './tuning.js'
 
 export interface SwimOptions {
   readonly profile: Profile
@@ -23,6 +23,8 @@ export interface SwimOptions {
   /** 32 bits that differ with each start. */
   readonly seed: number
   readonly tuning: SwimTuning
+  /** The driver sets its ticks through this, so that it learns of stalls. */
+  readonly time: SwimContext['time']
 }
 
 const HELD_MAX = 4096
@@ -52,20 +54,21 @@ export class Swim {
   /** Each peer has one budget for probes, and one for the rumours that it makes this member verify or send. */
   readonly #probeBudgets: Budgets
   readonly #rumourBudgets: Budgets
-  #clockMs: number | undefined
+  /** The neighbours that this member would have accused if it were not starved, each with the time since then. */
+  readonly #spared = new Map<NodeId, Stopwatch>()
+  readonly #startMs: number
   #nextIntervalMs = 0
-  /** How much of the pause that `rest` has allowed is left. */
-  #restMs = 0
   #maySpread = true
   #spreadAtMs = -Infinity
   /** Whether a fresh rumour bears on the question if a member lives. */
   #isPressing = false
 
-  constructor(self: NodeId, { profile, incarnation, seed, tuning }: SwimOptions) {
+  constructor(self: NodeId, { profile, incarnation, seed, tuning, time }: SwimOptions) {
     const outputs: SwimOutput[] = []
     const send = (to: NodeId, message: SwimMessage): void => void outputs.push({ kind: 'send', to, message })
-    const context = { self, tuning, outputs, send, random: seededRandom(seed), nowMs: 0 }
+    const context = { self, tuning, time, outputs, send, random: seededRandom(seed), nowMs: 0 }
     this.#context = context
+    this.#startMs = time.monotonicMs()
     this.#own = new OwnClaim(context, {
       kind: 'claim',
       id: self,
@@ -132,18 +135,18 @@ export class Swim {
   /** Lets the driver leave out ticks while nothing is awaited. @returns how long the next one can wait, or undefined if it is needed. */
   rest(): number | undefined {
     const isBusy = !this.#maySpread || this.#fresh.size > 0 || this.#own.isRenewing || this.#probes.isWaiting || this.#suspicions.isWaiting
-    this.#restMs = isBusy ? 0 : Math.max(0, this.#nextIntervalMs - this.#context.nowMs)
-    return isBusy ? undefined : this.#restMs
+    return isBusy ? undefined : Math.max(0, this.#nextIntervalMs - this.#context.nowMs)
   }
 
-  tick(clockMs: number): void {
-    this.advance(clockMs)
+  tick(): void {
+    this.advance()
     this.#maySpread = true
     for (const claim of this.#probes.tick()) this.#accuse(claim, true)
     this.#suspicions.tick(() => this.#probes.roundTripMs)
     if (this.#context.nowMs < this.#nextIntervalMs) return
     this.#nextIntervalMs += this.#context.tuning.probeIntervalMs
     this.#held.clear()
+    for (const id of this.#spared.keys()) if (!this.neighbours.includes(id)) this.#spared.delete(id)
     this.#probes.probeNext()
     this.#contacts.unlistGone()
     for (const peer of this.#contacts.due()) this.#probes.ping(peer, true)
@@ -166,8 +169,8 @@ export class Swim {
     return rumours.filter((rumour) => this.#mayBeNews(rumour))
   }
 
-  receive(from: NodeId, message: SwimMessage, clockMs: number): void {
-    this.advance(clockMs)
+  receive(from: NodeId, message: SwimMessage): void {
+    this.advance()
     const { send, random, nowMs } = this.#context
     switch (message.kind) {
       case 'ping':
@@ -175,6 +178,7 @@ export class Swim {
         // An overdue probe is repeated reliably too.
         const isGreeting = message.isReliable && !this.#probes.hasHeard(from)
         this.#probes.heard(from)
+        if (message.kind === 'ack') this.#spared.delete(from)
         const digest = this.#table.digest(this.claim)
         if (message.kind === 'ping') send(from, { ...message, kind: 'ack', digest })
         else this.#probes.acknowledged(from, message.sequence)
@@ -205,15 +209,9 @@ export class Swim {
     }
   }
 
-  /** Tells the time. A driver that lets this member rest calls it before anything else. Time in which the process stalled does not count. */
-  advance(clockMs: number): void {
-    const { probeIntervalMs } = this.#context.tuning
-    const elapsedMs = Math.max(0, clockMs - (this.#clockMs ?? clockMs))
-    this.#clockMs = clockMs
-    const restedMs = Math.min(elapsedMs, this.#restMs)
-    this.#restMs -= restedMs
-    if (elapsedMs - restedMs > probeIntervalMs / 2) this.#probes.doubtSelf()
-    this.#context.nowMs += restedMs + Math.min(elapsedMs - restedMs, (2 * probeIntervalMs) / TICKS_PER_INTERVAL)
+  /** Reads the time. A driver that lets this member rest calls it before anything else. */
+  advance(): void {
+    this.#context.nowMs = this.#context.time.monotonicMs() - this.#startMs
   }
 
   #mayBeNews(rumour: Rumour): boolean {
@@ -242,9 +240,14 @@ export class Swim {
 
   #accuse({ id, incarnation }: Claim, isWitness: boolean): void {
     if (this.#table.get(id)?.claim.incarnation !== incarnation) return
-    const { self } = this.#context
+    const { self, time } = this.#context
+    const silence = this.#spared.get(id) ?? time.stopwatch()
+    // The answer may only wait to be read, and each member would have to verify the accusation and its refutation. That load would make
+    // more answers late. To confirm what another member has found costs no further refutation.
+    if (!silence.mayJudge && !this.#suspicions.isAccused(id)) return void this.#spared.set(id, silence)
+    this.#spared.delete(id)
     const accusation: Accusation = { kind: 'accusation', id, incarnation, accuser: self, isWitness, signature: NO_BYTES }
-    if (this.#suspicions.add(accusation)) this.#passOn(accusation, self, true)
+    if (this.#suspicions.add(accusation, silence)) this.#passOn(accusation, self, true)
     if (isWitness) this.#table.bypass(id)
     this.#tell(id, [accusation])
   }

@@ -1,5 +1,6 @@
+import { OwnTime } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
-import { SeededRandom } from '@dwcp/sim'
+import { ManualClock, SeededRandom } from '@dwcp/sim'
 import { expect, it } from 'vitest'
 import { type Claim, decodeMessage, encodeMessage, type SwimMessage } from '../../src/swim/messages.js'
 import { Swim } from '../../src/swim/swim.js'
@@ -46,7 +47,8 @@ it.each<[number, (length: number) => Claim[]]>([
 it('refuses mutated messages as malformed, or answers them with readable ones', { timeout: 600_000 }, () => {
   const random = new SeededRandom(SEED)
   const below = (bound: number) => random.uint32() % bound
-  const swim = new Swim('b', { profile, incarnation: 1, seed: 1, tuning: { ...SWIM_DEFAULTS, membersMax: 20 } })
+  const clock = new ManualClock()
+  const swim = new Swim('b', { time: new OwnTime(clock), profile, incarnation: 1, seed: 1, tuning: { ...SWIM_DEFAULTS, membersMax: 20 } })
   const samples = VECTORS.map(([, message]) => encodeMessage('f', message))
   let answers = 0
   for (let round = 0; round < (IS_WHOLE ? 1_000_000 : 5000); round += 1) {
@@ -55,11 +57,12 @@ it('refuses mutated messages as malformed, or answers them with readable ones', 
       bytes.splice(below(bytes.length), below(4) === 0 ? below(3) : 1, ...(below(8) === 0 ? [] : [below(2) === 0 ? below(4) : below(256)]))
     try {
       const admitted = swim.admit('a', decodeMessage(Uint8Array.from(bytes)).message)
-      if (admitted) swim.receive('a', admitted, round * 20)
+      if (admitted) swim.receive('a', admitted)
     } catch (error) {
       if (!isDwcpError(error, 'ERR_ACP_MALFORMED')) throw error
     }
-    swim.tick(round * 20)
+    clock.pass(20)
+    swim.tick()
     for (const output of swim.drain())
       if (output.kind === 'send' && decodeMessage(encodeMessage('f', output.message)).fleet === 'f') answers += 1
   }

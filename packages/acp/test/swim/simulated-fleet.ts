@@ -1,3 +1,4 @@
+import { disposable, every, OwnTime } from '@dwcp/base'
 import type { MemberState } from '@dwcp/interface'
 import { createWorld, type SimNode, type World, type WorldOptions } from '@dwcp/sim'
 import type { SwimOutput } from '../../src/swim/context.js'
@@ -27,7 +28,7 @@ export class SimulatedFleet {
   readonly #members = new Map<string, SimulatedMember>()
 
   constructor(count: number, options: Partial<WorldOptions> = {}, tuning: Partial<SwimTuning> = {}) {
-    this.world = createWorld({ seed: 1, tickMs: 100, ...options })
+    this.world = createWorld({ seed: 1, ...options })
     this.ids = Array.from({ length: count }, (_, index) => `n${index}`)
     for (const id of this.ids) {
       this.#add(id, { ...SWIM_DEFAULTS, ...tuning })
@@ -69,20 +70,26 @@ export class SimulatedFleet {
   #add(id: string, tuning: SwimTuning): void {
     this.world.add(id, (node) => {
       const profile = { address: `${id}:${node.random.uint32()}`, region: '', metadata: NO_BYTES }
-      const swim = new Swim(id, { profile, incarnation: this.incarnation(), seed: node.random.uint32(), tuning })
+      const time = new OwnTime({
+        nowMs: () => node.clock.nowMs(),
+        monotonicMs: () => node.clock.monotonicMs(),
+        // No tick is ever taken back.
+        after: (delayMs, run) => (node.after(delayMs, run), disposable(() => undefined)),
+      })
+      const swim = new Swim(id, { time, profile, incarnation: this.incarnation(), seed: node.random.uint32(), tuning })
       const flush = (): void => {
         for (const output of swim.drain()) this.#carryOut(id, output)
       }
       this.#members.set(id, { node, swim, flush, view: new Map(), sentTo: new Set() })
       swim.join('n0')
+      every(time, 100, () => {
+        swim.tick()
+        flush()
+      })
       return {
         receive(from, message) {
           const admitted = swim.admit(from, message)
-          if (admitted) swim.receive(from, admitted, node.clock.monotonicMs())
-          flush()
-        },
-        tick() {
-          swim.tick(node.clock.monotonicMs())
+          if (admitted) swim.receive(from, admitted)
           flush()
         },
       }

@@ -152,7 +152,7 @@ describe.each(SEEDS)('a simulated fleet with seed %i', (seed) => {
   })
 
   it('agrees again after crashes, pauses, partitions and jumping clocks', () => {
-    const fleet = new SimulatedFleet(10, { seed, ...weather(seed), tickMs: 100 })
+    const fleet = new SimulatedFleet(10, { seed, ...weather(seed) })
     fleet.run(40_000)
     fleet.world.calm()
     fleet.run(60_000)

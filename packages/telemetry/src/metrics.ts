@@ -21,6 +21,7 @@ const PROBLEMS = [
   'address',
   'membership',
   'disk',
+  'processor',
   'calls',
   'store',
   'loop',

@@ -17,6 +17,7 @@ import { Reach } from '../fleet/reach.js'
 import { checkRights, Rights } from '../fleet/rights.js'
 import { Room } from '../fleet/room.js'
 import { watchSplits } from '../fleet/split-watch.js'
+import { watchStarvation } from '../fleet/starvation-watch.js'
 import { whyUnreachable } from '../fleet/why-unreachable.js'
 import { LocalDisks } from '../kinds/machines/local-disks.js'
 import { checkEffectOptions, runEffects } from '../kinds/programs/calls/run-effects.js'
@@ -174,6 +175,8 @@ async function openParts(
     certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, postQuantum, clock, logger }))
   const warnings = own(watchWarnings(options, network, { clock, logger }))
   own(warnings.add(() => diskWatch.problems()))
+  // Only the host's clock tells how long this process waits for a core.
+  own(watchStarvation(systemClock, (find) => warnings.add(find)))
   const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))

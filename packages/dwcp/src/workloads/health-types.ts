@@ -3,7 +3,7 @@ import type { WorkloadStatusName } from './workload-status.js'
 
 /** Something that an operator must act on. */
 export interface Problem {
-  /** `majority`, `member`, `node`, `link`, `join`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, `disk`, or the kind of a {@link ReportedProblem}. */
+  /** `majority`, `member`, `node`, `link`, `join`, `workload`, `group`, `state`, `flags`, `certificate`, `authority`, `address`, `membership`, `disk`, `processor`, or the kind of a {@link ReportedProblem}. */
   readonly kind: string
   /** What is wrong, as a sentence that names the node and the workload. */
   readonly message: string

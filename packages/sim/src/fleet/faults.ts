@@ -44,6 +44,7 @@ function impair(
   return () => ends.forEach((end) => end())
 }
 
+const STARVED_TURN_MS = 50
 const CUT = { lossRatio: 1 }
 const othersOf = ({ fleet, on }: Scene): readonly NodeHost[] => fleet.nodes.filter((node) => node !== on)
 const worldOf = (scene: Scene): readonly NodeHost[] => [...othersOf(scene), ...scene.fleet.applications]
@@ -97,6 +98,24 @@ export const FAULTS: Readonly<Record<string, Fault>> = {
   },
   freeze: { isSurvivable: true, begin: ({ on: { host } }) => ((host.isFrozen = true), () => host.thaw()) },
   overload: { begin: ({ between, on }) => set(on.host, 'hogs', between(4, 400)) },
+  /** Its processes run for a moment, and then wait for a core again, for 0.15 to 3 s on average. */
+  starve: {
+    begin({ between, fleet: { random, simulation }, on: { host } }) {
+      let isOver = false
+      const turn = (): void => {
+        if (isOver) return
+        host.isThrottled = !host.isThrottled
+        host.wake()
+        simulation.after((0.5 + random.unit()) * (host.isThrottled ? between(150, 3000) : STARVED_TURN_MS), turn)
+      }
+      turn()
+      return () => {
+        isOver = true
+        host.isThrottled = false
+        host.wake()
+      }
+    },
+  },
   'clock jump': {
     begin: ({ between, fleet, on }) => set(on.host, 'skewMs', between(1000, 3_600_000) * (fleet.random.chance(0.5) ? 1 : -1)),
   },

@@ -25,6 +25,8 @@ export class Host {
   isOn = true
   /** While it is set, no process runs. The kernel still takes connections and packets. */
   isFrozen = false
+  /** While it is set, its processes wait for a core, as in a cgroup that has used up its quota. */
+  isThrottled = false
   /** Counts its power cuts. What belongs to an earlier boot is gone. */
   boot = 0
   /** How far its time of day is ahead. */
@@ -73,6 +75,10 @@ export class Host {
 
   thaw(): void {
     this.isFrozen = false
+    this.wake()
+  }
+
+  wake(): void {
     for (const process of this.processes.values()) process.wake()
   }
 

@@ -168,7 +168,13 @@ export class Process {
     const { host } = this
     const { hooks, program } = this.#options
     const slots = Array.from<unknown>({ length: isText ? 0 : (program?.slotCount ?? 0) })
-    const thread = new Thread({ host, enter: () => program?.enter(slots), isFrozen: () => host.isFrozen, onIdle, onCrash })
+    const thread = new Thread({
+      host,
+      enter: () => program?.enter(slots),
+      isFrozen: () => host.isFrozen || host.isThrottled,
+      onIdle,
+      onCrash,
+    })
     const calls = isText ? new ReplayedCalls(thread) : undefined
     const random = host.random.stream(`thread ${host.random.uint32()}`)
     const simulated: { hooks: unknown; entries?: Readonly<Record<string, () => unknown>> } = { hooks }

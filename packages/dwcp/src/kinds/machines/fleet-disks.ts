@@ -164,6 +164,13 @@ export class FleetDisks {
   async findOff(workload: WorkloadId): Promise<NodeDisks | undefined> {
     const survey = await this.survey(workload)
     const home = chooseNewest(this.#factsOf({ workload }, survey), this.#self)
+    // Only a start has other ways than to wait for that node.
+    if (home !== undefined && 'why' in home && home.why === 'silent')
+      throw disksError(
+        workload,
+        `the newest disks of ${workload} are on ${home.node}, which does not answer: start that node first`,
+        home.node,
+      )
     if (home !== undefined && 'why' in home) throw errorOf(home, this.#caseOf(workload, survey))
     return home?.isOff ? home : undefined
   }
@@ -303,6 +310,7 @@ export class FleetDisks {
   #isOvertaken({ generation, id, identity, isOff, replicas, standing }: DiskRecord): boolean {
     if (standing !== 'own' || !isOff || replicas === undefined) return false
     const { grant, newest } = this.heardOf(id)
+    if (grant?.owner === this.#self) return false
     return newest.some((one) => one.node === grant?.owner && one.identity === identity && one.generation > generation)
   }
 }

@@ -256,17 +256,19 @@ export class LocalDisks implements Disposable {
 
   async #look(): Promise<void> {
     const { closing, kinds, migrator } = this.#parts
-    for (const [workload, { record }] of [...this.#entries]) {
-      const isMoving = migrator.phase(workload) !== undefined || migrator.arrival(workload) !== undefined
-      if (isMoving || closing.aborted) continue
-      // Otherwise they would keep the workload out of this node, and pass for its newest if those were lost. The next look tries again.
-      if (this.isOvertaken(record))
-        await kinds
-          .find(record.kind)
-          ?.disks?.markAsCopy?.(workload)
-          .catch(() => undefined)
+    for (const workload of [...this.#entries.keys()]) {
+      const isLeftAlone = (): boolean => closing.aborted || (migrator.phase(workload) ?? migrator.arrival(workload)) !== undefined
       // An order that needs these disks is told why they cannot be read.
-      await this.read(workload).catch(() => undefined)
+      const read = (): Promise<DiskRecord | undefined> => this.read(workload).catch(() => undefined)
+      // They are judged only as they are now, since a restore or a move may have replaced them during this look.
+      const record = isLeftAlone() ? undefined : await read()
+      if (record === undefined || isLeftAlone() || !this.isOvertaken(record)) continue
+      // Otherwise they would keep the workload out of this node, and pass for its newest if those were lost. The next look tries again.
+      await kinds
+        .find(record.kind)
+        ?.disks?.markAsCopy?.(workload)
+        .catch(() => undefined)
+      await read()
     }
     this.#nextLook = undefined
     this.#lookLater()

@@ -74,6 +74,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
         const { name, workload } = args
         const { machine, snapshot } = await planRestore(args, context)
         const { isRunning = false, notes } = await stepOn(machine.node, { step: 'restore', workload, name, from: snapshot.node }, context)
+        if (!machine.isOff && !isRunning) throw snapshotError(workload, notes.at(-1) ?? `${workload} has its disks, but is off`)
         return { node: machine.node, time: listed(snapshot).time, isRunning, notes }
       }),
   }),

@@ -1,4 +1,5 @@
 import { randomUUID } from 'node:crypto'
+import { statSync } from 'node:fs'
 import { readdir, rm, stat } from 'node:fs/promises'
 import { join } from 'node:path'
 import { withoutUndefined } from '@dwcp/base'
@@ -89,8 +90,12 @@ export class MachineDisks implements DiskStore<HostedWorkload> {
   /** 3.0.0 did not sync its record, so a power loss may have left disks without a name. They are found by the hash of that. */
   async #lineageOf(id: WorkloadId): Promise<Lineage | undefined> {
     const files = this.#site.filesOf(id)
+    const changedAt = (): bigint | undefined => statSync(files.directory, { bigint: true, throwIfNoEntry: false })?.ctimeNs
+    const before = changedAt()
     const lineage = await readLineage(files)
-    if (lineage !== undefined || !files.hasDisks) return lineage && { ...lineage, id }
+    // A directory that is being replaced lacks its lineage only for a moment.
+    if (lineage !== undefined || !files.hasDisks || this.#site.isInUse(id)) return lineage && { ...lineage, id }
+    if (changedAt() !== before) return this.#lineageOf(id)
     const adopted = { id, machine: id, identity: randomUUID(), generation: 0, replaces: [] }
     await writeLineage(files, adopted)
     return adopted

@@ -1,5 +1,6 @@
 import { execFileSync } from 'node:child_process'
-import { mkdtempSync, readFileSync, rmSync, statSync, writeFileSync } from 'node:fs'
+import { randomBytes } from 'node:crypto'
+import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { gzipSync } from 'node:zlib'
@@ -27,6 +28,17 @@ const over = (format: string): string[] => ['-u', '-b', join(folder, 'other'), '
 describe.runIf((await inspectHost()).problem === undefined)('a disk image', () => {
   test.each(['raw', 'qcow2', 'vmdk', 'vdi', 'vpc', 'vhdx'])('of %s is taken, also when it is compressed', async (format) => {
     expect(await receive(edit(create(format, format), (bytes) => gzipSync(bytes, { level: 1 })))).toMatchObject({ format })
+  })
+
+  test.each(['qcow2', 'qcow2 -c', 'vmdk', 'vdi', 'vpc', 'vhdx'])('of %s is refused if its end is missing', async (form) => {
+    const [data, path] = [join(folder, 'data'), join(folder, 'converted')]
+    writeFileSync(data, randomBytes(8 << 20))
+    execFileSync('qemu-img', ['convert', '-f', 'raw', '-O', ...form.split(' '), data, path])
+    await receive(path)
+    for (const missingBytes of [3000, 1_500_000]) {
+      truncateSync(path, statSync(path).size - missingBytes)
+      await expect(receive(path)).rejects.toMatchObject({ code: 'ERR_MACHINE_IMAGE', message: expect.stringContaining('damaged') })
+    }
   })
 
   test.each<[string, () => string]>([

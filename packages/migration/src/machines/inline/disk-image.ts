@@ -10,6 +10,7 @@ import { type Image, ImageSchema } from '../disks/image-files.js'
 import { sizeText } from '../errors.js'
 import { runTool } from '../host.js'
 import { formatOfImage } from './image-format.js'
+import { requireWhole } from './whole-image.js'
 
 export const MAX_DISK_IMAGE_BYTES: number = 2 * 2 ** 40
 
@@ -50,6 +51,7 @@ export async function receiveDiskImage(image: WorkloadImage, folder: string): Pr
   const text = await runTool('qemu-img', ['info', '-f', format, '--output=json', path]).catch((error: unknown) => {
     throw badImage(`it is damaged, or no image of ${format}: ${messageOf(error).replaceAll(path, 'the image')}`, error)
   })
+  await requireWhole(path, format)
   return v.parse(ImageSchema, JSON.parse(text))
 }
 

@@ -95,6 +95,10 @@ export class FleetStatuses {
       // Until its group answers, a node does not know who owns such a copy.
       if (hasCopy(one.id) && ownership.known(one.id) === undefined)
         return { ...one, status: deriveStatus({ durable: { condition: 'recovering' } }) }
+      // A node that is down cannot publish a stop that the group has taken for it.
+      const { ended, owner = one.node } = ownership.known(one.id) ?? {}
+      if (one.status === 'pending' && owner !== one.node && ended !== undefined && decodeEnding(ended).cause === 'stopped')
+        return { ...one, status: deriveStatus({ off: {} }), isStopped: true }
       const moving = opened.find(({ id, node }) => id === one.id && node === one.node)
       return moving === undefined ? one : { ...one, status: this.#statusOf(moving) }
     })

@@ -4,6 +4,7 @@ import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
+import { isOffWithItsHost, stopInGroup } from '../kinds/machines/wanted/absent-stop.js'
 import { SHUTDOWN_MS } from '../kinds/machines/wanted/wanted-machine.js'
 import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
@@ -37,12 +38,12 @@ export const STOP_OPERATIONS: Operations = {
     forwarding: {
       feature: 'disks',
       isForOff: true,
-      needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined,
+      needsNoOwner: (workload, context) => countedBy(workload, context) !== undefined || isOffWithItsHost(workload, context),
       request: async ({ workload, timeoutMs }) => ({ kind: 'stop', workload, timeoutMs }),
       isPublished: ({ outcome }, { fleet, workload }) =>
         outcome.endsWith('stopped')
           ? fleet.view.holders(workload).every(({ durable }) => durable?.stoppedBy !== undefined)
-          : fleet.disks.off().some(({ id, isStopped }) => id === workload && isStopped),
+          : fleet.statuses.off().some(({ id, isStopped }) => id === workload && isStopped),
     },
     async handle(args, context) {
       const { isDeclared, timeoutMs, workload } = args
@@ -50,6 +51,7 @@ export const STOP_OPERATIONS: Operations = {
       const node = context.node.id
       if (isDeclared && !(await isDeclaredStopped(rules, workload, context.signal)) && !rules.declaredOf(workload)?.isImage)
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
+      if (isOffWithItsHost(workload, context)) return stopInGroup(workload, context).then(() => ({ node, outcome: 'was off' as const }))
       if (!stopsInPlace(workload, context) && !countedBy(workload, context))
         return {
           node,

@@ -107,6 +107,30 @@ describe.skipIf(host.problem !== undefined)('when a host goes down', { timeout: 
     expect(await lifeOn(a)).toBe('BS')
   })
 
+  test.for(['goes', 'is'])('a machine that is stopped while its host %s down stays off', async (when) => {
+    const { sites } = await running(false)
+    const [a, b] = sites
+    const stop = () => b.node.operations.call('stop', { workload: 'vm', timeoutMs: 0 })
+    const statusOn = ({ node }: Site) => node.fleet.off()[0]?.status
+    // A guest that stands still does not hear the button.
+    await a.monitor('stop')
+    const down = goDown(a, { shutdownTimeoutMs: when === 'goes' ? 60_000 : 500 })
+    if (when === 'goes') await expect.poll(() => b.node.fleet.workloads()[0]?.status, SOON).toBe('stopping')
+    else {
+      await down
+      await expect.poll(() => b.node.fleet.nodes().find(({ id }) => id === 'a')?.state, SOON).toBe('gone')
+      expect(statusOn(b)).toBe('pending')
+    }
+    await stop()
+    await down
+    expect(statusOn(b)).toBe('stopped')
+    await a.restart()
+    await expect.poll(() => statusOn(a), SOON).toBe('stopped')
+    expect(await lifeOn(a)).not.toMatch(/B.*B/)
+    await b.node.operations.call('start', { workload: 'vm' })
+    await expect.poll(() => lifeOn(a), SOON).toMatch(/^BS?B$/)
+  })
+
   test('the plug of a guest that does not react is pulled, and it boots again', async () => {
     const a = await openSite('a', { definition: { disks: [{ size: '1MiB' }] } })
     await a.run()

@@ -63,7 +63,7 @@ export type Action =
   | 'finish'
   | 'end'
 
-/** Without an action, the machine is looked at again at its next change, or after `waitMs`. It `isPending` while it is off and wanted. */
+/** Without an action, the machine is looked at again at its next change, or after `waitMs`. It `isPending` if it is wanted once it is off. */
 export interface Step {
   readonly action?: Action
   readonly waitMs?: number | undefined
@@ -87,7 +87,8 @@ export function nextStep(wanted: Wanted, actual: Actual, progress: Progress): St
   const hasStarted = !progress.isInherited || (guest !== undefined && isOwn(actual.last))
   if (wanted.isToStart && order === undefined && hasStarted) return { action: 'note-started' }
   if (guest === undefined) return whileOff(wanted, actual, progress)
-  if (order?.to === 'stop') return toStop(order.timeoutMs, guest, progress)
+  // A host that shuts down may be gone before the next step.
+  if (order?.to === 'stop') return { ...toStop(order.timeoutMs, guest, progress), ...(order.by === 'host' && { isPending: true }) }
   if (guest.power === 'ended') return { waitMs: POLL_MS }
   if (actual.wasBeingStopped) return { action: 'note-stop' }
   if (order?.to === 'grow') return { action: 'grow' }

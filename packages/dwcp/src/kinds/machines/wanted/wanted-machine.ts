@@ -356,6 +356,7 @@ export class WantedMachine {
   }
 
   #interruption(what: string): DwcpError {
-    return new DwcpError('ERR_MACHINE_STATE', `${this.#id} ${what} meanwhile`, { details: { workload: this.#id } })
+    const rest = this.#order?.to === 'upgrade' ? '. A version that it had got by then is tried at its next boot' : ''
+    return new DwcpError('ERR_MACHINE_STATE', `${this.#id} ${what} meanwhile${rest}`, { details: { workload: this.#id } })
   }
 }

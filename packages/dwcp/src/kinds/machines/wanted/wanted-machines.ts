@@ -64,7 +64,9 @@ export class WantedMachines {
     const { disks, self, table } = this.#parts
     const details = { workload: id }
     const requireNotStopping = (): void => {
-      if (!disks.local.stopping.has(id)) return
+      const present = this.#machines.get(id)?.order
+      // A stop for the host would not last, so this one takes its place.
+      if (!disks.local.stopping.has(id) || (present?.to === 'stop' && present.by === 'host')) return
       const options = { details: { ...details, status: 'stopping' }, retryable: true }
       throw new DwcpError('ERR_CORE_DISKS', `${id} is stopping already: wait for that, or end it`, options)
     }

@@ -57,6 +57,8 @@ test.runIf(IS_WHOLE)('three members keep the newest images of a spec, and delete
   await eventually(async () => expect(await read()).toBe(third.image.lengthBytes))
 
   for (const volumes of [['data:delete', 'logs:/logs'], ['data:/data']]) await a.control.apply(spec({ image: third.image, volumes }))
+  const { changes } = await a.control.apply(spec({ image: third.image, volumes: ['data:delete'] }), { dryRun: true })
+  expect(changes).toMatchObject([{ note: 'deleted with all files, even if this release is rolled back: data' }])
   await a.control.rollback('db')
   expect((await a.control.history('db')).revisions.at(-1)?.spec['volumes']).toEqual(['logs:/logs'])
 

@@ -64,6 +64,10 @@ test.runIf(canBoot && IS_WHOLE)(
     expect((await a.dwcp('upgrade', 'app', '--image', join(home, 'one'))).stderr).toContain('change its spec')
     expect((await a.dwcp('start', '--image', join(home, 'one'), '--id', 'app')).stderr).toContain('change its spec')
 
+    const refused = await apply('two', { env: { WORD: '-x' }, allow: ['example.test:443'] }, ...WAITING)
+    expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining('--allow-fetch lacks') })
+    expect(await seen()).toMatchObject({ epoch: 1, status: 'running' })
+
     // The guest takes this one back by itself.
     expect(await apply('bad', {}, ...WAITING)).toMatchObject({ status: 1, stderr: expect.stringContaining('status 3') })
     await expect.poll(runs, WAIT).toBe('one two-x bad two-x')

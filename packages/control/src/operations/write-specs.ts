@@ -12,7 +12,7 @@ import type { Action, StoredSpec } from '../plan/plan-types.js'
 import { checkSpecs, refusal, WORKLOADS_MAX } from '../specs/check-specs.js'
 import { sealCloudInit } from '../specs/cloud-init.js'
 import { differencesOf, type SpecDifference } from '../specs/differences.js'
-import { isMachine } from '../specs/image-specs.js'
+import { deletedVolumesOf, isMachine } from '../specs/image-specs.js'
 import { digestOf, isDigest, loadBundled, sendParts } from '../specs/modules.js'
 import { namesOf, type Spec, type SpecName, type WorkloadSpec } from '../specs/spec.js'
 import { digestOfSpec, specKey } from '../store/contents.js'
@@ -341,6 +341,8 @@ function changesOf(
     const left = before.filter((name) => !names.has(name))
     const own = new Set([...before, ...leftBy(parts, spec.name)])
     const adopted = [...names].filter((name) => runs(name) && !own.has(name))
+    const emptied = change === 'changed' ? deletedVolumesOf(spec) : []
+    if (emptied.length > 0) return { spec, change, note: `deleted with all files, even if this release is rolled back: ${some(emptied)}` }
     if (isDeleted && left.length === 0) return { spec, change, note: 'its deletion is cancelled' }
     if (left.length > 0) return { spec, change, note: leftInWords(left) }
     const away = change === 'changed' ? [...names].filter((name) => contents.handOvers.get(name)?.awayAt !== undefined) : []
@@ -380,7 +382,7 @@ function requireSupport(parts: Parts, specs: readonly Spec[]): void {
     if (spec.image !== undefined) requireFeature(parts, 'declared-images', `${spec.name}: "image"`)
     if (spec.diskImage !== undefined) requireFeature(parts, 'inline-machines', `${spec.name}: "diskImage"`)
     if (spec.allow !== undefined) requireFeature(parts, 'image-calls', `${spec.name}: "allow"`)
-    if (spec.volumes?.some((text) => text.endsWith(':delete'))) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
+    if (deletedVolumesOf(spec).length > 0) requireFeature(parts, 'image-calls', `${spec.name}: deleting a volume`)
     if (spec.env !== undefined) requireFeature(parts, 'env', `${spec.name}: "env"`)
     if (spec.machine !== undefined && spec.durable) requireFeature(parts, 'durable-machines', `${spec.name}: a durable machine`)
   }

@@ -37,9 +37,14 @@ export const isImageVersion = (program: string): boolean => program.startsWith(P
 export const machineOptionsOf = (spec: Keys): Readonly<Record<string, unknown>> =>
   Object.fromEntries(MACHINE_KEYS.flatMap((key) => (spec[key] === undefined ? [] : [[key, spec[key]]])))
 
+const DELETE = ':delete'
+
+export const deletedVolumesOf = ({ volumes = [] }: Pick<WorkloadSpec, 'volumes'>): readonly string[] =>
+  volumes.flatMap((text) => (text.endsWith(DELETE) ? [text.slice(0, -DELETE.length)] : []))
+
 /** What a former revision has deleted may have been made again since, so going back to that revision must delete nothing. */
-export const withoutDeletions = ({ volumes }: Keys): Pick<WorkloadSpec, 'volumes'> =>
-  Array.isArray(volumes) ? { volumes: volumes.filter((text: string) => !text.endsWith(':delete')) } : {}
+export const withoutDeletions = ({ volumes }: Keys): { readonly volumes?: readonly string[] } =>
+  Array.isArray(volumes) ? { volumes: volumes.filter((text: string) => !text.endsWith(DELETE)) } : {}
 
 /** What the rollouts release for a spec: the digest of its program, or the version of its image. */
 export function programIn(spec: Keys): string | undefined {

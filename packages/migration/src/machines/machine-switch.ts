@@ -130,5 +130,5 @@ const hasFile = (name: string): boolean => !isImageName(name) && !isInlineName(n
 
 function refusalOf(id: WorkloadId, refused: readonly string[]): string {
   const more = refused.length > 1 ? ` and ${refused.length - 1} more` : ''
-  return `${id} calls ${refused[0]}${more}, which the node's --allow-fetch lacks: add that there, or choose another node`
+  return `${id} calls ${refused[0]}${more}, which the node's --allow-fetch lacks: add that there, or choose another node. It takes single hosts and *.DOMAIN, and no ranges`
 }

@@ -105,8 +105,8 @@ export class KeptImages implements ImageAccess, Disposable {
     })
   }
 
-  async check(options: Readonly<Record<string, unknown>>): Promise<void> {
-    await this.#parts.kinds.find(MACHINE_KIND)?.inspect?.({ ...options, id: '', isImage: options['inline'] === undefined })
+  async check(options: Readonly<Record<string, unknown>>, id = ''): Promise<void> {
+    await this.#parts.kinds.find(MACHINE_KIND)?.inspect?.({ ...options, id, isImage: options['inline'] === undefined })
   }
 
   [Symbol.dispose](): void {

@@ -1,16 +1,17 @@
 // The operator of a node writes its files of definitions, so their "allow" holds as it is. A definition that travels with its machine comes
 // from whoever deploys, so it gets only what the operator has allowed too.
 import * as v from 'valibot'
-import { ALLOW_FORMS, type AllowedHost, allowsNothing, isIn, parseAllowed } from './addresses.js'
+import { type AllowedHost, allowsNothing, isIn, parseAllowed } from './addresses.js'
 
 /** The entries must fit into the name of a definition. */
 const MAX_ENTRIES = 32
+const FORMS = 'a host and a TCP port, such as "example.com:443", "*.example.com:443" or "10.1.2.3:*"'
 
 const Entry = v.pipe(
-  v.string(`must each be ${ALLOW_FORMS}`),
+  v.string(`must each be ${FORMS}`),
   v.check(
     (text) => parseAllowed(text) !== undefined,
-    ({ input }) => `must each be ${ALLOW_FORMS}, and ${JSON.stringify(input.slice(0, 60))} is none`,
+    ({ input }) => `must each be ${FORMS}, and ${JSON.stringify(input.slice(0, 60))} is none`,
   ),
   v.check(
     (text) => !allowsNothing(parseAllowed(text) ?? {}),

@@ -3,7 +3,7 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { type ControlArguments, codeOf, disposable, LinkedAbort, onAbort, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { answerWith, type ControlCaller } from '../control/call.js'
-import { cliError } from '../errors.js'
+import { cliError, usageError } from '../errors.js'
 import { listenForInterruption } from '../interruption.js'
 import { readEnv } from '../settings/env-flags.js'
 import type { ExecFlags } from './exec-command.js'
@@ -26,6 +26,7 @@ const KEEP_MS = 5_000
 /** After these errors a call is repeated, for as long as the session may last. */
 const CUT_OFF: readonly unknown[] = ['ERR_CORE_NO_ANSWER', 'ERR_GATEWAY_UNREACHABLE']
 const RETRIES = { everyMs: 250, forMs: 30_000 }
+const FIRST_KEY_MS = 250
 const CLOSE_MS = 2_000
 /** What a shell reports of a program that has written to a closed pipe. */
 const BROKEN_PIPE_STATUS = 141
@@ -33,6 +34,9 @@ const BROKEN_PIPE_STATUS = 141
 /** Joins this process's streams to a command in the machine of an image. @returns the command's exit status */
 export async function runExec(machine: string, command: readonly string[], flags: ExecFlags): Promise<number> {
   const { stderr, stdin, stdout } = process
+  // Node has replaced such bytes already, so the command would get another file's name.
+  if (command.some((word) => word.includes('\uFFFD')))
+    throw usageError("the command must be UTF-8: let the image's shell write other bytes")
   const hasTerminal = flags.tty ?? [stdin, stdout, stderr].every(({ isTTY }) => isTTY)
   const given = { env: await readEnv(flags), user: flags.user, directory: flags.workdir, terminal: hasTerminal ? sizeNow() : undefined }
   using node = await reachMachine('exec', machine, flags.dir)
@@ -48,7 +52,7 @@ export async function runExec(machine: string, command: readonly string[], flags
     using _terminal = hasTerminal ? shareTerminal(call) : undefined
     const keep = setInterval(() => void call('exec.write').catch(() => undefined), KEEP_MS)
     using _keep = disposable(() => clearInterval(keep))
-    sendInput(call, ending.signal).catch((error: unknown) => ending.abort(error))
+    sendInput(call, hasTerminal, ending.signal).catch((error: unknown) => ending.abort(error))
     return await unlessAborted(ending.signal, printOutput(call))
   } catch (error) {
     if (codeOf(error) === 'EPIPE') return BROKEN_PIPE_STATUS
@@ -90,7 +94,7 @@ async function printOutput(call: Call): Promise<number> {
   }
 }
 
-async function sendInput(call: Call, signal: AbortSignal): Promise<void> {
+async function sendInput(call: Call, hasTerminal: boolean, signal: AbortSignal): Promise<void> {
   using _reading = onAbort(signal, () => process.stdin.destroy())
   let offset = 0
   for await (const bytes of process.stdin) {
@@ -100,6 +104,12 @@ async function sendInput(call: Call, signal: AbortSignal): Promise<void> {
     }
   }
   await call('exec.write', { offset, isEnd: true })
+  if (!hasTerminal) return
+  // A terminal has only a key for the end of its input, which a shell misses while it starts or runs a command. This ends with the session.
+  for (let pauseMs = FIRST_KEY_MS; ; pauseMs = Math.min(2 * pauseMs, KEEP_MS)) {
+    await sleep(pauseMs, undefined, { signal })
+    offset = answerWith<{ next: number }>(await call('exec.write', { offset, data: btoa('\x04') }), 'next').next
+  }
 }
 
 /** The first Ctrl-C goes to the command. A second one ends the session, as SIGTERM and SIGHUP do. */

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { type DwcpNode, startNode } from '@dwcp/core'
 import { findKernel } from '@dwcp/core/machines'
-import { reservePort } from '@dwcp/sim'
+import { IS_WHOLE, reservePort } from '@dwcp/sim'
 import { afterAll, afterEach, beforeAll, describe, expect, onTestFinished, test, vi } from 'vitest'
 import { openHome, startIn } from '../../durable-nodes.ts'
 import { processesIn } from '../../qemu-processes.ts'
@@ -83,11 +83,17 @@ describe.skipIf(missing.length > 0)(`an image in a registry${reason}`, { timeout
     onTestFinished(() => void registry.kill('SIGCONT'))
     writeFileSync(join(home, 'slow.yaml'), `kind: workload\nname: slow\nimage: docker://${host}/team/files:1`)
     const { child, ended, said } = dwcp(['apply', 'slow.yaml'])
-    await expect.poll(said, WAIT).toMatch(/pulled \d+ B/)
+    await expect.poll(said, WAIT).toContain('pulled 0 B')
     expect(readdirSync(join(home, 'tmp'))).toHaveLength(1)
     child.kill('SIGINT')
     expect(await ended).toMatchObject({ status: 130, text: expect.stringContaining('interrupted by SIGINT') })
     expect(spawnSync('pgrep', ['-f', `dir:${home}`]).status).toBe(1)
+  })
+
+  test.runIf(IS_WHOLE)('is not waited for without end', async () => {
+    registry.kill('SIGSTOP')
+    onTestFinished(() => void registry.kill('SIGCONT'))
+    expect(await dwcp(['start', '--image', `docker://${host}/team/files:1`]).ended).toEqual(failing('has sent nothing for 60 s'))
   })
 
   test.runIf(canBoot)('is stored in a spec by a digest, which changes only with the image', async () => {

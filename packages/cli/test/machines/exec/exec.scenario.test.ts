@@ -86,6 +86,9 @@ test.runIf(canBoot)('commands run in a durable image from any node, through a mo
     exec('app', 'sh', '-c', 'kill -9 $$'),
     exec('app', 'sh', '-c', 'sleep 7777 & echo left'),
     exec('-t', 'app', 'sh', '-c', 'stty size; printf "a\\tb\\n"; exit 5'),
+    exec('-t', 'app', 'sh'),
+    exec('-w', '/absent', 'app', 'sh'),
+    exec('app', 'cat', '\uFFFD'),
   ])
   expect(several).toMatchObject([
     { status: 127 },
@@ -93,6 +96,9 @@ test.runIf(canBoot)('commands run in a durable image from any node, through a mo
     { status: 137, stderr: '' },
     { status: 0, stdout: 'left\n' },
     { status: 5, stdout: '24 80\r\na\tb\r\n' },
+    { status: 0 },
+    { status: 126, stderr: 'dwcp: the image has no directory /absent\n' },
+    { status: 2, stderr: expect.stringContaining('must be UTF-8') },
   ])
 
   // Ctrl-C is a key on a terminal, and a signal without one.

@@ -26,7 +26,7 @@ case $gid in *[!0-9]*) fail "the image's /etc/group has no group $group";; esac`
  * enters `$directory`, which the user may be unable to do.
  */
 export const enterImage = (script: string): string => String.raw`$tools/ld-linux-x86-64.so.2 --library-path $tools $tools/chroot \
-  --userspec=+0:+$gid --groups=+$gid$groups /new /dev/.dwcp/busybox sh -c 'cd -- "$0" || exit 126; exec "$@"' "$directory" \
+  --userspec=+0:+$gid --groups=+$gid$groups /new /dev/.dwcp/busybox sh -c 'cd -- "$0" 2>/dev/null || { echo "dwcp: the image has no directory $0" >&2; exit 126; }; exec "$@"' "$directory" \
   /dev/.dwcp/busybox nsenter -F -S "$uid" /dev/.dwcp/busybox sh -c ${quoted(`. /dev/.dwcp/settings; ${script}`)} "$home"`
 
 /** What the settings tell {@link becomeProgram} about the variables of the command. */

@@ -26,6 +26,8 @@ export interface PullOptions {
 
 const PREFIX = 'docker://'
 const POLL_MS = 250
+/** skopeo itself would wait for ever for a registry that has accepted its connection. */
+const SILENCE_MS = 60_000
 const PIECE_BYTES = 1 << 20
 const MAX_REPORT_LENGTH = 4096
 /** The most that skopeo takes from a registry. */
@@ -88,11 +90,15 @@ async function copy(source: string, folder: string, { onProgress, signal }: Pull
   })
   const exited = once(child, 'exit')
   const closed = once(child, 'close')
+  let last = { receivedBytes: 0, atMs: performance.now() }
   try {
     while ((await Promise.race([closed, sleep(POLL_MS)])) === undefined) {
       signal?.throwIfAborted()
       const receivedBytes = await bytesIn(folder)
       if (receivedBytes > MAX_IMAGE_BYTES) throw badImage(`it is larger than the limit of ${sizeText(MAX_IMAGE_BYTES)}`)
+      if (receivedBytes !== last.receivedBytes) last = { receivedBytes, atMs: performance.now() }
+      if (performance.now() - last.atMs > SILENCE_MS)
+        throw machineError('ERR_MACHINE_IMAGE', `${source} cannot be pulled: its registry has sent nothing for ${SILENCE_MS / 1000} s`)
       onProgress?.(receivedBytes)
     }
   } finally {
@@ -109,7 +115,9 @@ async function copy(source: string, folder: string, { onProgress, signal }: Pull
 
 /** A file may get its final name while it is counted. */
 async function bytesIn(folder: string): Promise<number> {
-  const all = await Promise.all((await readdir(folder)).map((name) => stat(join(folder, name)).catch(() => undefined)))
+  // That one is skopeo's own.
+  const names = (await readdir(folder)).filter((name) => name !== 'version')
+  const all = await Promise.all(names.map((name) => stat(join(folder, name)).catch(() => undefined)))
   return all.reduce((sum, status) => sum + (status?.size ?? 0), 0)
 }
 

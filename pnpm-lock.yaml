@@ -129,9 +129,6 @@ importers:
       '@dwcp/cli':
         specifier: workspace:*
         version: link:../packages/cli
-      '@dwcp/cloud':
-        specifier: workspace:*
-        version: link:../packages/cloud
       '@dwcp/control':
         specifier: workspace:*
         version: link:../packages/control
@@ -175,9 +172,6 @@ importers:
       '@dwcp/sim':
         specifier: workspace:*
         version: link:../packages/sim
-      '@dwcp/telemetry':
-        specifier: workspace:*
-        version: link:../packages/telemetry
       '@types/node':
         specifier: 'catalog:'
         version: 20.19.43

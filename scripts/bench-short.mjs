@@ -18,7 +18,6 @@ const SLOW = [
   'fleet',
   'anywhere',
   'soak',
-  'flags',
   'upgrade',
   'control',
   'releases',
@@ -28,7 +27,6 @@ const SLOW = [
   'sleepers',
   'idle',
   'ports',
-  'images',
 ]
 
 const benchmarks = join(root, 'benchmarks')

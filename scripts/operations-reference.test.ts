@@ -26,16 +26,29 @@ function typeOf(schema: JsonSchema | boolean | undefined): string {
 const fieldsOf = ({ properties = {}, required = [] }: JsonSchema): readonly string[] =>
   Object.entries(properties).map(([name, field]) => `${name}${required.includes(name) ? '' : '?'}: ${typeOf(field)}`)
 
-function cellOf(schema: JsonSchema): string {
-  if (schema.type === 'null') return ''
-  return (schema.description === undefined ? fieldsOf(schema) : [schema.description]).map((field) => `\`${field}\``).join(', ')
+/** A shorter list is quicker to read again than to look up. */
+const SHARED_CHARACTERS = 70
+
+/** Writes the cells of one column. Where an earlier operation has listed some of the fields, its name stands for those. */
+function column(): (name: string, schema: JsonSchema) => string {
+  const listed: { name: string; fields: readonly string[] }[] = []
+  return (name, schema) => {
+    if (schema.type === 'null') return ''
+    const all = (schema.description === undefined ? fieldsOf(schema) : [schema.description]).map((field) => `\`${field}\``)
+    const [base] = listed
+      .filter(({ fields }) => fields.every((field) => all.includes(field)))
+      .toSorted((one, other) => other.fields.length - one.fields.length)
+    if (base !== undefined) return [`those of \`${base.name}\``, ...all.filter((field) => !base.fields.includes(field))].join(', ')
+    if (all.join('').length > SHARED_CHARACTERS) listed.push({ name, fields: all })
+    return all.join(', ')
+  }
 }
 
 function tableOf(operations: readonly OperationDescription[]): string {
+  const columns = [column(), column()]
   const rows = operations.map(({ args, isForwarded, name, result, right, role = '', summary, tenants }) => {
-    const what = `${summary}${isForwarded ? ' It is forwarded to the owner.' : ''}`
-    const cells = [args, result].map((schema) => cellOf(toJsonSchema(schema as Parameters<typeof toJsonSchema>[0])))
-    return `| \`${name}\` | ${what} | ${right} | ${role}${tenants ? ', also of a tenant' : ''} | ${cells.join(' | ')} |\n`
+    const cells = [args, result].map((schema, index) => columns[index]?.(name, toJsonSchema(schema as Parameters<typeof toJsonSchema>[0])))
+    return `| \`${name}\`${isForwarded ? ' (forwarded)' : ''} | ${summary} | ${right} | ${role}${tenants ? ', also of a tenant' : ''} | ${cells.join(' | ')} |\n`
   })
   return `| operation | what it does | right | role | arguments | result |\n| --- | --- | --- | --- | --- | --- |\n${rows.join('')}`
 }

@@ -1,7 +1,11 @@
 import { execFile } from 'node:child_process'
+import { readFileSync } from 'node:fs'
 import { join } from 'node:path'
 import { promisify } from 'node:util'
 import { BENCHMARKS } from './results.js'
+
+/** The version of the packages that are measured. */
+export const RELEASE: string = JSON.parse(readFileSync(join(BENCHMARKS, '../packages/dwcp/package.json'), 'utf8')).version
 
 /** The paths that a measurement depends on. Documents and the saved results don't count. */
 const MEASURED = ['packages', 'benchmarks', ':(exclude)benchmarks/results', ':(exclude)*.md']

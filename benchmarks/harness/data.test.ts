@@ -1,5 +1,5 @@
 import { expect, test } from 'vitest'
-import { changedMemory, PAGE_BYTES, syntheticMemory } from '../suites/encoding/page-sets.ts'
+import { changedMemory, PAGE_BYTES, syntheticMemory } from '../suites/delta/page-sets.ts'
 import { entropyBitsPerByte, randomBytes, randomIntegers } from './data.ts'
 
 test('a seed gives the same bytes each time, whatever the length asked for, and another seed others', () => {

@@ -1,4 +1,4 @@
-import { STAGE_METRICS } from '../suites/machines/pipe-stages.js'
+import { isOfCase } from './rows.js'
 import type { SuiteResult } from './run-suite.js'
 
 /** A figure that people ask for first, beside the strongest program or baseline that does the same. */
@@ -11,362 +11,231 @@ interface Headline {
   readonly like?: RegExp
 }
 
-const COPY = { suite: 'migration', case: 'there and back' } as const
-const BUSY = { suite: 'migration', case: 'loopback' } as const
+const MOVE = { suite: 'migration', case: 'there and back' } as const
+const WAIT = { suite: 'migration', case: 'loopback', metric: 'downtime p50' } as const
 const MACHINE = { suite: 'machines', case: '512 MiB there and back, 100 Mbit/s and 40 ms' } as const
 const MACHINE_LAN = { suite: 'machines', case: '512 MiB there and back, 1 Gbit/s and 0.5 ms' } as const
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
-const MACHINE_DISK = { ...MACHINE_TIME, case: "disk with Debian's files, 100 Mbit/s and 40 ms" } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
-const MACHINE_BACK = { suite: 'machines', metric: "way back, against QEMU's first move: time" } as const
-const MACHINE_FILES = { suite: 'machines', case: '1.5 GiB by TCP over loopback' } as const
-const MACHINE_BUSY = { suite: 'machines', case: 'a guest that outruns 1 Gbit/s' } as const
-const MACHINE_TLS = { suite: 'machines', case: '1.5 GiB by TLS over loopback' } as const
 const HOST_DEATH = { suite: 'keepers', case: "the host's death, with the keeper 40 ms away" } as const
 const PORT = { suite: 'ports', case: 'a client beside the source, 100 Mbit/s and 40 ms' } as const
 const MACHINE_BACKUP = { suite: 'backup', case: 'a machine with 4 GiB on its disk, 1 % changed' } as const
-const LARGE_DISK = { suite: 'machines', case: 'disk with 10 GiB' } as const
+const PUTS = { suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' } as const
+const SORTING = { suite: 'programs', case: 'sorting and JSON', metric: 'time' } as const
 const OBJECTS = { suite: 'programs', case: '100,000 small objects' } as const
+const SLEEPING_CART = { suite: 'sleepers', case: 'HTTP to a sleeping cart' } as const
+const MILLION = { suite: 'sleepers', case: 'a million carts with one keeper' } as const
+const SILENCE = { suite: 'durable', metric: 'longest silence' } as const
 const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
 const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
 const RELEASE = { suite: 'delta', metric: 'bytes' } as const
-const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost' } as const
-const WRITES = { suite: 'consensus', case: 'put, 64 clients' } as const
-const READS = { suite: 'consensus', case: 'linearizable get, 64 clients' } as const
-const RESTART = { suite: 'consensus', case: 'restart with a million keys' } as const
-const DIFFERING = { suite: 'state', case: 'reconcile 100,000 items that differ in 100' } as const
-const DEATH = { suite: 'membership', case: 'a dead member is noticed, dwcp, membership' } as const
+const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost', metric: 'goodput' } as const
+const RESTART = { suite: 'consensus', case: 'restart with a million keys', metric: 'restart' } as const
 const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
-const LARGE_STATE = { suite: 'state', case: '100,000 nodes with 10 fields' } as const
-const CATALOGUE = { suite: 'federation', case: '100 KB to five clusters' } as const
 const HAND_OVER = { suite: 'handover', case: '64 MiB, 20 ms apart' } as const
-const RECOVERY = { suite: 'anywhere', metric: 'until a relayed call is answered' } as const
-const CROWD = { suite: 'crowd', case: '50 hidden nodes join two relays' } as const
-const BAD_RELEASE = { suite: 'releases', case: 'judged by its calls' } as const
 const LARGE_PLAN = { suite: 'control', case: 'a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, specs of 20' } as const
-const SLEEPING_CART = { suite: 'sleepers', case: 'HTTP to a sleeping cart' } as const
-const MILLION = { suite: 'sleepers', case: 'a million carts with one keeper' } as const
-const GPUS = { suite: 'placement', case: 'openb default, itp' } as const
+
+/** Chooses no contender, for a figure whose contenders do another job. */
+const NOBODY = /^$/
 
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
 const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   readme: [
-    { what: 'A program of 256 MiB moves: its clients wait for', ...BUSY, metric: 'downtime p50' },
-    { what: 'Durable puts to a class over HTTP, by 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
-    { what: 'A class makes and sorts 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
-    { what: 'A virtual machine of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
+    { what: 'A Linux guest of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
-    { what: 'The same machine moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: '1.5 GiB move over loopback, with no guest system and shared memory off', ...MACHINE_FILES, metric: 'time' },
-  ],
-  migration: [
-    { what: '512 MiB move to a node that has never seen them', ...COPY, metric: 'there' },
-    { what: '… and back', ...COPY, metric: 'back' },
-    { what: 'The first move between nodes that have just started', ...COPY, case: 'between new nodes', metric: 'there' },
-    { what: '… and the first way back', ...COPY, case: 'between new nodes', metric: 'back' },
-    { what: '1 GiB moves through shared memory', suite: 'migration', case: '1 GiB on one host', metric: 'total' },
-    { what: '256 MiB move: a client waits for', ...BUSY, metric: 'downtime p50' },
-    {
-      what: '100 small programs leave at once: longest pause of one',
-      suite: 'migration',
-      case: '100 small workloads at once',
-      metric: 'longest pause',
-    },
-    {
-      what: '400 clients connect at once: the last one is answered',
-      suite: 'migration',
-      case: 'clients that connect at once',
-      metric: 'last one answered',
-    },
-  ],
-  requests: ['64 requests open on one client', '64 clients', 'one request at a time'].map((name) => ({
-    what: `Puts of 100 bytes, ${name}`,
-    suite: 'requests',
-    case: name,
-    metric: 'answers',
-  })),
-  tenants: ['floods', 'loops'].flatMap((what) => {
-    const row = { suite: 'tenants', case: `beside a tenant that ${what}`, metric: 'p99' }
-    return [
-      { ...row, what: `A tenant's p99 beside one that ${what}`, like: /^(beside it|alone)$/ },
-      { ...row, what: '… against a neighbour without limits', like: /^beside/ },
-    ]
-  }),
-  programs: [
-    { what: 'Puts over HTTP, 32 clients', suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' },
-    { what: 'Puts over HTTP, one client', suite: 'programs', case: 'HTTP, one client', metric: 'answers' },
-    { what: 'Puts by the typed client, 64 calls open', suite: 'programs', case: 'typed client, 64 calls open', metric: 'answers' },
-    {
-      what: 'The first piece of a streamed answer',
-      suite: 'programs',
-      case: 'the first piece of a streamed answer',
-      metric: 'first piece',
-    },
-    { what: 'Pause of a move with 10,000 keys', suite: 'programs', case: 'move', metric: 'pause' },
-    { what: 'Memory of a workload without libraries', suite: 'programs', case: 'a workload without libraries', metric: 'memory' },
-    { what: "Each of 100,000 small objects takes of the workload's memory", ...OBJECTS, metric: "workload's memory for each" },
-    { what: "… and of the node's", ...OBJECTS, metric: "node's memory for each" },
-    { what: 'An upgrade of these objects', ...OBJECTS, metric: 'upgrade' },
-    { what: 'Making and sorting 50,000 objects, with JSON', suite: 'programs', case: 'sorting and JSON', metric: 'time' },
-    { what: '3 million steps of integer arithmetic', suite: 'programs', case: 'arithmetic', metric: 'time' },
-  ],
-  sockets: [
-    { what: 'Messages from 100 sockets to one room', case: '100 sockets send', metric: 'messages' },
-    { what: 'An event has reached 1,000 sockets after', case: 'an event to 1,000 sockets', metric: 'last arrival' },
-    { what: 'Memory for each of 10,000 idle sockets', case: '10,000 idle sockets', metric: 'memory for each' },
-  ].flatMap((one) => [
-    { ...one, suite: 'sockets', case: `${one.case}, plain` },
-    { ...one, suite: 'sockets', case: `${one.case}, typed`, what: '… with the typed client' },
-  ]),
-  sleepers: [
-    { what: 'A call over HTTP to a sleeping cart', ...SLEEPING_CART, metric: 'time of a call' },
-    { what: 'Disk for each of 4,000 carts', ...SLEEPING_CART, metric: 'disk for a cart' },
-    { what: 'Calls to an object that is awake', suite: 'sleepers', case: 'calls to an object that is awake', metric: 'answers' },
-    { what: 'A million carts, 1,000 in use: memory of the largest node', ...MILLION, metric: 'memory of the largest node' },
-    { what: '… disk for each', ...MILLION, metric: 'disk for a cart' },
-    { what: '… first answer after a restart of all nodes', ...MILLION, metric: 'first answer after a restart' },
-    { what: '… first answer after a failover', ...MILLION, metric: 'first answer after a take-over' },
-    { what: '… pause of an upgrade', ...MILLION, metric: 'pause of an upgrade' },
-    {
-      what: 'An export of 100,000 carts that sleep',
-      suite: 'sleepers',
-      case: 'an export of carts that sleep',
-      metric: 'time for all carts',
-    },
-    { what: '… in a shared heap', suite: 'sleepers', case: 'an export of carts in a shared heap', metric: 'time for all carts' },
-  ],
-  idle: [{ what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' }],
-  dev: [
-    { what: 'From a save until the new code answers', suite: 'dev', case: 'a save under dwcp dev', metric: 'until the new code answers' },
+    { what: 'The same guest moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
+    { what: '… and over loopback', ...MACHINE_LOOPBACK },
+    { what: 'A program of 256 MiB moves: its clients wait for', ...WAIT },
+    { what: 'Durable puts to a class over HTTP, by 32 clients', ...PUTS },
+    { what: 'A class makes and sorts 50,000 objects, with JSON', ...SORTING },
   ],
   machines: [
     { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
-    { what: '… put on the link', ...MACHINE, metric: 'first move: bytes' },
+    { what: '… bytes sent', ...MACHINE, metric: 'first move: bytes' },
     { what: "… the client's longest wait", ...MACHINE, metric: 'first move: longest wait' },
-    { what: 'The way back, 10 s later', ...MACHINE, metric: 'way back: time' },
-    { what: '… put on the link', ...MACHINE, metric: 'way back: bytes' },
-    { what: "… the client's longest wait", ...MACHINE, metric: 'way back: longest wait' },
+    { what: "… a node's peak memory", ...MACHINE, metric: 'memory of a node' },
+    { what: '… the way back, 10 s later', ...MACHINE, metric: 'way back: time' },
+    { what: '… bytes sent on the way back', ...MACHINE, metric: 'way back: bytes' },
     {
-      what: '2 GiB that hold 1.5 GiB of program files, on that link',
+      what: "The same link, with 1 GiB of Debian's files on a disk",
       ...MACHINE_TIME,
-      case: '2 GiB with program files, 100 Mbit/s and 40 ms',
+      case: "disk with Debian's files, 100 Mbit/s and 40 ms",
     },
-    { what: "512 MiB and a disk with 1 GiB of a Debian system's files, on that link", ...MACHINE_DISK },
     { what: '512 MiB over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
     { what: "… the client's longest wait", ...MACHINE_LAN, metric: 'first move: longest wait' },
-    { what: "The way back, 10 s later, beside QEMU's first move", ...MACHINE_LAN, ...MACHINE_BACK },
-    { what: "… of the first move's time", ...MACHINE_LAN, metric: 'way back, of the first move: time' },
-    { what: '… and of its bytes', ...MACHINE_LAN, metric: 'way back, of the first move: bytes' },
+    { what: '… the way back, 10 s later', ...MACHINE_LAN, metric: "way back, against QEMU's first move: time" },
     { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
     { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
-    { what: "… the way back, beside QEMU's first move", ...MACHINE_BACK, case: '512 MiB, loopback, TCP only' },
-    { what: '1.5 GiB of program files, by TCP over loopback', ...MACHINE_FILES, metric: 'time' },
-    { what: '… processor time of both nodes, beside that of both QEMUs', ...MACHINE_FILES, metric: 'processor time' },
-    { what: "… the main loops' share of that", ...MACHINE_FILES, metric: "main loops' share" },
-    { what: '… time with TLS', ...MACHINE_TLS, metric: 'time' },
+    { what: '1.5 GiB by TLS over loopback', suite: 'machines', case: '1.5 GiB by TLS over loopback', metric: 'time' },
     { what: 'A disk with 4 GiB over loopback', suite: 'machines', case: 'disk with 4 GiB', metric: 'time' },
-    { what: 'A guest that rewrites its memory twice as fast as 1 Gbit/s carries it', ...MACHINE_BUSY, metric: 'time' },
-    { what: '… the work that it loses', ...MACHINE_BUSY, metric: 'lost work' },
-    { what: 'The pause of 128 MiB with a thin disk of 8 TiB', suite: 'machines', case: 'thin disk of 8 TiB', metric: 'first move: pause' },
-    { what: 'The most memory that a node holds for the 512 MiB on the slow link', ...MACHINE, metric: 'memory of a node' },
-    { what: 'The same for 128 MiB and a disk with 10 GiB of data, over loopback', ...LARGE_DISK, metric: 'memory of a node' },
+    { what: 'A guest that writes 2 Gbit/s moves over 1 Gbit/s', suite: 'machines', case: 'a guest that outruns 1 Gbit/s', metric: 'time' },
   ],
-  stages: STAGE_METRICS.map(({ name }) => ({ what: name, ...(/packing/.test(name) ? MACHINE_LAN : MACHINE_TLS), metric: name })),
   ports: [
     { what: "The client's longest wait in a move", ...PORT, metric: 'longest wait in the move' },
     { what: 'One connection to the guest', ...PORT, metric: 'one connection to the guest' },
-    { what: '… and from it', ...PORT, metric: 'one connection from the guest' },
-  ],
-  images: [
-    {
-      what: 'From the command until Redis answers',
-      suite: 'images',
-      case: 'the second start of an image',
-      metric: 'from the order until Redis answers',
-    },
   ],
   keepers: [
     { what: 'A synced write', suite: 'keepers', case: 'a synced write, with the keeper 40 ms away', metric: 'median write' },
     { what: "From the host's death until the guest begins to boot on a replica", ...HOST_DEATH, metric: 'until the guest begins to boot' },
     { what: '… and until its Redis answers there', ...HOST_DEATH, metric: 'until Redis answers' },
   ],
+  migration: [
+    { what: 'The first move of 512 MiB', ...MOVE, metric: 'there' },
+    { what: '… and back', ...MOVE, metric: 'back' },
+    { what: 'A move of 256 MiB: the client waits for', ...WAIT },
+  ],
+  requests: ['64 requests open on one client', 'one request at a time'].map((name) => ({
+    what: `Puts of 100 bytes, ${name}`,
+    suite: 'requests',
+    case: name,
+    metric: 'answers',
+  })),
+  programs: [
+    { what: 'Puts over HTTP, 32 clients', ...PUTS },
+    { what: 'Puts over HTTP, one client', ...PUTS, case: 'HTTP, one client' },
+    {
+      what: 'Memory of a class without libraries',
+      suite: 'programs',
+      case: 'a workload without libraries',
+      metric: 'memory',
+      like: NOBODY,
+    },
+    { what: 'Heap for each of 100,000 small objects', ...OBJECTS, metric: "workload's memory for each" },
+    { what: 'An upgrade of 100,000 small objects', ...OBJECTS, metric: 'upgrade' },
+    { what: 'Making and sorting 50,000 objects, with JSON', ...SORTING },
+    { what: '3 million steps of integer arithmetic', ...SORTING, case: 'arithmetic' },
+  ],
+  sockets: [
+    { what: 'Messages from 100 sockets to one room', case: '100 sockets send', metric: 'messages' },
+    { what: 'An event has reached 1,000 sockets after', case: 'an event to 1,000 sockets', metric: 'last arrival' },
+    { what: 'Memory for each of 10,000 idle sockets', case: '10,000 idle sockets', metric: 'memory for each' },
+  ].map((one) => ({ ...one, suite: 'sockets', case: `${one.case}, plain` })),
+  sleepers: [
+    { what: 'A call over HTTP to a sleeping cart', ...SLEEPING_CART, metric: 'time of a call' },
+    { what: 'Disk for each of 4,000 carts', ...SLEEPING_CART, metric: 'disk for a cart' },
+    { what: 'A million carts, 1,000 in use: memory of the largest node', ...MILLION, metric: 'memory of the largest node' },
+    { what: '… disk for each', ...MILLION, metric: 'disk for a cart' },
+    { what: '… first answer after a failover', ...MILLION, metric: 'first answer after a take-over' },
+    { what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' },
+  ],
+  durable: [
+    { what: 'An answer to one client, with a replica', suite: 'durable', case: 'one client with a replica', metric: 'latency' },
+    { what: 'Answers to 64 clients, with a replica', suite: 'durable', case: '64 clients with a replica', metric: 'answers' },
+    { what: 'A node with 256 MiB restarts: first answer after', suite: 'durable', case: 'restart', metric: 'first answer' },
+    { what: 'The owner is killed: a client waits for', ...SILENCE, case: 'take-over after kill -9' },
+    { what: 'The owner is cut off: a client waits for', ...SILENCE, case: 'take-over after a cut link' },
+    { what: 'Nodes were killed without a lost or doubled answer', suite: 'durable', case: 'kills', metric: 'kills' },
+  ],
+  backup: [
+    {
+      what: 'A program of 128 MiB: the second backup adds',
+      suite: 'backup',
+      case: 'second backup of 128 MiB, 1 % changed',
+      metric: 'added',
+    },
+    {
+      what: '… a client waits during a backup',
+      suite: 'backup',
+      case: 'a client during a backup of 128 MiB',
+      metric: 'longest wait',
+      like: NOBODY,
+    },
+    { what: 'A restore of 1 GiB: first answer after', suite: 'backup', case: 'restore of 1 GiB', metric: 'time' },
+    { what: 'A machine with 4 GiB on its disk: the second backup adds', ...MACHINE_BACKUP, metric: 'added' },
+    { what: '… and takes', ...MACHINE_BACKUP, metric: 'time' },
+  ],
+  state: [
+    {
+      what: 'One of 32 members dies: the first other one knows after',
+      suite: 'membership',
+      case: 'a dead member is noticed, dwcp, membership',
+      metric: 'the first knows',
+    },
+    {
+      what: 'Finding and sending 100 differences in 100,000 items',
+      suite: 'state',
+      case: 'reconcile 100,000 items that differ in 100',
+      metric: 'bytes',
+    },
+    { what: 'A small update in a batch of ten', ...UPDATES, metric: 'bytes per update' },
+    { what: 'Small updates applied, from 10,000 writers', ...UPDATES, metric: 'updates applied' },
+    { what: 'Memory for 100,000 entries of 10 fields', suite: 'state', case: '100,000 nodes with 10 fields', metric: 'memory' },
+  ],
+  releases: [
+    {
+      what: 'A release whose calls all throw: its first workload is healthy again after',
+      suite: 'releases',
+      case: 'judged by its calls',
+      metric: 'well again',
+    },
+    { what: 'The planner alone places 10,000 workloads on 500 nodes in', ...LARGE_PLAN, metric: 'none runs yet' },
+  ],
+  anywhere: [
+    { what: 'A relayed move over 100 Mbit/s and 40 ms', suite: 'anywhere', case: 'a relayed move, 100 Mbit/s and 40 ms', metric: 'rate' },
+    {
+      what: "A relay's memory for each of 50 hidden nodes",
+      suite: 'crowd',
+      case: '50 hidden nodes join two relays',
+      metric: "a relay's memory for each hidden node",
+    },
+  ],
+  federation: [
+    { what: 'A durable program of 64 MiB is handed over in', ...HAND_OVER, metric: 'whole time' },
+    { what: '… a caller that follows it waits for', ...HAND_OVER, metric: 'longest wait of a caller' },
+    { what: 'After a partition, six catalogues agree in', suite: 'federation', case: 'after a partition', metric: 'agreement' },
+  ],
+  tenants: ['floods', 'loops'].map((what) => ({
+    what: `A tenant's p99 while another one ${what}`,
+    suite: 'tenants',
+    case: `beside a tenant that ${what}`,
+    metric: 'p99',
+    like: /^(beside it|alone)$/,
+  })),
   transport: [
-    { what: 'One object over loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
-    { what: 'The same on one stream', ...LOOPBACK, case: 'loopback, plaintext, amst ×1', like: /×1/ },
-    { what: 'The same on one stream over TLS 1.3', ...LOOPBACK, case: 'loopback, TLS 1.3, amst ×1', like: /×1/ },
-  ],
-  rdma: [
-    { what: '1 MiB writes by libfabric over TCP', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, tcp;ofi_rxm' },
-    { what: 'The same in shared memory', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, shm' },
-    {
-      what: "8 bytes in shared memory, answered by the peer's JavaScript",
-      suite: 'rdma',
-      case: '8-byte write and answer, shm, notifications',
-      metric: 'round trip',
-    },
-    {
-      what: 'Scattered writes of 4 KiB over TCP, for each second of processor time',
-      suite: 'rdma',
-      case: '4 KiB writes scattered over 256 MiB, tcp;ofi_rxm',
-      metric: 'per CPU second',
-    },
-  ],
-  wan: [
-    { what: '500 Mbit/s, 100 ms, nothing lost', ...LOSSY, case: '500 Mbit/s, 100 ms, no loss', metric: 'goodput' },
-    { what: 'The same with 1 % lost', ...LOSSY, metric: 'goodput' },
-    { what: 'The same with 1 % lost, where the kernel has no BBR', ...LOSSY, case: `only cubic: ${LOSSY.case}`, metric: 'goodput' },
+    { what: 'Loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
+    { what: 'Loopback, one stream with TLS', ...LOOPBACK, case: 'loopback, TLS 1.3, amst ×1', like: /×1/ },
+    { what: '500 Mbit/s and 100 ms', ...LOSSY, case: '500 Mbit/s, 100 ms, no loss' },
+    { what: '… with 1 % lost', ...LOSSY },
+    { what: '… and a kernel without BBR', ...LOSSY, case: `only cubic: ${LOSSY.case}` },
+    { what: 'Writes of 1 MiB by libfabric over TCP', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, tcp;ofi_rxm' },
+    { what: '… in shared memory', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, shm' },
   ],
   consensus: [
     { what: 'Writes, 1 client', suite: 'consensus', case: 'put, 1 client', metric: 'commits' },
-    { what: 'Writes, 64 clients', ...WRITES, metric: 'commits' },
-    { what: 'Writes, 64 clients: latency p99', ...WRITES, metric: 'latency p99' },
-    { what: 'Writes, 256 clients', ...WRITES, case: 'put, 256 clients', metric: 'commits' },
-    { what: 'Linearizable reads, 64 clients', ...READS, metric: 'reads' },
-    { what: 'A new leader after the former one died', suite: 'consensus', case: 'failover, election timeout 100 ms', metric: 'median' },
-    { what: 'A member with a million keys restarts', ...RESTART, metric: 'restart' },
-    { what: '… and the slowest write meanwhile takes', ...RESTART, metric: 'slowest write meanwhile' },
-    { what: 'The same restart after a bulk load', ...RESTART, case: 'restart after a bulk load of a million keys', metric: 'restart' },
+    { what: 'Writes, 64 clients', suite: 'consensus', case: 'put, 64 clients', metric: 'commits' },
+    { what: 'Linearizable reads, 64 clients', suite: 'consensus', case: 'linearizable get, 64 clients', metric: 'reads' },
+    {
+      what: 'A new leader, with an election timeout of 100 ms',
+      suite: 'consensus',
+      case: 'failover, election timeout 100 ms',
+      metric: 'median',
+    },
+    { what: 'A member with a million keys restarts', ...RESTART },
+    { what: '… after a bulk load', ...RESTART, case: 'restart after a bulk load of a million keys' },
   ],
   pbft: [
-    { what: 'Writes, each one signed', suite: 'pbft', case: 'each command signed', metric: 'commits' },
     { what: 'Writes, one signature for up to 64', suite: 'pbft', case: 'one signature for 64 commands', metric: 'commits' },
-    { what: 'One write at a time: latency p50', suite: 'pbft', case: 'one command at a time', metric: 'latency p50' },
-    { what: '… after 30 s of such writes', suite: 'pbft', case: 'one command at a time after 30 s', metric: 'latency p50' },
-    { what: 'Over 100 ms with 1 % lost: latency p99', suite: 'pbft', case: 'put over 100 ms, 1 % lost', metric: 'latency p99' },
+    { what: 'One write at a time', suite: 'pbft', case: 'one command at a time', metric: 'latency p50' },
     { what: 'The primary is killed: next answer after', suite: 'pbft', case: 'the primary is killed', metric: 'next answer' },
     { what: 'The primary freezes: next answer after', suite: 'pbft', case: 'the primary freezes', metric: 'next answer' },
-    { what: 'Switch from Raft to PBFT: a client waits for', suite: 'pbft', case: 'switch under load', metric: 'gap to PBFT' },
-    { what: '… and back', suite: 'pbft', case: 'switch under load', metric: 'gap to Raft' },
   ],
   delta: [
-    ...['vite', 'typescript', 'git', 'postgresql'].map((name) => ({
+    ...['typescript', 'git', 'postgresql'].map((name) => ({
       what: `The next release of ${name}`,
       ...RELEASE,
       case: `${name}, dwcp delta balanced`,
     })),
     { what: 'The memory of a guest with Redis, 30 s later', ...RELEASE, case: 'redis guest, 0 to 30 s, dwcp delta balanced' },
   ],
-  backup: [
-    {
-      what: '128 MiB with 1 % changed: the second backup adds',
-      suite: 'backup',
-      case: 'second backup of 128 MiB, 1 % changed',
-      metric: 'added',
-    },
-    {
-      what: 'A backup of 128 MiB: a client waits at most',
-      suite: 'backup',
-      case: 'a client during a backup of 128 MiB',
-      metric: 'longest wait',
-    },
-    { what: 'A restore of 1 GiB: first answer after', suite: 'backup', case: 'restore of 1 GiB', metric: 'time' },
-    { what: 'A machine with 4 GiB on its disk and 1 % changed: the second backup adds', ...MACHINE_BACKUP, metric: 'added' },
-    { what: '… and takes', ...MACHINE_BACKUP, metric: 'time' },
+  placement: [
+    { what: 'GPUs of a recorded cluster that were allocated', suite: 'placement', case: 'openb default, itp', metric: 'GPUs allocated' },
   ],
-  durable: [
-    { what: 'Nodes were killed, and no answer was lost, repeated or given by two', suite: 'durable', case: 'kills', metric: 'kills' },
-    { what: 'An answer to one client, from one disk', suite: 'durable', case: 'one client', metric: 'latency' },
-    { what: 'The same with a replica', suite: 'durable', case: 'one client with a replica', metric: 'latency' },
-    { what: 'Answers to 64 clients', suite: 'durable', case: '64 clients', metric: 'answers' },
-    { what: 'The same with a replica', suite: 'durable', case: '64 clients with a replica', metric: 'answers' },
-    { what: 'Links that `hash-chain` computes', suite: 'durable', case: 'compute', metric: 'links' },
-    { what: 'A node with 256 MiB restarts: first answer after', suite: 'durable', case: 'restart', metric: 'first answer' },
-    { what: 'The owner is killed: a client waits for', suite: 'durable', case: 'take-over after kill -9', metric: 'longest silence' },
-    { what: 'The owner is cut off: a client waits for', suite: 'durable', case: 'take-over after a cut link', metric: 'longest silence' },
-    { what: 'Pause of a live migration, 64 MiB', suite: 'durable', case: 'live migration', metric: 'pause' },
-    { what: 'The same to a replica', suite: 'durable', case: 'live migration to a keeper', metric: 'pause' },
-    { what: 'An answer while copies of 1 GiB are checked, p99', suite: 'durable', case: 'checks of copies', metric: 'p99' },
-  ],
-  anywhere: [
-    {
-      what: 'Two hidden nodes join without a relay: `fleet --check` names them after',
-      suite: 'anywhere',
-      case: 'two hidden nodes without a relay',
-      metric: 'until fleet --check names them',
-    },
-    { what: 'A laptop moves to another network: it answers again after', ...RECOVERY, case: 'the laptop moves to another network' },
-    { what: '… its router gets a new address', ...RECOVERY, case: "the laptop's router gets a new address" },
-    { what: '… its relay is killed and started again', ...RECOVERY, case: 'the relay is killed and started again' },
-    { what: 'A relayed move over 100 Mbit/s and 40 ms', suite: 'anywhere', case: 'a relayed move, 100 Mbit/s and 40 ms', metric: 'rate' },
-    {
-      what: '50 hidden nodes with two relays all know each other and one write after',
-      ...CROWD,
-      metric: 'until all know each other and one write',
-    },
-    { what: "… and a relay's memory grows for each by", ...CROWD, metric: "a relay's memory for each hidden node" },
-  ],
-  membership: [
-    { what: 'One of 32 members dies: the first other one knows after', ...DEATH, metric: 'the first knows' },
-    { what: 'Traffic of a member at rest', ...DEATH, metric: 'traffic of a member' },
-    {
-      what: 'The same for a whole node, which also compares its state',
-      ...DEATH,
-      case: 'a dead member is noticed, dwcp, whole nodes',
-      metric: 'traffic of a member',
-    },
-  ],
-  state: [
-    { what: 'Finding the 100 of 100,000 items that differ', ...DIFFERING, metric: 'bytes without the missing items' },
-    { what: 'The same with the 50 missing items of 32 bytes', ...DIFFERING, metric: 'bytes' },
-    { what: 'Finding that none differ', suite: 'state', case: 'reconcile 100,000 equal items', metric: 'bytes' },
-    {
-      what: 'A write reaches 100,000 nodes (a model; 20 % lost, a third silent)',
-      suite: 'state',
-      case: 'modelled spread to 100,000 nodes',
-      metric: 'last node has it',
-    },
-    {
-      what: 'Traffic of each of 1,000 nodes that write once a minute',
-      suite: 'state',
-      case: 'traffic of 1,000 nodes',
-      metric: 'sent by each node',
-    },
-    { what: 'A small update in a batch of ten', ...UPDATES, metric: 'bytes per update' },
-    { what: 'Such updates applied, among 10,000 nodes', ...UPDATES, metric: 'updates applied' },
-    { what: '100,000 nodes with 10 fields: memory', ...LARGE_STATE, metric: 'memory' },
-    { what: '… and the time to load them', ...LARGE_STATE, metric: 'load' },
-  ],
-  federation: [
-    { what: 'An entry of 100 KB reaches five peers', ...CATALOGUE, metric: 'time' },
-    { what: '… in 95 % of the runs within', ...CATALOGUE, metric: 'slow runs p95' },
-    { what: 'All catalogues agree after a partition', suite: 'federation', case: 'after a partition', metric: 'agreement' },
-  ],
-  handover: [
-    { what: 'A durable program of 64 MiB is handed over: it pauses for', ...HAND_OVER, metric: 'pause' },
-    { what: '… a caller that follows it waits for', ...HAND_OVER, metric: 'longest wait of a caller' },
-    { what: '… and all of it takes', ...HAND_OVER, metric: 'whole time' },
-  ],
-  cloud: [
-    {
-      what: 'From the request until a local host has joined and its workload answers',
-      suite: 'cloud',
-      case: 'from the order until a local machine runs the workload',
-      metric: 'first answer',
-    },
-  ],
-  releases: [
-    { what: 'A release whose calls all throw reaches, of 20', ...BAD_RELEASE, metric: 'workloads reached' },
-    { what: '… which is healthy again after', ...BAD_RELEASE, metric: 'well again' },
-    { what: '… with a health method', suite: 'releases', case: 'judged by a health method', metric: 'well again' },
-    {
-      what: 'A failed node returns: seven workloads are spread again after',
-      suite: 'control',
-      case: 'a failed node returns',
-      metric: 'spread again',
-    },
-    { what: 'A plan starts 10,000 workloads on 500 nodes in', ...LARGE_PLAN, metric: 'none runs yet' },
-    { what: '… which is, against 1,000 on 50', ...LARGE_PLAN, metric: 'none runs yet, ratio' },
-    { what: 'A plan finds that they all run in', ...LARGE_PLAN, metric: 'all run' },
-    { what: '… which is, against 1,000 on 50', ...LARGE_PLAN, metric: 'all run, ratio' },
-  ],
-  placement: [{ what: 'GPUs of a recorded cluster that were allocated', ...GPUS, metric: 'GPUs allocated' }],
 }
 
 /** These contenders are no competitors: variants of DWCP, bounds that no program can reach, or a copy slower than our whole move. */
 const NO_PEER = /^(v1|v3|stop-and-copy)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
-const BASELINE =
-  /^(plain socket copy|tcp|node:http|node:http proxy|a call to each cart|without background checks|kv|a disk of 64 MiB|first backup|the test guest|not durable|a direct move|Raft of DWCP|full-state push|(coarse )?FGD)$|our implementation/
+const BASELINE = /^(plain socket copy|node:http|first backup|not durable|a direct move|Raft of DWCP|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {
@@ -380,9 +249,9 @@ export function headlineTables(results: readonly SuiteResult[]): ReadonlyMap<str
   const measured = all.filter(([, headlines]) => headlines.length > 0)
   return new Map(
     measured.map(([name, headlines]) => {
-      // README.md leaves out the worst runs, the date and the machine, because docs/performance.md states them.
-      if (name === 'readme') return [`headlines ${name}`, tableOf(headlines, results, medianAlone)]
-      return [`headlines ${name}`, `${tableOf(headlines, results, withWorst)}\n\n${runsOf(headlines, results)}`]
+      // README.md leaves out the worst runs, because docs/performance.md states them.
+      const table = tableOf(headlines, results, name === 'readme' ? medianAlone : withWorst)
+      return [`headlines ${name}`, `${table}\n\n${runsOf(headlines, results)}`]
     }),
   )
 }
@@ -395,25 +264,30 @@ function tableOf(headlines: readonly Headline[], results: readonly SuiteResult[]
       textOf,
     ),
   )
-  return ['| | DWCP | beside | ratio |', '| --- | --- | --- | --- |', ...lines].join('\n')
+  return ['| | DWCP | compared with | ratio |', '| --- | --- | --- | --- |', ...lines].join('\n')
 }
 
-/** Says by which command each suite was measured, when and on what machine. */
-export function runsOf(headlines: readonly Pick<Headline, 'suite'>[], results: readonly SuiteResult[]): string {
-  const suites = new Set(headlines.map(({ suite }) => suite))
-  const runs = results.filter(({ suite }) => suites.has(suite))
-  return runs
-    .map((run) => `\`pnpm bench ${run.suite}\`: ${daysOf(run)}, ${run.machine.cpu}, ${run.machine.cores} cores, Node ${run.machine.node}.`)
-    .join('\n')
+/** Says with which versions, by which command and on what machine the shown cases were measured. Suites that agree share a line. */
+export function runsOf(shown: readonly Pick<Headline, 'suite' | 'case'>[], results: readonly SuiteResult[]): string {
+  const suitesByOrigin = new Map<string, string[]>()
+  for (const result of results) {
+    const cases = shown.filter(({ suite }) => suite === result.suite).map((one) => one.case)
+    if (cases.length === 0) continue
+    const { cpu, cores, node } = result.machine
+    const origin = `${versionsOf(result, cases)}, ${cpu}, ${cores} cores, Node ${node}`
+    suitesByOrigin.set(origin, [...(suitesByOrigin.get(origin) ?? []), result.suite])
+  }
+  return [...suitesByOrigin].map(([origin, suites]) => `\`pnpm bench ${suites.join(' ')}\`: ${origin}.`).join('\n')
 }
 
-/** Names the first and the last day, since each case of a suite can be measured by itself. */
-function daysOf({ date, cases = {} }: SuiteResult): string {
-  const last = date.slice(0, 10)
-  const [first = last] = Object.values(cases)
-    .map((run) => run.date.slice(0, 10))
-    .toSorted()
-  return first < last ? `${first} to ${last}` : last
+/** Each case of a suite can be measured by itself, so a table can have figures of several versions. */
+function versionsOf({ cases = {} }: SuiteResult, shown: readonly string[]): string {
+  // The name of one case can begin with that of another, so the longest one that fits is meant.
+  const runs = Object.entries(cases).toSorted(([one], [other]) => other.length - one.length)
+  const releases = new Set(shown.map((row) => runs.find(([name]) => isOfCase(row, name))?.[1].release))
+  const known = [...releases].filter((release) => release !== undefined).toSorted()
+  const names = [...known.map((release) => `DWCP ${release}`), ...(releases.has(undefined) ? ['an unrecorded version'] : [])]
+  return names.join(' and ')
 }
 
 function lineOf(headline: Headline, result: SuiteResult | undefined, textOf: typeof withWorst): string {
@@ -427,9 +301,8 @@ function lineOf(headline: Headline, result: SuiteResult | undefined, textOf: typ
   const [best] = peers.sort((one, other) => ((one.peerValue ?? 0) - (other.peerValue ?? 0)) * (isLower ? 1 : -1))
   if (best?.peer === undefined || best.peerValue === undefined) return `| ${what} | ${ours} | | |`
   const name = BASELINE.test(best.peer) ? `${best.peer} (baseline)` : best.peer
-  const theirs = textOf(best.peerValue, isLower ? best.peerMax : best.peerMin, best.peerRuns, own.unit)
   const ratio = isLower ? best.peerValue / own.value : own.value / best.peerValue
-  return `| ${what} | ${ours} | ${name}: ${theirs} | ${ratioText(ratio)} |`
+  return `| ${what} | ${ours} | ${name}: ${figure(best.peerValue, own.unit)} | ${ratioText(ratio)} |`
 }
 
 export const ratioText = (ratio: number): string => (ratio >= 10 ? String(Math.round(ratio)) : ratio.toPrecision(2))

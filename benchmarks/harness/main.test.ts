@@ -1,8 +1,9 @@
 import { execFile } from 'node:child_process'
 import { fileURLToPath } from 'node:url'
 import { promisify } from 'node:util'
-import { IS_WHOLE } from '@dwcp/sim'
 import { expect, test } from 'vitest'
+import { RELEASE } from './commit.ts'
+import { runsOf } from './headlines.ts'
 import { reported } from './report.ts'
 import { keptResults } from './results.ts'
 
@@ -10,14 +11,11 @@ const main = fileURLToPath(new URL('../dist/harness/main.js', import.meta.url))
 const bench = (...args: string[]): Promise<{ stdout: string; stderr: string }> =>
   promisify(execFile)(process.execPath, [main, ...args], { maxBuffer: 2 ** 24 })
 
-let secondCase: ReturnType<typeof bench> | undefined
-const runSecondCase = (): ReturnType<typeof bench> => (secondCase ??= bench('encoding', '--short', '--case', 'second', '--json', '-'))
 const keptBefore = await keptResults()
 
 test('the suites are listed with their purpose', async () => {
   const { stdout } = await bench('--list')
-  for (const name of ['chunks', 'delta', 'upgrade', 'encoding', 'transport', 'migration'])
-    expect(stdout).toMatch(new RegExp(`^${name} +[A-Z].+\\.$`, 'm'))
+  for (const name of ['delta', 'upgrade', 'transport', 'migration']) expect(stdout).toMatch(new RegExp(`^${name} +[A-Z].+\\.$`, 'm'))
 })
 
 test('an unknown suite and a wrong number are refused', async () => {
@@ -25,43 +23,44 @@ test('an unknown suite and a wrong number are refused', async () => {
     code: 1,
     stderr: expect.stringContaining('no suite speed; there are: '),
   })
-  await expect(bench('encoding', '--runs', '0')).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('--runs is 0') })
+  await expect(bench('state', '--runs', '0')).rejects.toMatchObject({ code: 1, stderr: expect.stringContaining('--runs is 0') })
 })
 
-test('one case of a suite runs alone, and a case that is not there is refused', async () => {
-  const { stdout } = await runSecondCase()
-  expect(JSON.parse(stdout)).toMatchObject([
-    { command: 'pnpm bench encoding --short --case second', data: { 'second version, synthetic': {} } },
-  ])
-  expect(stdout).not.toContain('first copy')
-  await expect(bench('encoding', '--short', '--case', 'third')).rejects.toMatchObject({
+test('a case that is not there is refused', async () => {
+  await expect(bench('state', '--short', '--case', 'third')).rejects.toMatchObject({
     code: 1,
     stderr: expect.stringContaining('no such case'),
   })
 })
 
-test('a short run prints rows, machine and data as JSON and keeps no result', async () => {
-  const { stdout } = await (IS_WHOLE ? bench('encoding', '--short', '--json', '-') : runSecondCase())
-  const results: unknown = JSON.parse(stdout)
-  expect(results).toMatchObject([
+test('a short run of one case prints its rows, machine and version as JSON, and keeps no result', async () => {
+  const name = 'reconcile 100,000 equal items'
+  const { stdout } = await bench('state', '--short', '--case', 'equal', '--json', '-')
+  expect(JSON.parse(stdout)).toMatchObject([
     {
-      suite: 'encoding',
+      command: 'pnpm bench state --short --case equal',
       short: true,
       machine: { node: process.version, cores: expect.any(Number) },
-      data: { 'second version, synthetic': { bytes: 8 * 2 ** 20, seed: 7, entropyBitsPerByte: expect.any(Number) } },
-      rows: expect.arrayContaining([
-        expect.objectContaining({
-          suite: 'encoding',
-          case: 'second version, synthetic, hybrid',
-          metric: 'wire bytes',
-          unit: 'B',
-          peer: 'v1',
-          limit: 0.42,
-        }),
-      ]),
+      data: { [name]: { bytes: expect.any(Number) } },
+      cases: { [name]: { release: RELEASE } },
+      rows: expect.arrayContaining([expect.objectContaining({ suite: 'state', case: name, unit: 'B', peer: 'Negentropy' })]),
     },
   ])
+  expect(stdout).not.toContain('differ in 100')
   expect(await keptResults()).toEqual(keptBefore)
+})
+
+test('a table names the versions of the cases that it shows, and of no others', () => {
+  const run = { date: '', command: '', loadAverage: 0, wallSeconds: 0 }
+  const cases = { move: { ...run, release: '3.0.0' }, 'move, busy': { ...run, release: '3.1.0' }, stop: run }
+  const results = keptBefore.filter(({ suite }) => suite === 'migration').map((result) => ({ ...result, cases }))
+  const under = (...names: string[]): string =>
+    runsOf(
+      names.map((name) => ({ suite: 'migration', case: name })),
+      results,
+    )
+  expect(under('move, busy')).toContain('`pnpm bench migration`: DWCP 3.1.0, ')
+  expect(under('move, busy', 'move, dwcp', 'stop')).toContain(': DWCP 3.0.0 and DWCP 3.1.0 and an unrecorded version, ')
 })
 
 test('saved results are printed as tables', async () => {

@@ -1,7 +1,7 @@
 import { writeFile } from 'node:fs/promises'
 import { resolve } from 'node:path'
 import { parseArgs } from 'node:util'
-import { sourceCommit } from './commit.js'
+import { RELEASE, sourceCommit } from './commit.js'
 import { machineSentence, markdownTable, terminalTable } from './format.js'
 import { describeMachine } from './machine.js'
 import { mergeResults, sameMachine } from './merge.js'
@@ -16,14 +16,11 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   anywhere: () => import('../suites/anywhere.js'),
   backup: () => import('../suites/backup.js'),
   choice: () => import('../suites/choice.js'),
-  chunks: () => import('../suites/chunks.js'),
   consensus: () => import('../suites/consensus.js'),
   crowd: () => import('../suites/crowd.js'),
   fleet: () => import('../suites/fleet.js'),
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
-  documents: () => import('../suites/documents.js'),
-  encoding: () => import('../suites/encoding.js'),
   rdma: () => import('../suites/rdma.js'),
   forecast: () => import('../suites/forecast.js'),
   placement: () => import('../suites/placement.js'),
@@ -38,20 +35,15 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   programs: () => import('../suites/programs.js'),
   sleepers: () => import('../suites/sleepers.js'),
   sockets: () => import('../suites/sockets.js'),
-  images: () => import('../suites/images.js'),
-  dev: () => import('../suites/dev.js'),
   durable: () => import('../suites/durable.js'),
   idle: () => import('../suites/idle.js'),
   keepers: () => import('../suites/keepers.js'),
-  telemetry: () => import('../suites/telemetry.js'),
-  flags: () => import('../suites/flags.js'),
   federation: () => import('../suites/federation.js'),
   handover: () => import('../suites/handover.js'),
   soak: () => import('../suites/soak.js'),
   upgrade: () => import('../suites/upgrade.js'),
   control: () => import('../suites/control.js'),
   releases: () => import('../suites/releases.js'),
-  cloud: () => import('../suites/cloud.js'),
   tenants: () => import('../suites/tenants.js'),
   membership: () => import('../suites/membership.js'),
 }
@@ -116,7 +108,11 @@ async function main(argv: readonly string[]): Promise<number> {
       ...(runs === undefined ? [] : [`--runs ${runs}`]),
       ...(values.for === undefined ? [] : [`--for ${quoted(values.for)}`]),
     ].join(' ')
-    const chosen = { ...(runs === undefined ? {} : { runs }), ...(values.case === undefined ? {} : { caseName: values.case }) }
+    const chosen = {
+      release: RELEASE,
+      ...(runs === undefined ? {} : { runs }),
+      ...(values.case === undefined ? {} : { caseName: values.case }),
+    }
     const part = values.case !== undefined || values.resume
     const keeps = !values.short && values.only === undefined && (runs ?? 3) >= 3
     const keep = keeps ? await keeping(name, part, values.resume) : {}

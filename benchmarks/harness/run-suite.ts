@@ -11,6 +11,8 @@ export interface CaseRun {
   readonly command: string
   /** The commit from `sourceCommit`. It is absent outside of a repository. */
   readonly commit?: string
+  /** The version that DWCP had. Results whose commit is not in the history lack it. */
+  readonly release?: string
   /** The machine's load average over the minute before the case. */
   readonly loadAverage: number
   /** The elapsed time from the opening of the case to its end. */
@@ -46,6 +48,8 @@ export interface RunOptions {
   readonly skips?: (caseName: string) => boolean
   /** The commit from `sourceCommit`. */
   readonly commit?: string
+  /** The version of the packages that are measured. */
+  readonly release?: string
   /** The number of runs, instead of each case's own. */
   readonly runs?: number
   readonly durationMs?: number | undefined
@@ -109,7 +113,7 @@ function chosenBy<Named extends { readonly name: string }>(text: string, all: re
   return named.length > 0 ? named : all.filter(({ name }) => name.includes(text))
 }
 
-function beginCase({ command, commit }: RunOptions): () => CaseRun {
+function beginCase({ command, commit, release }: RunOptions): () => CaseRun {
   const startMs = performance.now()
   const date = new Date().toISOString()
   const loadAverage = loadavg()[0] ?? 0
@@ -117,6 +121,7 @@ function beginCase({ command, commit }: RunOptions): () => CaseRun {
     date,
     command,
     ...(commit === undefined ? {} : { commit }),
+    ...(release === undefined ? {} : { release }),
     loadAverage,
     wallSeconds: Math.round((performance.now() - startMs) / 1000),
   })

@@ -9,11 +9,7 @@ const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
   choice: (row) => /^(30 MB|125 MB|1\.25 GB)\/s, learned$/.test(row.case),
   // docs/decisions/011-placement.md
   placement: (row) => row.metric === 'GPUs allocated' || row.case === 'three clouds',
-  // docs/performance.md
-  cloud: (row) => row.case.startsWith('simulated bill'),
-  control: () => true,
-  durable: (row) => row.case === 'log bytes',
-  state: (row) => row.case.startsWith('updates'),
+  // docs/decisions/005-sealed-data-streams.md
   transport: () => true,
 }
 

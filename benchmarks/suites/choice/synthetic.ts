@@ -1,7 +1,7 @@
 import { readFile } from 'node:fs/promises'
 import { createRequire } from 'node:module'
 import { randomBytes, randomIntegers } from '../../harness/data.js'
-import { syntheticMemory } from '../encoding/page-sets.js'
+import { syntheticMemory } from '../delta/page-sets.js'
 import { SIZES } from './corpus.js'
 import { PAGE_BYTES, type Region, regionsOf } from './regions.js'
 

@@ -7,7 +7,7 @@ import type { Case, Contender, Metric, OpenCase, SuiteContext } from '../../harn
 import { labObstacle } from '../../wanlab/host.js'
 import { openWanLab, type WanLab } from '../../wanlab/lab.js'
 import type { WanSettings } from '../../wanlab/settings.js'
-import { changedMemory, syntheticMemory } from '../encoding/page-sets.js'
+import { changedMemory, syntheticMemory } from '../delta/page-sets.js'
 import { rejectLate } from '../wan/late.js'
 import type { Receive, Send, Sent } from './memory-mover.js'
 

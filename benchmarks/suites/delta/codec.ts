@@ -1,8 +1,8 @@
 import { readFile } from 'node:fs/promises'
 import type { Pair } from '../../corpora/pairs.js'
 import type { Contender } from '../../harness/suite.js'
-import { allPages, openPageLink, wholePages } from '../encoding/page-transfer.js'
 import { measurement } from './metrics.js'
+import { allPages, openPageLink, wholePages } from './page-transfer.js'
 import type { WorkingFiles } from './working-files.js'
 
 /** The codec of migrations, for data that consists of pages. It is given all pages, not only the changed ones. */

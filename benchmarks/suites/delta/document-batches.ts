@@ -1,5 +1,5 @@
 import { decodeDocumentBytes, encodeDocumentBytes } from '@dwcp/hde'
-import { cpuStopwatch } from '../encoding/page-transfer.js'
+import { cpuStopwatch } from './page-transfer.js'
 
 export const BATCH_DOCUMENTS = 64
 const FORM = { form: 'json' } as const

@@ -1,9 +1,9 @@
 import { readFile } from 'node:fs/promises'
 import { bytesBase, createDeltaDecoder, createDeltaEncoder, type DeltaLevel } from '@dwcp/hde'
 import type { Contender, Measurement } from '../../harness/suite.js'
-import { cpuStopwatch } from '../encoding/page-transfer.js'
 import { BATCH_DOCUMENTS, encodeInBatches } from './document-batches.js'
 import { measurement } from './metrics.js'
+import { cpuStopwatch } from './page-transfer.js'
 import type { WorkingFiles } from './working-files.js'
 
 /**

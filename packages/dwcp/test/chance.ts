@@ -1,4 +1,6 @@
-/** A seeded random generator (mulberry32), so that a failed run can be repeated. */
+import { seededRandom } from '@dwcp/base'
+
+/** A seeded random generator, so that a failed run can be repeated. */
 export interface Chance {
   readonly seed: number
   /** Returns a random number from 0 up to, but not including, 1. */
@@ -12,13 +14,7 @@ export interface Chance {
 export function openChance(): Chance {
   const given = process.env['DWCP_SEED']
   const seed = given === undefined ? (crypto.getRandomValues(new Uint32Array(1))[0] ?? 1) : Number(given) >>> 0
-  let state = seed
-  const fraction = (): number => {
-    state = (state + 0x6d2b79f5) | 0
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state)
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
-    return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
-  }
+  const fraction = seededRandom(seed)
   const pick = <T>(values: readonly T[]): T => {
     const value = values[Math.floor(fraction() * values.length)]
     if (value === undefined) throw new RangeError('nothing to pick from')

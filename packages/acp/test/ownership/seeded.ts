@@ -1,10 +1,7 @@
-/** A seeded generator (mulberry32) of uniform integers from 0 up to the given limit, which is not included. */
+import { seededRandom } from '@dwcp/base'
+
+/** A seeded generator of uniform integers from 0 up to the given limit, which is not included. */
 export function seeded(seed: number): (below: number) => number {
-  let state = seed
-  return (below) => {
-    state = (state + 0x6d2b79f5) | 0
-    let mixed = Math.imul(state ^ (state >>> 15), 1 | state)
-    mixed = (mixed + Math.imul(mixed ^ (mixed >>> 7), 61 | mixed)) ^ mixed
-    return ((mixed ^ (mixed >>> 14)) >>> 0) % below
-  }
+  const fraction = seededRandom(seed)
+  return (below) => (fraction() * 2 ** 32) % below
 }

@@ -5,8 +5,8 @@ import { PAGE_BYTES } from './page-sets.js'
 
 const WORKLOAD = 'benchmark'
 const SIBLING = 'sibling'
-/** Pages in one chunk: 1 MiB, as migration's driver of programs hands memory over, or 64 MiB, as a driver of virtual machines would. */
-export const CHUNK_PAGES = { program: 256, machine: 16_384 } as const
+/** Pages in one chunk: 64 MiB, as a driver of virtual machines would hand memory over. */
+const CHUNK_PAGES = 16_384
 /** The receiver's memory is filled with this first, so that a page that is not delivered is noticed. */
 const STALE = 0xa5
 
@@ -28,25 +28,15 @@ export interface PageLink {
 export interface ListedMemory {
   readonly memory: Uint8Array
   readonly chunks: readonly StateChunk[]
-  /** Sets the receiver's memory to its content before the transfer. */
-  readonly restore: (receiver: Uint8Array) => void
 }
 
 /** Lists every page of the memory, as in the first round of a migration. */
-export function allPages(memory: Uint8Array, chunkPages: number = CHUNK_PAGES.machine): ListedMemory {
+export function allPages(memory: Uint8Array): ListedMemory {
   const pages = Uint32Array.from({ length: memory.length / PAGE_BYTES }, (_, index) => index)
-  return { memory, chunks: [...chunksOf(memory, pages, chunkPages)], restore: (receiver) => receiver.fill(STALE) }
+  return { memory, chunks: [...chunksOf(memory, pages)] }
 }
 
 /** Lists the pages that differ from `before`, as in the rounds that follow. */
-export function changedPages(memory: Uint8Array, before: Uint8Array, chunkPages: number): ListedMemory {
-  return {
-    memory,
-    chunks: [...chunksOf(memory, changedPageNumbers(memory, before), chunkPages)],
-    restore: (receiver) => receiver.set(before),
-  }
-}
-
 /** Pads both versions with zeros to whole pages and one length, because an image may have grown or end within a page. */
 export function wholePages(version: Uint8Array, before: Uint8Array | undefined): readonly [Uint8Array, Uint8Array | undefined] {
   const length = Math.ceil(Math.max(version.length, before?.length ?? 0) / PAGE_BYTES) * PAGE_BYTES
@@ -57,15 +47,6 @@ export function wholePages(version: Uint8Array, before: Uint8Array | undefined):
     return longer
   }
   return [padded(version), before && padded(before)]
-}
-
-/** Returns the numbers of the pages that changed. Without `before`, the receiver is taken to hold zeros. */
-export function changedPageNumbers(memory: Uint8Array, before: Uint8Array = new Uint8Array(memory.length)): Uint32Array {
-  const changed: number[] = []
-  for (let at = 0; at < memory.length; at += PAGE_BYTES) {
-    if (Buffer.compare(memory.subarray(at, at + PAGE_BYTES), before.subarray(at, at + PAGE_BYTES)) !== 0) changed.push(at / PAGE_BYTES)
-  }
-  return Uint32Array.from(changed)
 }
 
 /** The memory that both sides have already, if any. */
@@ -89,7 +70,7 @@ export async function openPageLink(profile: EncodingProfile, { before, sibling }
 }
 
 async function transfer(
-  { memory, chunks, restore }: ListedMemory,
+  { memory, chunks }: ListedMemory,
   source: ReturnType<typeof createCodec>,
   target: ReturnType<typeof createCodec>,
   have: readonly Digest[],
@@ -106,7 +87,7 @@ async function transfer(
     let decodeSeconds = 0
     for (let pass = 0; pass < APPLY_PASSES; pass += 1) {
       // This comes before the clock starts, because page faults are the kernel's work and depend on whose memory it is.
-      restore(arrived)
+      arrived.fill(STALE)
       decodeSeconds += (await applied(frames, target.decoder(job), arrived)) / APPLY_PASSES
       if (Buffer.compare(arrived, memory) !== 0) throw new Error('what was decoded is not what was encoded')
     }
@@ -143,9 +124,9 @@ function regionsOf(memory: Uint8Array): [{ pageBytes: number; lengthBytes: numbe
   return [{ pageBytes: PAGE_BYTES, lengthBytes: memory.length, maxLengthBytes: memory.length }]
 }
 
-function* chunksOf(memory: Uint8Array, listed: Uint32Array, chunkPages: number): Generator<StateChunk> {
-  for (let first = 0; first < listed.length; first += chunkPages) {
-    const pages = listed.slice(first, first + chunkPages)
+function* chunksOf(memory: Uint8Array, listed: Uint32Array): Generator<StateChunk> {
+  for (let first = 0; first < listed.length; first += CHUNK_PAGES) {
+    const pages = listed.slice(first, first + CHUNK_PAGES)
     yield { kind: 'pages', region: 0, pages, bytes: bytesOf(memory, pages) }
   }
 }

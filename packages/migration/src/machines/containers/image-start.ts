@@ -142,16 +142,21 @@ export class ImageStart implements AsyncDisposable {
     const all = await changeSettings(this.#files, qemu, async (former) => ({
       ...withChange(withGiven(former), { secrets: await secretsOf?.(this.#spec.id, former.secrets) }),
       ...(former.restart !== undefined && { restart }),
-      volumes: this.#volumes,
+      // With another image they change in one step with that, so that no crash leaves the former version without its files.
+      volumes: this.#upgrade === undefined ? this.#volumes : former.volumes,
       // The disk of a clone has the name of its original.
       hostname: hostnameOf(this.#spec.id),
     }))
-    if (given !== undefined) await this.#emptyFreeDisks(qemu, this.#volumes)
     if (given === undefined || versions === undefined || this.#upgrade === undefined) return
     const { settings } = withChange({ ...all, ...versions.good }, { settings: given.env, replace: given.replacesEnv })
     const health = healthOf(given.health, await this.#site.read(this.name))
     const own = { command: given.command, label: given.label, mounts: this.#mounts, settings }
-    await installVersion({ files: this.#files, qemu }, this.#upgrade, { ...own, health })
+    await installVersion({ files: this.#files, qemu }, this.#upgrade, { ...own, health, volumes: this.#volumes })
+  }
+
+  /** Frees the room of the volumes that this start deletes. Call it when all else of the start is stored. */
+  async emptyDeleted(qemu: QemuProcess): Promise<void> {
+    if (this.#given !== undefined) await this.#emptyFreeDisks(qemu, this.#volumes)
   }
 
   async [Symbol.asyncDispose](): Promise<void> {

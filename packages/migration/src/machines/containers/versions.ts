@@ -115,11 +115,13 @@ export async function installVersion(
   {
     health,
     signal,
+    volumes,
     ...own
-  }: Pick<ImageVersion, 'command' | 'label' | 'mounts' | 'settings'> & { health: Health | undefined; signal?: AbortSignal },
+  }: Pick<ImageSettings, 'command' | 'label' | 'mounts' | 'settings' | 'volumes'> & { health: Health | undefined; signal?: AbortSignal },
 ): Promise<void> {
   const { good, settings, state } = await readVersions(files)
-  const next = (from: ImageSettings): ImageSettings => askFor(from, { ...prepared, ...own }, good, health)
+  const next = (from: ImageSettings): ImageSettings =>
+    askFor({ ...from, ...(volumes && { volumes }) }, { ...prepared, ...own }, good, health)
   // This refuses a version without a command before the way back is given up.
   writesOf(next(settings))
   const [startBytes, lengthBytes] = prepared.packed

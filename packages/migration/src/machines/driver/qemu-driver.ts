@@ -137,7 +137,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
       ...noted,
       ...withoutUndefined({ next: inline?.next }),
     })
-    await inline?.saveRemovedDisks(record.definition)
+    await (image instanceof InlineStart ? image.saveRemovedDisks(record.definition) : image.emptyDeleted(qemu))
     // A start that fails from here on must not take forced disks for an arrival, and drop them.
     if (!isNew && mark !== undefined) await files.removeMark()
     return new Machine(record, files, qemu, site)
@@ -157,6 +157,9 @@ async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
     for (const name of await readdir(site.directory)) {
       const files = new MachineFiles(join(site.directory, name))
       const qemu = await QemuProcess.find(files)
+      // Best effort: what a process was writing when it died only takes room, but may hold secrets.
+      for (const file of await readdir(files.directory).catch(() => []))
+        if (/^\.dwcp-.*\.part$/.test(file)) await rm(join(files.directory, file)).catch(() => undefined)
       if (name.endsWith(RESTORING)) await settleSwap(new MachineFiles(files.directory.slice(0, -RESTORING.length)))
       else if (SCRATCH.test(name)) {
         await qemu?.end()

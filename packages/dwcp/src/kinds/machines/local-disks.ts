@@ -83,6 +83,8 @@ export class LocalDisks implements Disposable {
   readonly changes: Broadcast<WorkloadId> = new Broadcast()
   /** The workloads that an order has opened for a move. */
   readonly moving: Set<WorkloadId> = new Set()
+  /** The machines that get the disks of a snapshot. They count as stopped, which keeps the control loop away. */
+  readonly restoring: Set<WorkloadId> = new Set()
   /** The stops that are under way. A move waits for them. */
   readonly stopping: Map<WorkloadId, Promise<unknown>> = new Map()
   /** Says whether the workload has gone on elsewhere from a copy that was equal to these disks. */
@@ -315,7 +317,7 @@ export class LocalDisks implements Disposable {
     const isPending = (shown.isPending && !isAtRest) || undefined
     const problem = (told ?? (isAtRest || isPending ? undefined : this.#faultOf(disks.id)))?.slice(0, PROBLEM_LENGTH_MAX)
     const state = withoutUndefined({ problem, isPending, stoppingRun: shown.stoppingRun })
-    return { record: { ...known, kind, isOff, isStopped: note.isStopped, ...state }, note }
+    return { record: { ...known, kind, isOff, isStopped: note.isStopped || this.restoring.has(disks.id), ...state }, note }
   }
 
   #faultOf(workload: WorkloadId): string | undefined {

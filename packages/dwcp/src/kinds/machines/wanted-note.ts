@@ -7,8 +7,8 @@ import { NO_NEEDS, withKind } from '../../fleet/room.js'
 
 /** A change of a machine that is on. A guest gets `timeoutMs` to shut down. */
 export type Order =
-  /** After a stop for its `host` it is still wanted. After one for its `spec`, that decides. */
-  | { readonly to: 'stop'; readonly by: 'order' | 'spec' | 'host'; readonly timeoutMs: number }
+  /** After a stop for its `host` or for a `restore` it is still wanted. After one for its `spec`, that decides. */
+  | { readonly to: 'stop'; readonly by: 'order' | 'spec' | 'host' | 'restore'; readonly timeoutMs: number }
   /** One that `isWithdrawn` only boots a guest again that has heard the button. */
   | { readonly to: 'reboot'; readonly timeoutMs: number; readonly isWithdrawn?: boolean | undefined }
   /** It is to run the version that its disk asks for. */
@@ -33,7 +33,7 @@ export interface Note extends Omit<Wanted, 'order'> {
 
 const timeoutMs = v.number()
 const OrderSchema = v.variant('to', [
-  v.object({ to: v.literal('stop'), by: v.picklist(['order', 'spec', 'host']), timeoutMs }),
+  v.object({ to: v.literal('stop'), by: v.picklist(['order', 'spec', 'host', 'restore']), timeoutMs }),
   v.object({ to: v.literal('reboot'), timeoutMs, isWithdrawn: v.optional(v.boolean()) }),
   v.object({ to: v.literal('upgrade'), timeoutMs }),
   v.object({ to: v.literal('grow'), disk: v.number(), sizeBytes: v.number() }),

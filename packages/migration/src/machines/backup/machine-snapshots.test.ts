@@ -136,6 +136,7 @@ test('a damaged snapshot is neither restored nor built on, and can be deleted', 
   await using file = await open(join(folder, String((await readdir(folder))[0])), 'r+')
   await file.write(Buffer.of(9), 0, 1, 2 * PAGE)
   await expect(read('one')).rejects.toMatchObject({ code: 'ERR_MACHINE_SNAPSHOT' })
+  expect((await store.list('db'))[0]?.problem).toContain('one.snapshot')
   expect(await take('two', 'one', [filled(1)])).toEqual([expect.stringMatching(/one is damaged.*So two does not build on it/)])
   await file.truncate(3)
   expect((await store.list('db')).find(({ name }) => name === 'one')?.problem).toMatch('cannot be read')

@@ -42,6 +42,8 @@ export class MachineSnapshots implements SnapshotStore {
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
   /** The stamps of the files that were written or verified. A new snapshot builds on those without reading them again. */
   readonly #sound = new Set<string>()
+  /** What was wrong with a file when it was last read, by its state. */
+  readonly #damage = new Map<string, string>()
 
   constructor(directory: string) {
     this.#directory = directory
@@ -51,7 +53,7 @@ export class MachineSnapshots implements SnapshotStore {
   async list(id?: WorkloadId): Promise<readonly Snapshot[]> {
     const folders = id === undefined ? (await namesIn(this.#folder)).map((name) => join(this.#folder, name)) : [this.#folderOf(id)]
     const all: Snapshot[] = []
-    for (const folder of folders) all.push(...describe(await linksIn(folder), id))
+    for (const folder of folders) all.push(...describe(await linksIn(folder), id, this.#damage))
     return all.sort((one, other) => one.takenMs - other.takenMs)
   }
 
@@ -156,14 +158,17 @@ export class MachineSnapshots implements SnapshotStore {
     const chain = chainOf(link, links)
     const problem = problemOf(chain)
     if (problem !== undefined) throw damaged(problem)
-    for (const { path } of chain) {
+    for (const { path, state } of chain) {
       const stamp = await keyOf(path)
       const verifies = !(isTrusting && this.#sound.has(stamp))
       await content.add(path, { verifies, signal }).catch((error: unknown) => {
         if (!isDwcpError(error, 'ERR_MIGRATION_STATE_INVALID') && !isSystemError(error, 'EIO')) throw error
         this.#sound.delete(stamp)
-        throw damaged(`${path}: ${messageOf(error)}`)
+        const why = `${path}: ${messageOf(error)}`
+        this.#damage.set(state, why)
+        throw damaged(why)
       })
+      this.#damage.delete(state)
       this.#remember(stamp)
     }
   }
@@ -275,7 +280,7 @@ function problemOf([first]: readonly Link[]): string | undefined {
 }
 
 /** The room of a deleted snapshot counts for the oldest one that still needs it. */
-function describe(links: readonly Link[], id: WorkloadId | undefined): readonly Snapshot[] {
+function describe(links: readonly Link[], id: WorkloadId | undefined, damage: ReadonlyMap<string, string>): readonly Snapshot[] {
   const workload = id ?? links.find(({ head }) => head?.snapshot)?.head?.snapshot?.workload
   const takenMsOf = ({ head, usedMs }: Link): number => head?.snapshot?.takenMs ?? usedMs
   const counted = new Set<Link>()
@@ -289,6 +294,7 @@ function describe(links: readonly Link[], id: WorkloadId | undefined): readonly 
       for (const one of own) counted.add(one)
       const storedBytes = own.reduce((sum, { sizeBytes }) => sum + sizeBytes, 0)
       const { description, identity = '' } = head?.snapshot ?? {}
-      return { workload, name, description, takenMs: takenMsOf(link), usedMs, identity, storedBytes, problem: problemOf(chain) }
+      const problem = problemOf(chain) ?? chain.flatMap(({ state }) => damage.get(state) ?? [])[0]
+      return { workload, name, description, takenMs: takenMsOf(link), usedMs, identity, storedBytes, problem }
     })
 }

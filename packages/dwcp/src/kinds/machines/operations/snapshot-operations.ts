@@ -111,7 +111,7 @@ export const SNAPSHOT_OPERATIONS: Operations = {
       const snapshot = name === undefined ? undefined : await findSnapshot({ workload, name, on }, context)
       // The machine's node has its definition. A snapshot outlives that node.
       const node = await findMachine(workload, context).then(
-        (machine) => machine.node,
+        ({ node: home }) => (home === context.node.id || context.fleet.view.supports(home, 'snapshots') ? home : (snapshot?.node ?? home)),
         (error: unknown) => snapshot?.node ?? Promise.reject(error),
       )
       const order = { step: 'clone', workload, as, name, ports, from: snapshot?.node ?? node } as const

@@ -158,8 +158,9 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
     if (record?.standing !== 'own') throw gone()
     signal.throwIfAborted()
     former = record
-    // A clean shutdown would only serve disks that are about to be replaced. The stop also keeps the control loop away.
-    await callAsNode('stop', { workload, timeoutMs: 0 }, work)
+    local.restoring.add(workload)
+    // A clean shutdown would only serve disks that are about to be replaced.
+    await fleet.wanted.stop(workload, { by: record.isOff ? 'order' : 'restore', timeoutMs: 0 })
     if ((await fleet.disks.findOff(workload))?.node !== node.id) throw gone()
     const { ended, keepers } = runtime.ownership.known(workload) ?? {}
     if (ended === undefined || keepers === undefined) return
@@ -180,11 +181,13 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
     notes.push(...(await withArchive(order, { snapshot: order.name }, work, write)))
   } catch (error) {
     if (former === undefined || context.closing.aborted) throw error
+    local.restoring.delete(workload)
     // Best effort: the first error says more.
     await local.amend(workload, asBefore).catch(() => undefined)
     if (!former.isOff) await boot(workload, work)
     throw error
   }
+  local.restoring.delete(workload)
   await local.read(workload)
   const failure = former?.isOff ? undefined : await boot(workload, work)
   return { notes: [...notes, ...(failure ? [failure] : [])], isRunning: !former?.isOff && failure === undefined }

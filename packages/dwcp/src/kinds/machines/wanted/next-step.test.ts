@@ -36,6 +36,7 @@ test.each<[string, Facts, Step]>([
   ['has lost its power', {}, START],
   ['has lost its power, and is noted as wanted', { isToStart: true, wasCutOff: false }, { action: 'boot', isPending: true }],
   ['was shut down for its host', { order: PARK, wasCutOff: false, ...ended('node-closed') }, START],
+  ['was stopped for a restore that never came', { order: { ...STOP, by: 'restore' }, wasCutOff: false, ...ended('node-closed') }, START],
   ['was shut down for its host, which the group has never heard', { order: PARK, wasCutOff: false }, START],
   ['was shut down for its host on a full disk', { wasCutOff: false, ...ended('node-closed') }, START],
   ['was shut down for its host by this process', { order: PARK, isInherited: false }, { isPending: true }],

@@ -99,7 +99,7 @@ export function nextStep(wanted: Wanted, actual: Actual, progress: Progress): St
 
 function whileOff({ isStopped, isToStart, order }: Wanted, actual: Actual, { isInherited }: Progress): Step {
   const { last, mayStart, wasCutOff } = actual
-  const isParked = order?.to === 'stop' && order.by === 'host'
+  const isParked = order?.to === 'stop' && (order.by === 'host' || order.by === 'restore')
   if (isStopped || (order?.to === 'stop' && !isParked)) return {}
   const isRebooting = order?.to === 'reboot' || order?.to === 'upgrade'
   const isAsked = isToStart === true && last?.cause !== 'not-started'

@@ -277,6 +277,8 @@ export class WantedMachine {
       order: encodeEnding('stopped', how),
       spec: encodeEnding('ordered', `${why}, and ${how}`),
       host: encodeEnding('node-closed', `its host shuts down, and ${how}`),
+      // No final cause, so that it boots if this process ends before the restore.
+      restore: encodeEnding('node-closed', `it goes back to a snapshot, and ${how}`),
     }
     await table.end(this.#id, endings[by])
     this.#show(undefined)

@@ -56,6 +56,8 @@ export interface DurableParts {
     whyNoKeeper(workload: WorkloadId, node: NodeId): string | undefined
     /** It also takes this node's name. */
     hasFailedDisk(node: NodeId): boolean
+    /** Whether membership has declared the node gone, or does not know it. */
+    isGone(node: NodeId): boolean
     isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
     /** Throws unless the node may send workloads. */

@@ -1,14 +1,14 @@
 import { DwcpError, type NodeId, SPOT_LABEL, type WorkloadId } from '@dwcp/interface'
 import type { KeepersOptions } from '@dwcp/migration/durable'
 import { siteOf } from '../fleet/node-filter.js'
-import { isLargeGroup, membersOf } from '../membership/group-members.js'
+import { membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import type { LoadedWorkloads } from './loaded-workloads.js'
 import { isOldCopy } from './workload-marks.js'
 
 /** The options of the keepers that follow from the node and its group. Why a workload waits goes into `loaded.failures`. */
 export function keeperOptions(
-  { candidates, clock, logger, onChange, peers, probeDisks, room, rules, transport, usesPipe }: DurableParts,
+  { candidates, clock, logger, onChange, peers, probeDisks, queue, room, rules, transport, usesPipe }: DurableParts,
   { group, ownership }: NonNullable<DurableParts['group']>,
   loaded: LoadedWorkloads,
 ): Omit<KeepersOptions, 'isHere' | 'resume' | 'store'> {
@@ -44,7 +44,8 @@ export function keeperOptions(
     keepsNoCopies: SPOT_LABEL in room.labels,
     isForbidden: (workload, node) => rules.whyNotOn(workload, node) !== undefined,
     isOldCopy,
-    pacesHealing: () => isLargeGroup(group),
+    inQueue: (workload, copy, { isUrgent, signal }) => queue.run(workload, copy, signal, isUrgent ? 'call' : 'healing'),
+    membership: { canRest: (node) => peers.supports(node, 'resting-replicas'), isGone: (node) => peers.isGone(node) },
     members: () => membersOf(group),
     onWaiting(workload, reason) {
       const message = `${workload} does not resume after a restart, because ${reason}`

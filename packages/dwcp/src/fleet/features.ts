@@ -81,6 +81,8 @@ const FEATURES = [
   'inline-machines',
   // It runs commands in the machines of images.
   'exec',
+  // It keeps the copy of a sleeping workload without heartbeats, and hears of calls that wait for one.
+  'resting-replicas',
 ] as const
 
 /** Something that a node understands from some version on. */

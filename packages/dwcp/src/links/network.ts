@@ -63,6 +63,8 @@ export interface Network {
   readonly failedDials: Broadcast<{ readonly peer: NodeId; readonly error: DwcpError }>
   /** Says who gets the sessions of clients. Until then they are ended, and the clients dial again. */
   serveClients(serve: (session: Session) => void): void
+  /** Says with which further peers a session stays open although it is idle. */
+  keepSessions(isNeeded: (peer: NodeId) => boolean): void
   /** Finds the name of the node at an address, and remembers the address. */
   resolve(address: Address, signal?: AbortSignal): Promise<NodeId>
 }
@@ -127,6 +129,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const host = options.listen?.host ?? (isLocal ? (isIPv6(given?.host ?? '') ? '::1' : '127.0.0.1') : usesIPv6 ? '::' : '0.0.0.0')
   const failedDials: Network['failedDials'] = new Broadcast()
   let serveClient = (session: Session): void => void setImmediate(() => session.destroy())
+  let isNeeded = (_peer: NodeId): boolean => false
   const relays = security.tls !== undefined && mayRelay !== undefined
   const isMember = (peer: NodeId): boolean => greetings.fleets.get(peer) === fleet
   const allows = (caller: Principal, target: Principal): boolean => isMember(target.nodeId) && mayRelay?.(caller, target) === true
@@ -184,7 +187,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
   const canComeBack = (peer: NodeId): boolean =>
     homes.own.length === 0 ? doubt() === undefined : !homes.own.includes(peer) && homes.gossip?.usesHomes(peer) === true
   const mayClose = (peer: NodeId): boolean =>
-    isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer)
+    isMember(peer) && !links.isUsedForWork(peer) && !Object.hasOwn(options.peers ?? {}, peer) && canComeBack(peer) && !isNeeded(peer)
   own(watchClocks({ transport, greetings, clock, logger }))
   const dialling = { nodeId: options.id, streams: 1, ...security }
   const isOwn = (address: Address): boolean => isSame(address, bound) || isSame(address, advertised.address)
@@ -203,6 +206,7 @@ export async function openNetwork(options: NetworkOptions, parts: NetworkParts):
     isConnected,
     failedDials,
     serveClients: (serve) => void (serveClient = serve),
+    keepSessions: (needs) => void (isNeeded = needs),
     resolve: async (address, signal) => (isOwn(address) ? options.id : nameAt(address, { transport, peers, clock, dialling }, signal)),
   }
 }

@@ -8,13 +8,11 @@ import { ProgramErrors } from '../workloads/program-errors.js'
 import { openRequestServer, type RequestServer } from '../workloads/request-server.js'
 import type { FleetParts } from './node-fleet.js'
 import type { NodeContext, Runtime } from './runtime.js'
+import { watchSleepers } from './watch-sleepers.js'
 
 /** Answers the clients of this node's workloads from now on. @returns the node's own client. */
-export function serveRequests(
-  { clock, closing, counter, group, network, options, own, rights, rules, warnings }: NodeContext,
-  runtime: Runtime,
-  { locate, statuses, view }: FleetParts,
-): Requester {
+export function serveRequests(context: NodeContext, runtime: Runtime, { locate, statuses, view }: FleetParts): Requester {
+  const { clock, closing, counter, group, network, options, own, rights, rules, warnings } = context
   const { durable, migrator, ownership, phases, queue, table } = runtime
   const { peers, transport } = network
   /** Whether the fleet knows better than this node's record, which says that a workload is on `owner`. */
@@ -34,6 +32,7 @@ export function serveRequests(
       errors,
       authorize: (from) => rights.require(from, 'request'),
       onReply: (from, message) => client.onReply(from, message),
+      onSought: watchSleepers(context, runtime, view),
       markOf: (workload) => durable.current?.markOf(workload),
       showMark: (workload, mark) => durable.current?.showMark(workload, mark),
       find: (workload) => {

@@ -246,6 +246,7 @@ async function openParts(
     whyNoKeeper: (workload, peer) => fleet.scheduler.whyNoKeeper(workload, peer),
     hasFailedDisk: (peer) => (peer === id ? diskWatch.fault : fleet.view.metadata(peer)?.disk) === 'failed',
     labelsOf: (peer) => fleet.view.metadata(peer)?.labels,
+    isGone: (peer) => !fleet.view.isMember(peer),
     isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
     authorize: (from) => context.rights.require(from, 'deploy'),

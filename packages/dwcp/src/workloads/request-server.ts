@@ -25,6 +25,8 @@ interface RequestServerParts extends RequestHandlerParts, Omit<WhereaboutsParts,
   /** The mark that goes out with the answers of a durable workload, and what takes it when a client shows it again. */
   readonly markOf: (workload: WorkloadId) => string | undefined
   readonly showMark: (workload: WorkloadId, mark: string) => void
+  /** Called when a client asks where a workload is, as it does while a call has no answer. */
+  readonly onSought?: (workload: WorkloadId) => void
   /** Gets what peers reply to this node's own requests, since they share a channel with the questions. */
   readonly onReply: (from: NodeId, message: Uint8Array) => void
 }
@@ -59,6 +61,8 @@ export function openRequestServer(parts: RequestServerParts): RequestServer {
     const question = parseQuestion(bytes)
     if (question === undefined || closing.signal.aborted) return false
     const { kind, workload } = question
+    // A client of a former version asks by repeating its request.
+    if ((kind === 'locate' || kind === 'ask') && handler.refusalOf(caller) === undefined) parts.onSought?.(workload)
     if (kind === 'ask') void handler.takeSingle(caller, question)
     else if (handler.refusalOf(caller) !== undefined) return true
     else if (kind === 'standbys') void whereabouts.follow(caller, workload)

@@ -2,7 +2,7 @@ import type { Clock, DurableOwnership, Grant, Logger, MessageTransport, NodeId, 
 import type { Heartbeats } from './heartbeats.js'
 import type { Copies } from './state-disk.js'
 
-/** What {@link Keepers} needs of its node. */
+/** What {@link Keepers} needs of its node. Call {@link Keepers.review} when one of the functions may give another answer. */
 export interface KeepersOptions {
   readonly transport: MessageTransport
   /** This process must have had an answer from the group, so that no order of an earlier process can still take effect. */
@@ -21,8 +21,9 @@ export interface KeepersOptions {
   /** Whether a keeper should be replaced. It keeps its copy, and may take over, until another node has one. @defaultValue none should */
   readonly isMisplaced?: (workload: WorkloadId, node: NodeId) => boolean
   /**
-   * Names one of the other keepers, and a node on which its copy would be better. It is asked every 10 s while all copies are sound. That
-   * keeper counts fully until the new one has caught up, and stays if that fails. A node that `mayTry` refuses has failed too often.
+   * Names one of the other keepers, and a node on which its copy would be better. It is asked at most every 10 s while all copies are
+   * sound. That keeper counts fully until the new one has caught up, and stays if that fails. A node that `mayTry` refuses has failed too
+   * often.
    * @defaultValue all stay
    */
   readonly betterKeeper?: (
@@ -30,7 +31,7 @@ export interface KeepersOptions {
     keepers: readonly NodeId[],
     mayTry?: (node: NodeId) => boolean,
   ) => { readonly from: NodeId; readonly to: NodeId } | undefined
-  /** How many other nodes should keep a copy now, in place of the workload's setting. It is asked at each heartbeat. */
+  /** How many other nodes should keep a copy now, in place of the workload's setting. */
   readonly replicasOf?: (workload: WorkloadId) => number | undefined
   /** Whether the disk of a node, which may be this one, completes no syncs. Such a node is replaced. @defaultValue none has failed */
   readonly hasFailedDisk?: (node: NodeId) => boolean
@@ -38,8 +39,23 @@ export interface KeepersOptions {
   readonly isStuck?: (workload: WorkloadId) => boolean
   /** Resolves when a sync on each disk of this node has ended, and so not while one hangs. @defaultValue none hangs */
   readonly probeDisks?: () => Promise<unknown>
-  /** Whether the group is so large that replicas for which no answer waits are replaced later, and a few at a time. @defaultValue it is not */
+  /** @deprecated since 3.3 — it has no effect. Groups of all sizes are patient with sleepers, and `inQueue` paces the copies. */
   readonly pacesHealing?: () => boolean
+  /**
+   * Makes a new copy when the node has time for it. It rejects only with `signal.reason`. `isUrgent` says that answers wait for the copy.
+   * @defaultValue at once
+   */
+  readonly inQueue?: (
+    workload: WorkloadId,
+    copy: () => Promise<unknown>,
+    options: { readonly signal: AbortSignal; readonly isUrgent: boolean },
+  ) => Promise<unknown>
+  /** What takes the place of the heartbeats of sleeping workloads, together with {@link Keepers.called}. @defaultValue they go on */
+  readonly membership?: {
+    /** Whether another node has this option too. */
+    canRest(node: NodeId): boolean
+    isGone(node: NodeId): boolean
+  }
   /** The members of the group. A node that was removed hears of no change, so it can neither keep nor own a workload. */
   readonly members?: () => readonly NodeId[]
   /** Whether the workload is loaded on this node, is being created or is arriving. Its files are then left alone. */
@@ -54,13 +70,20 @@ export interface KeepersOptions {
   readonly onChange: (workload: WorkloadId) => void
 }
 
+/** Measures a silence without the stalls of this process. A starved process puts the verdict off. */
+export interface Stopwatch {
+  readonly elapsedMs: number
+  reset(): void
+  hasReached(limitMs: number): boolean
+}
+
 /** What the parts of {@link Keepers} share. */
 export interface KeepersContext extends KeepersOptions {
   readonly heartbeats: Heartbeats
-  /** The links of this node's sleeping workloads whose new replicas are catching up. */
-  readonly healing: Set<object>
+  readonly time: { stopwatch(): Stopwatch }
+  /** Brings the next tick about within one heartbeat. While all workloads rest, ticks are rare. */
+  readonly tickSoon: () => void
 }
 
-export const HEARTBEAT_MS = 250
 /** The group records 16 keepers at most, and the owner is one. */
 export const MAX_REPLICAS = 15

@@ -3,7 +3,7 @@ import { invariant, messageOf, untilAborted } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import type { KeepersContext } from './context.js'
 import { CopyLanes, lanesOf } from './copy-lanes.js'
-import { type Body, type LinkId, type Message, post, protocolError } from './messages.js'
+import { type Body, isHeartbeat, type LinkId, type Message, post, protocolError } from './messages.js'
 
 export type Write = Extract<Message, { readonly kind: 'append' | 'checkpoint' }>
 
@@ -40,9 +40,13 @@ export class CopyWriter {
     this.#opening = this.#open(earlier).catch((error: unknown) => void this.close(messageOf(error)))
   }
 
+  get isClosed(): boolean {
+    return this.#closing.signal.aborted
+  }
+
   receive(message: Message, isDraining: boolean, isProven: boolean): void {
     const isOpen = message.kind === 'open'
-    if (!this.#closing.signal.aborted && (message.kind === 'heartbeat' || (isOpen && (isProven || isDraining))))
+    if (!this.isClosed && (isHeartbeat(message) || (isOpen && (isProven || isDraining))))
       this.#options.heartbeats.send(this.#owner, this.id, isDraining ? 'draining' : 'alive')
     if (isOpen && this.#opened !== undefined) this.#reply(this.#opened)
     else if (message.kind === 'append' && message.token === this.#token) this.#append(message)

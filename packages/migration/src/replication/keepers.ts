@@ -1,7 +1,7 @@
-import { checkFields, checkFunction, LinkedAbort, sleep, withMethods } from '@dwcp/base'
+import { checkFields, checkFunction, DEFERRAL_MS_MAX, HEARTBEAT_MS, LinkedAbort, OwnTime, sleep, withMethods } from '@dwcp/base'
 import type { Grant, IncomingObject, NodeId, WorkloadId } from '@dwcp/interface'
 import { readFrames } from '../engine/pages/state-framing.js'
-import { HEARTBEAT_MS, type KeepersContext, type KeepersOptions } from './context.js'
+import type { KeepersContext, KeepersOptions } from './context.js'
 import { Heartbeats } from './heartbeats.js'
 import { CHANNEL, decodeMessage, decodePulse, MAX_FRAME_BYTES, type Message, protocolError } from './messages.js'
 import { type KeepersStatus, Replication } from './replication.js'
@@ -12,6 +12,8 @@ export type { KeepersStatus }
 
 /** The copies on the disk are listed at every so many heartbeats. A node may have thousands. */
 const TICKS_PER_LISTING = 4
+/** Even while all workloads rest, they are reviewed this often, in case the node has not reported a change. That sends no message. */
+const REVIEW_MS = DEFERRAL_MS_MAX
 
 /** Most of these are first used by a timer, where a missing one would end the process. */
 const REQUIRED = {
@@ -29,6 +31,8 @@ const REQUIRED = {
 /**
  * All that a member of a group does for durable workloads besides running them. It copies its own to other members, keeps copies of
  * theirs, and resumes a workload when its owner is gone, which may be an earlier process of this node.
+ *
+ * One timer serves all workloads. It leaves out the sleepers that rest, and waits as long as all do.
  */
 export class Keepers implements AsyncDisposable {
   readonly #options: KeepersContext
@@ -37,15 +41,24 @@ export class Keepers implements AsyncDisposable {
   readonly #standbys = new Map<WorkloadId, Standby>()
   readonly #led = new Map<WorkloadId, { readonly epoch: number; readonly replication: Replication }>()
   readonly #subscriptions: readonly Disposable[]
+  /** It learns of this process's stalls from the ticks. */
+  readonly #time: OwnTime
   #timer: Disposable
   #ticks = 0
+  /** When the last tick was, and when the next one is due. */
+  #tickedMs: number
+  #dueMs: number
+  /** From when on a tick also looks at the workloads that rest. */
+  #reviewAtMs = Number.NEGATIVE_INFINITY
 
   constructor(options: KeepersOptions) {
     checkFields('options', options, REQUIRED, { members: checkFunction, onWaiting: checkFunction })
     const { clock, ownership, transport } = options
     const isMember = (node: NodeId): boolean => options.members?.().includes(node) ?? true
     const heartbeats = new Heartbeats({ transport, isMember, deliver: (from, beat) => this.#deliver(from, beat) })
-    this.#options = { ...options, heartbeats, healing: new Set() }
+    this.#time = new OwnTime(clock)
+    this.#options = { ...options, heartbeats, time: this.#time, tickSoon: () => this.#tickSoon() }
+    this.#tickedMs = this.#dueMs = clock.monotonicMs()
     this.stopDraining()
     this.#subscriptions = [
       transport.receive(CHANNEL, (from, payload) => this.#receive(from.nodeId, payload)),
@@ -53,7 +66,7 @@ export class Keepers implements AsyncDisposable {
       ownership.watchDurable((workload) => this.#update(workload)),
     ]
     for (const { workload } of ownership.allKnown()) this.#update(workload)
-    this.#timer = clock.after(0, () => this.#tick())
+    this.#timer = this.#time.after(0, () => this.#tick())
     this.#followPeers().catch((error: unknown) => {
       if (!this.#node.closing.aborted) options.logger.warn({ error }, 'replicas no longer hear of ended connections, and wait for silence')
     })
@@ -68,8 +81,28 @@ export class Keepers implements AsyncDisposable {
     this.#led.set(id, { epoch, replication })
     standby?.started(epoch)
     this.#update(id)
+    this.#tickSoon()
     if (this.#node.closing.aborted) this.#stopLeading(id)
     void this.#followWorkload(workload, grant)
+  }
+
+  /** Has the next tick look at the sleepers too. Call it when membership, a disk, the group's members or the rules have changed. */
+  review(): void {
+    this.#reviewAtMs = Number.NEGATIVE_INFINITY
+    this.#tickSoon()
+  }
+
+  /** Says that a call waits for a workload of another node. If that sleeps, this node makes sure that its owner lives. */
+  called(workload: WorkloadId): void {
+    const standby = this.#standbys.get(workload)
+    standby?.called()
+    if (standby !== undefined) this.#tickSoon()
+  }
+
+  /** Whether that node has a copy of a workload that this one has too. Each then learns of the other's end from their connection. */
+  sharesCopiesWith(node: NodeId): boolean {
+    for (const standby of this.#standbys.values()) if (standby.sharesWith(node)) return true
+    return false
   }
 
   /** Resolves when a workload that this node runs has had all its copies, or no further member takes one. */
@@ -90,6 +123,7 @@ export class Keepers implements AsyncDisposable {
   /** Tells the owner that this node's copy no longer counts. The store must list it without content, so that nobody takes over from it. */
   refuse(workload: WorkloadId, damage: string): void {
     this.#standbys.get(workload)?.refuse(damage)
+    this.#tickSoon()
   }
 
   /** How long ago this node's copy was last known to have every answer. Undefined if this process has never known that. */
@@ -117,6 +151,7 @@ export class Keepers implements AsyncDisposable {
     using ending = new LinkedAbort(signal, this.#node.closing)
     this.#node.isDraining = true
     if (!this.#options.keepsNoCopies) this.#node.mayLeave = mayLeave
+    this.review()
     while ([...this.#standbys.values()].some(({ keepsForOther }) => keepsForOther))
       await sleep(this.#options.clock, HEARTBEAT_MS / 5, ending.signal)
   }
@@ -139,20 +174,45 @@ export class Keepers implements AsyncDisposable {
     return this.close()
   }
 
-  #tick(): void {
-    this.#timer = this.#options.clock.after(HEARTBEAT_MS, () => this.#tick())
-    this.#options.heartbeats.gather('owner', () => this.#tickWorkloads())
-    // A restart or a failed migration may have left a copy that no record names.
-    if (this.#ticks++ % TICKS_PER_LISTING === 0) for (const { id } of this.#options.store.list()) this.#standbyOf(id)
+  #tickSoon(): void {
+    const dueMs = this.#tickedMs + HEARTBEAT_MS
+    if (dueMs < this.#dueMs) this.#tickAt(dueMs)
   }
 
-  #tickWorkloads(): void {
-    for (const { replication } of this.#led.values()) replication.tick()
+  #tickAt(dueMs: number): void {
+    if (this.#node.closing.aborted) return
+    this.#dueMs = dueMs
+    this.#timer[Symbol.dispose]()
+    this.#timer = this.#time.after(Math.max(0, dueMs - this.#options.clock.monotonicMs()), () => this.#tick())
+  }
+
+  #tick(): void {
+    const { clock, heartbeats, store } = this.#options
+    const nowMs = clock.monotonicMs()
+    const isReview = nowMs >= this.#reviewAtMs
+    const hasWaitedLong = nowMs >= this.#tickedMs + TICKS_PER_LISTING * HEARTBEAT_MS
+    if (isReview) this.#reviewAtMs = nowMs + REVIEW_MS
+    this.#tickedMs = nowMs
+    this.#tickAt(nowMs + HEARTBEAT_MS)
+    heartbeats.gather('owner', () => this.#tickWorkloads(isReview ? Number.POSITIVE_INFINITY : nowMs))
+    // A restart or a failed migration may have left a copy that no record names.
+    if (this.#ticks++ % TICKS_PER_LISTING === 0 || hasWaitedLong) for (const { id } of store.list()) this.#standbyOf(id)
+    let nextMs = this.#reviewAtMs
+    for (const { replication } of this.#led.values()) nextMs = Math.min(nextMs, replication.restsUntilMs)
+    for (const [workload, standby] of this.#standbys) if (!this.#led.has(workload)) nextMs = Math.min(nextMs, standby.restsUntilMs)
+    if (nextMs > this.#dueMs) this.#tickAt(nextMs)
+  }
+
+  /** Leaves out those that rest beyond `untilMs`. */
+  #tickWorkloads(untilMs: number): void {
+    for (const { replication } of this.#led.values()) if (replication.restsUntilMs <= untilMs) replication.tick()
     for (const [workload, standby] of this.#standbys) {
       if (standby.isGone) this.#standbys.delete(workload)
-      else if (!this.#led.has(workload)) {
+      else if (!this.#led.has(workload) && standby.restsUntilMs <= untilMs) {
         // No watcher hears of the beginning or the end of an epoch that is not durable.
         if (standby.mustPoll) this.#update(workload)
+        standby.review()
+        standby.askOwner()
         standby.announce()
         void standby.check()
       }
@@ -165,6 +225,7 @@ export class Keepers implements AsyncDisposable {
     if (grant.ended !== undefined || grant.epoch !== this.#led.get(workload)?.epoch) this.#stopLeading(workload)
     if (grant.ended === undefined && grant.keepers?.includes(this.#options.transport.self)) this.#standbyOf(workload)
     this.#standbys.get(workload)?.update(grant)
+    if (this.#standbys.has(workload)) this.#tickSoon()
   }
 
   /** Undefined unless the group knows a durable workload of this name. Other files on the disk are never touched. */
@@ -176,7 +237,7 @@ export class Keepers implements AsyncDisposable {
 
   #stopLeading(workload: WorkloadId): void {
     this.#led.get(workload)?.replication.close()
-    this.#led.delete(workload)
+    if (this.#led.delete(workload)) this.#tickSoon()
   }
 
   #receive(from: NodeId, payload: Uint8Array): void {
@@ -193,6 +254,7 @@ export class Keepers implements AsyncDisposable {
     if (message.epoch > (ownership.known(message.workload)?.epoch ?? 0)) ownership.catchUp?.()
     const receiver = this.#led.get(message.workload)?.replication ?? this.#standbyOf(message.workload)
     receiver?.receive(from, message)
+    this.#tickSoon()
   }
 
   async #receiveObject(from: NodeId, { stream }: IncomingObject): Promise<void> {
@@ -225,6 +287,7 @@ export class Keepers implements AsyncDisposable {
       this.#options.heartbeats.forget(peer.nodeId)
       for (const { replication } of this.#led.values()) replication.disconnected(peer.nodeId)
       for (const standby of this.#standbys.values()) standby.disconnected(peer.nodeId)
+      this.#tickSoon()
     }
   }
 }

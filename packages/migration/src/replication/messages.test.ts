@@ -17,6 +17,8 @@ test.each<Body>([
   { kind: 'opened', token: 1, content: undefined },
   { kind: 'synced', sequence: 1 },
   { kind: 'closed', reason: 'why' },
+  { kind: 'rest', wakesInMs: 70_000 },
+  { kind: 'resting' },
 ])('$kind is read back, and no shorter, longer or mutated bytes are taken for it', (body) => {
   const bytes = encodeMessage(ID, body)
   expect(decodeMessage(bytes)).toEqual({ ...ID, ...body })

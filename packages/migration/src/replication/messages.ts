@@ -1,5 +1,5 @@
 // The messages between the owner of a durable workload and its keepers: docs/wire/keepers.md.
-import { ByteReader, ByteWriter } from '@dwcp/base'
+import { ByteReader, ByteWriter, TIMER_MS_MAX } from '@dwcp/base'
 import type { DiskContent, LogRecord } from '@dwcp/interface'
 import { DwcpError, type MessageTransport, type NodeId, type WorkloadId } from '@dwcp/interface'
 
@@ -12,7 +12,8 @@ export interface LinkId {
 
 /** The keeper draws the `token` for each link, so that a late write cannot reach a later process of that keeper. */
 export type Body =
-  | { readonly kind: 'open' | 'heartbeat' | 'resign' | 'alive' | 'draining' }
+  | { readonly kind: 'open' | 'heartbeat' | 'resign' | 'alive' | 'draining' | 'resting' }
+  | { readonly kind: 'rest'; readonly wakesInMs: number }
   | { readonly kind: 'append'; readonly token: number; readonly sequence: number; readonly records: readonly LogRecord[] }
   | { readonly kind: 'checkpoint'; readonly token: number; readonly sequence: number }
   | { readonly kind: 'opened'; readonly token: number; readonly content: DiskContent | undefined }
@@ -44,9 +45,25 @@ export const CHANNEL = 'dwcp.keepers.1'
 export const MAX_FRAME_BYTES: number = 64 * 2 ** 20
 const MAX_ITEMS = 2 ** 17
 const REASON_CHARACTERS = 512
-const KINDS = ['open', 'heartbeat', 'resign', 'append', 'checkpoint', 'opened', 'alive', 'draining', 'synced', 'closed'] as const
+const KINDS = [
+  'open',
+  'heartbeat',
+  'resign',
+  'append',
+  'checkpoint',
+  'opened',
+  'alive',
+  'draining',
+  'synced',
+  'closed',
+  'rest',
+  'resting',
+] as const
 
 export const protocolError = (reason: string): DwcpError => new DwcpError('ERR_MIGRATION_PROTOCOL', reason)
+
+/** A `rest` stands for a heartbeat, and asks that it be the last. */
+export const isHeartbeat = ({ kind }: Message): boolean => kind === 'heartbeat' || kind === 'rest'
 
 /** Sends a short message ahead of all bulk data. */
 export function post(transport: MessageTransport, to: NodeId, id: LinkId, body: Body): void {
@@ -92,6 +109,7 @@ export function encodeMessage({ epoch, link, workload }: LinkId, body: Body): Ui
   const to = new ByteWriter().u8(KINDS.indexOf(body.kind)).text16(workload).varint(epoch).varint(link)
   if ('token' in body) to.varint(body.token)
   if ('sequence' in body) to.varint(body.sequence)
+  if (body.kind === 'rest') to.varint(Math.min(Math.floor(body.wakesInMs), TIMER_MS_MAX))
   if (body.kind === 'closed') to.text16(body.reason.slice(0, REASON_CHARACTERS))
   if (body.kind === 'append') {
     to.varint(body.records.length)
@@ -121,6 +139,7 @@ function readBody(from: ByteReader, kind: Body['kind']): Body {
     const readRecord = (): LogRecord => ({ index: from.varint(), term: from.varint(), data: from.take(from.varint()) })
     return { kind, token: from.varint(), sequence: from.varint(), records: readList(from, readRecord) }
   }
+  if (kind === 'rest') return { kind, wakesInMs: from.varint() }
   if (kind === 'synced') return { kind, sequence: from.varint() }
   if (kind === 'checkpoint') return { kind, token: from.varint(), sequence: from.varint() }
   if (kind === 'opened') return { kind, token: from.varint(), content: from.flag() ? readContent(from) : undefined }

@@ -1,23 +1,29 @@
-import { Deferred, LinkedAbort } from '@dwcp/base'
+import { APPEND_TIMEOUT_MS, CHECKPOINT_TIMEOUT_MS, Deferred, HEARTBEAT_MS, LinkedAbort, patientClock } from '@dwcp/base'
 import type { DiskContent, LogRecord } from '@dwcp/interface'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import { openPeerPipe, type PeerPipe } from '../engine/pages/peer-pipe.js'
 import { frameHeader } from '../engine/pages/state-framing.js'
-import { HEARTBEAT_MS, type KeepersContext } from './context.js'
+import type { KeepersContext, Stopwatch } from './context.js'
 import { lanesOf } from './copy-lanes.js'
 import { CHANNEL, encodeMessage, type LinkId, type Message, post } from './messages.js'
 import type { StateDisk } from './state-disk.js'
 
-type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'transport' | 'usesPipe'>
+type LinkOptions = Pick<KeepersContext, 'clock' | 'heartbeats' | 'logger' | 'tickSoon' | 'time' | 'transport' | 'usesPipe'>
 
 /** Longer appends travel as objects, which have flow control and need not be repeated. */
 const MESSAGE_BYTES = 64 * 1024
 const PIECE_BYTES = 2 ** 20
-/** A keeper that answers heartbeats but makes no progress with an append for this long has a disk that hangs. */
-const APPEND_TIMEOUT_MS = 10_000
-const CHECKPOINT_TIMEOUT_MS = 60_000
 /** A keeper ignores a new owner until it has heard of it from the group. That happens within a migration's pause, so this is short. */
 const FIRST_OPEN_RETRY_MS = 2
+
+/**
+ * How far a link has come.
+ * - `opening`: the keeper has not said yet what it has.
+ * - `copying`: it is catching up.
+ * - `current`: it has every answer, and gets heartbeats.
+ * - `resting`: the same, but the workload sleeps, and the keeper has agreed to do without heartbeats.
+ */
+type Phase = 'opening' | 'copying' | 'current' | 'resting'
 
 /** The disk of a keeper, as the owner writes to it over one link. After its first failure it is closed for good. */
 export class RemoteDisk implements StateDisk {
@@ -25,6 +31,8 @@ export class RemoteDisk implements StateDisk {
   isDraining = false
   /** Empty while the link is open. */
   whyClosed = ''
+  /** Whether the keeper is overdue, and its link stays only for the grace period. */
+  isSilent = false
   readonly #options: LinkOptions
   readonly #to: NodeId
   readonly #id: LinkId
@@ -34,10 +42,10 @@ export class RemoteDisk implements StateDisk {
   #token: number | undefined
   #sequence = 0
   /** The appends that went as messages, the oldest first. Only a machine has more than one. */
-  readonly #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waitedMs: number }[] = []
-  /** This counts heartbeats and not time, so that a pause of this process does not make the keeper look silent. */
-  #silentMs = 0
-  #isCaughtUp = false
+  readonly #pending: { readonly sequence: number; readonly bytes: Uint8Array; readonly synced: Deferred; waited?: Stopwatch }[] = []
+  /** Runs since the first sign of life that the keeper has not answered. */
+  #silence: Stopwatch | undefined
+  #phase: Phase = 'opening'
 
   constructor(options: LinkOptions, to: NodeId, id: LinkId) {
     this.#options = options
@@ -50,9 +58,12 @@ export class RemoteDisk implements StateDisk {
     return this.#closing.signal
   }
 
-  /** For how long the keeper has not answered. */
-  get silentMs(): number {
-    return this.#silentMs
+  get phase(): Phase {
+    return this.#phase
+  }
+
+  get isCaughtUp(): boolean {
+    return this.#phase === 'current' || this.#phase === 'resting'
   }
 
   /** Ends all earlier links to the keeper, and returns what its disk has. */
@@ -67,19 +78,20 @@ export class RemoteDisk implements StateDisk {
 
   /** Tells the keeper that it has every answer. It takes the first heartbeat for that word, so none is sent before. */
   caughtUp(): void {
-    this.#isCaughtUp = true
+    this.#phase = 'current'
     post(this.#options.transport, this.#to, this.#id, { kind: 'heartbeat' })
   }
 
   async append(records: readonly LogRecord[]): Promise<void> {
     this.closed.throwIfAborted()
+    this.#endRest()
     const { transport } = this.#options
     const sequence = ++this.#sequence
     const bytes = encodeMessage(this.#id, { kind: 'append', token: this.#token ?? 0, sequence, records })
     if (bytes.length > Math.min(MESSAGE_BYTES, transport.maxMessageBytes))
       return this.#sendObject(framed(bytes, []), 'sync', APPEND_TIMEOUT_MS)
     const synced = new Deferred()
-    this.#pending.push({ sequence, bytes, synced, waitedMs: 0 })
+    this.#pending.push({ sequence, bytes, synced })
     transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
     return synced.promise
   }
@@ -96,12 +108,18 @@ export class RemoteDisk implements StateDisk {
   }
 
   receive(message: Message): void {
-    if (message.epoch !== this.#id.epoch || message.link !== this.#id.link) return
-    this.#silentMs = 0
-    if (message.kind === 'synced') {
+    if (message.epoch !== this.#id.epoch) return
+    // A keeper that says anything else is waiting for heartbeats. It asks for them without a link.
+    if (message.kind !== 'resting') this.#endRest()
+    if (message.link !== this.#id.link) return
+    this.#silence = undefined
+    this.isSilent = false
+    if (message.kind === 'resting' && this.isCaughtUp) this.#phase = 'resting'
+    else if (message.kind === 'synced') {
       const count = this.#pending.findIndex(({ sequence }) => sequence === message.sequence) + 1
       for (const { synced } of this.#pending.splice(0, count)) synced.resolve()
     } else if (message.kind === 'opened') {
+      if (this.#phase === 'opening') this.#phase = 'copying'
       this.#token ??= message.token
       this.#openTimer?.[Symbol.dispose]()
       this.#opened.resolve(message.content)
@@ -109,18 +127,28 @@ export class RemoteDisk implements StateDisk {
     else if (message.kind === 'draining' || message.kind === 'alive') this.isDraining = message.kind === 'draining'
   }
 
-  /** Sends a sign of life, and repeats an append that may have been lost. */
-  tick(silenceLimitMs: number): void {
-    const { transport } = this.#options
-    if (this.#silentMs >= silenceLimitMs) return this.close(`it has been silent for ${this.#silentMs} ms`)
-    this.#silentMs += HEARTBEAT_MS
-    if (this.#isCaughtUp) this.#options.heartbeats.send(this.#to, this.#id, 'heartbeat')
-    else post(transport, this.#to, this.#id, { kind: 'open' })
+  /**
+   * Sends a sign of life, and repeats an append that may have been lost.
+   *
+   * @param limit - After `silenceMs` the keeper is silent, and after `graceMs` more the link fails.
+   * @param wakesInMs - Present if the link may rest.
+   */
+  tick({ graceMs, silenceMs }: { readonly silenceMs: number; readonly graceMs: number }, wakesInMs: number | undefined): void {
+    const { heartbeats, time, transport } = this.#options
     const [oldest] = this.#pending
+    const mayRest = wakesInMs !== undefined && oldest === undefined && this.#silence === undefined && !this.isDraining
+    if (this.#phase === 'resting' && mayRest) return
+    if (this.#phase === 'resting') this.#phase = 'current'
+    if (this.#silence?.hasReached(silenceMs + graceMs)) return this.close(`it has been silent for ${Math.round(silenceMs + graceMs)} ms`)
+    this.isSilent ||= this.#silence?.hasReached(silenceMs) === true
+    this.#silence ??= time.stopwatch()
+    if (!this.isCaughtUp) post(transport, this.#to, this.#id, { kind: 'open' })
+    else if (mayRest) post(transport, this.#to, this.#id, { kind: 'rest', wakesInMs })
+    else heartbeats.send(this.#to, this.#id, 'heartbeat')
     if (oldest === undefined) return
-    if (oldest.waitedMs >= APPEND_TIMEOUT_MS) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
-    if (oldest.waitedMs > 0) for (const { bytes } of this.#pending) transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
-    oldest.waitedMs += HEARTBEAT_MS
+    if (oldest.waited?.hasReached(APPEND_TIMEOUT_MS)) return this.close(`it has not synced a record within ${APPEND_TIMEOUT_MS} ms`)
+    if (oldest.waited !== undefined) for (const { bytes } of this.#pending) transport.send(this.#to, CHANNEL, bytes, { class: 'sync' })
+    oldest.waited ??= time.stopwatch()
   }
 
   close(reason: string): void {
@@ -132,8 +160,15 @@ export class RemoteDisk implements StateDisk {
     this.#closing.abort(error)
   }
 
+  #endRest(): void {
+    if (this.#phase !== 'resting') return
+    this.#phase = 'current'
+    this.#options.tickSoon()
+  }
+
   async #sendObject(stream: AsyncIterable<Uint8Array>, traffic: 'sync' | 'bulk', timeoutMs: number, signal?: AbortSignal): Promise<void> {
-    const { clock, transport } = this.#options
+    const { transport } = this.#options
+    const clock = patientClock(this.#options.clock)
     using ending = new LinkedAbort(this.closed, signal)
     const onProgress = (): void => void ending.abortAfter(clock, timeoutMs, () => this.#errorOf(`it has read nothing for ${timeoutMs} ms`))
     onProgress()

@@ -1,15 +1,18 @@
 import { setImmediate as turn } from 'node:timers/promises'
-import { Deferred } from '@dwcp/base'
+import { Deferred, GRACE_MS, HEARTBEAT_MS, OwnTime, SerialQueue } from '@dwcp/base'
 import { silentLogger } from '@dwcp/interface'
+import { ManualClock } from '@dwcp/sim'
 import { expect, test } from 'vitest'
-import { HEARTBEAT_MS } from './context.js'
 import { decodeMessage, type LinkId } from './messages.js'
 import { Replication } from './replication.js'
 
 /** The node "a", whose workloads have their replicas on "b". The next candidates are "c" and "d". */
-async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
-  const world = { isAsleep, unsafeBytes: 0, nowMs: 0, hasGroup: true, copying: Promise.resolve() }
+async function owner({ count = 1, isAsleep = true } = {}) {
+  const world = { isAsleep, hasGroup: true, copying: Promise.resolve() }
   const probes = { disk: Promise.resolve(), process: Promise.resolve(), network: Promise.resolve() }
+  const clock = new ManualClock()
+  const time = new OwnTime(clock)
+  const queue = new SerialQueue()
   const silent = new Set<string>()
   const asked = new Set<string>()
   const proposals: string[] = []
@@ -30,12 +33,13 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     },
     heartbeats: { send: (node: string, id: LinkId) => answer(node, id, 'alive') },
     ownership: { current: fromGroup, keep: (_: unknown, keepers: string[]) => (proposals.push(keepers.join('')), fromGroup()) },
-    clock: { monotonicMs: () => world.nowMs, after: () => ({ [Symbol.dispose]() {} }) },
+    clock,
+    time,
+    tickSoon() {},
     logger: silentLogger,
-    healing: new Set(),
+    inQueue: (_: string, copy: () => Promise<unknown>) => queue.run(copy),
     candidates: () => ['c', 'd'],
     probeDisks: () => probes.disk,
-    pacesHealing: () => isLarge,
     onChange() {},
   }
   const workload = {
@@ -50,9 +54,12 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
     const grant = { workload: String(at), owner: 'a', epoch: 1, keepers: ['a', 'b'] }
     return new Replication(context as never, workload as never, grant as never, undefined)
   })
-  const pass = async (forMs: number): Promise<void> => {
-    for (const endMs = world.nowMs + forMs; world.nowMs < endMs; world.nowMs += HEARTBEAT_MS) {
-      for (const replication of all) replication.tick()
+  /** Each tick comes `lateMs` after it was due. */
+  const pass = async (forMs: number, lateMs = 0): Promise<void> => {
+    for (const endMs = clock.monotonicMs() + forMs; clock.monotonicMs() < endMs; ) {
+      time.after(HEARTBEAT_MS, () => all.forEach((replication) => replication.tick()))
+      if (lateMs > 0) clock.jump(HEARTBEAT_MS + lateMs)
+      else clock.pass(HEARTBEAT_MS)
       await turn()
     }
   }
@@ -60,8 +67,8 @@ async function owner({ count = 1, isLarge = true, isAsleep = true } = {}) {
   return { world, probes, silent, asked, proposals, pass, keepers: () => all.map(({ status }) => status.keepers.join('')) }
 }
 
-test.each([{ isLarge: false }, { isAsleep: false }])('with %o a silent replica is replaced after a second', async (options) => {
-  const { keepers, pass, silent } = await owner(options)
+test('a silent replica is replaced after a second', async () => {
+  const { keepers, pass, silent } = await owner({ isAsleep: false })
   silent.add('b')
   await pass(1250)
   expect(keepers()).toEqual(['ac'])
@@ -72,12 +79,12 @@ test('the silent replica of a sleeper is reported as soon, and stays if it answe
   silent.add('b')
   await pass(1250)
   expect(keepers()).toEqual(['a'])
-  await pass(7000)
+  await pass(GRACE_MS - 1000)
   silent.clear()
   await pass(500)
   expect([keepers(), proposals]).toEqual([['ab'], []])
   silent.add('b')
-  await pass(9250)
+  await pass(GRACE_MS + 1250)
   expect(keepers()).toEqual(['ac'])
 })
 
@@ -102,23 +109,22 @@ test('the grace period ends when the workload wakes', async () => {
   expect(keepers()).toEqual(['ac'])
 })
 
-test('a new replica may be slow until an answer waits', async () => {
-  const { asked, keepers, pass, silent, world } = await owner({ isAsleep: false })
-  silent.add('b').add('c')
-  await pass(6000)
-  expect([...asked]).toEqual(['0 c'])
-  world.unsafeBytes = 1
-  await pass(HEARTBEAT_MS)
-  expect(keepers()).toEqual(['ad'])
+test('a starved owner keeps a silent replica for 30 s, and no longer', async () => {
+  const { keepers, pass, silent } = await owner({ isAsleep: false })
+  silent.add('b')
+  await pass(30_000, 250)
+  expect(keepers()).toEqual(['ab'])
+  await pass(1000, 250)
+  expect(keepers()).toEqual(['ac'])
 })
 
-test('a node copies two sleepers at a time, and all in the end', async () => {
+test("new copies wait for their turn in the node's queue, and all are made in the end", async () => {
   const { asked, keepers, pass, silent, world } = await owner({ count: 5 })
   const copied = new Deferred()
   world.copying = copied.promise
   silent.add('b')
-  await pass(15_000)
-  expect([...asked]).toEqual(['0 c', '1 c'])
+  await pass(GRACE_MS + 5000)
+  expect([...asked]).toEqual(['0 c'])
   copied.resolve()
   await pass(1000)
   expect(keepers()).toEqual(Array(5).fill('ac'))

@@ -1,17 +1,13 @@
-import { codeOf, invariant, Notifier, sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted } from '@dwcp/base'
 import type { StoredWorkload } from '@dwcp/interface'
-import { decodeEnding, encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
-import { HEARTBEAT_MS, type KeepersContext, MAX_REPLICAS } from './context.js'
+import { encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
+import { type KeepersContext, MAX_REPLICAS } from './context.js'
 import { CopyComparison } from './copy-comparison.js'
 import { CopyWriter, type Write } from './copy-writer.js'
-import { type Message, post, protocolError } from './messages.js'
+import { isLeftOver } from './left-over.js'
+import { isHeartbeat, type Message, post, protocolError } from './messages.js'
+import { OwnerWatch } from './owner-watch.js'
 
-/** After its connection has ended, an owner that lives has this long to send another heartbeat. */
-const DISCONNECTED_MS = 300
-/** Each keeper tries this much later than the one before it. */
-const STAGGER_MS = 1_000
-/** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. */
-const FAILBACK_COOLDOWN_MS = 10_000
 const FIRST_RETRY_MS = 2_000
 const LONGEST_RETRY_MS = 60_000
 /** How long a copy that is not needed stays after the owner's last message. */
@@ -71,16 +67,9 @@ export class Standby {
   #comparison: CopyComparison | undefined
   /** Wakes that comparison at each answer, each heartbeat and each new record. */
   readonly #news = new Notifier()
-  /** When the owner was last heard, or its epoch began. */
-  #heardMs: number
+  readonly #watch: OwnerWatch
   /** When an owner has last said that this copy has every answer. */
   #currentMs: number | undefined
-  /** When the connection to the owner ended, unless the owner was heard since. */
-  #disconnectedMs = Number.POSITIVE_INFINITY
-  /** When the owner of this epoch first asked to be replaced. */
-  #resignedMs = Number.POSITIVE_INFINITY
-  /** Until when this node does not take the workload back for the owner's silence. */
-  #noFailbackUntilMs = 0
   /** When this node may try to resume the workload again, after a failure. */
   #retryAtMs = 0
   /** How long it waits after the next failure. */
@@ -90,7 +79,7 @@ export class Standby {
     this.#options = options
     this.#node = node
     this.#grant = grant
-    this.#heardMs = this.#nowMs
+    this.#watch = new OwnerWatch(options)
   }
 
   get keepsForOther(): boolean {
@@ -98,16 +87,22 @@ export class Standby {
   }
 
   get ageMs(): number | undefined {
+    if (this.#watch.isAtEase) return 0
     return this.#currentMs === undefined ? undefined : this.#nowMs - this.#currentMs
+  }
+
+  /** Until when it needs no tick, unless something changes. */
+  get restsUntilMs(): number {
+    return this.#watch.restsUntilMs ?? Number.NEGATIVE_INFINITY
   }
 
   get isOwnerOverdue(): boolean {
     const stored = this.#listed
-    return this.keepsForOther && stored?.settings !== undefined && this.#isOwnerQuiet && this.#isTakeOverDue(stored)
+    return this.keepsForOther && stored?.settings !== undefined && this.#watch.isInDoubt && this.#isTakeOverDue(stored)
   }
 
   get isLeftOver(): boolean {
-    return this.#grant.ended !== undefined && this.#isLeftOver(this.#listed)
+    return this.#grant.ended !== undefined && isLeftOver(this.#grant, this.#listed)
   }
 
   /** Whether the next record of the name may be of an epoch that is not durable. Such a one gives a leftover copy up. */
@@ -123,8 +118,10 @@ export class Standby {
     return this.#options.store.list(this.#grant.workload).find(({ id }) => id === this.#grant.workload)
   }
 
-  get #isOwnerQuiet(): boolean {
-    return this.#nowMs >= Math.min(this.#heardMs + 2 * HEARTBEAT_MS, this.#disconnectedMs, this.#resignedMs)
+  /** Otherwise the owner must keep sending heartbeats, to hear that something is wrong with this copy or its node. */
+  get #mayRest(): boolean {
+    const isFollowing = this.keepsForOther && this.#writer?.isClosed === false && this.#keepers.includes(this.#grant.owner)
+    return isFollowing && !this.#node.isDraining && this.#options.membership !== undefined
   }
 
   get #otherKeepers(): readonly NodeId[] {
@@ -153,10 +150,8 @@ export class Standby {
     if (grant.epoch < this.#grant.epoch) return
     if (grant.epoch > this.#grant.epoch || grant.ended !== undefined) {
       void this.#writer?.close()
-      if (this.#role === 'runs' && grant.active && grant.ended === undefined) this.#noFailbackUntilMs = this.#nowMs + FAILBACK_COOLDOWN_MS
+      this.#watch.beginEpoch(this.#role === 'runs' && grant.active && grant.ended === undefined)
       this.#role = 'none'
-      this.#resignedMs = Number.POSITIVE_INFINITY
-      this.#hear()
     }
     const wasKeeper = this.#isKeeper
     this.#grant = grant
@@ -166,6 +161,22 @@ export class Standby {
     if (!wasKeeper && this.#isOwner && this.#listed?.outlivesNode) this.#isProven = false
     this.isGone = false
     this.#news.notify()
+    this.review()
+  }
+
+  /** Whether this node and that one both have a copy. */
+  sharesWith(node: NodeId): boolean {
+    return this.#isKeeper && this.#grant.keepers?.includes(node) === true
+  }
+
+  /** Ends the rest of a sleeper's copy if it is over, or no longer allowed. */
+  review(): void {
+    this.#watch.review(this.#options.membership?.isGone(this.#grant.owner) === true)
+    if (this.#watch.restsUntilMs !== undefined && !this.#mayRest) this.#watch.rouse()
+  }
+
+  called(): void {
+    this.#watch.rouse()
   }
 
   started(epoch: number): void {
@@ -190,6 +201,7 @@ export class Standby {
   refuse(damage: string): void {
     this.#isProven = false
     if (this.#writer?.hasCopy) void this.#writer.close(`its copy is bad: ${damage}`)
+    this.review()
   }
 
   async retry(): Promise<void> {
@@ -205,15 +217,19 @@ export class Standby {
       this.#news.notify()
     }
     if (from !== owner || message.epoch !== epoch || ended !== undefined) return
-    if (message.kind === 'resign' || (message.kind === 'heartbeat' && this.#options.members?.().includes(from) === false)) {
-      this.#resignedMs = Math.min(this.#resignedMs, this.#nowMs)
+    if (message.kind === 'resign' || (isHeartbeat(message) && this.#options.members?.().includes(from) === false)) {
+      this.#watch.resigned()
       return void this.check()
     }
-    this.#hear()
+    this.#watch.heard()
     const link = this.#writer?.id.epoch === epoch ? this.#writer.id.link : 0
-    if (message.kind === 'heartbeat' && message.link === link && link > 0) {
+    if (isHeartbeat(message) && message.link === link && link > 0) {
       this.#isProven = true
       this.#currentMs = this.#nowMs
+      if (message.kind === 'rest' && this.#mayRest && this.#watch.rest(message.wakesInMs)) {
+        post(this.#options.transport, from, message, { kind: 'resting' })
+        return this.review()
+      }
     }
     const isLeaving = this.#node.isDraining && this.#node.mayLeave?.(this.#grant.workload) !== false
     if (message.link === link) this.#writer?.receive(message, isLeaving, this.#isProven)
@@ -227,9 +243,15 @@ export class Standby {
 
   disconnected(node: NodeId): void {
     if (node !== this.#grant.owner) return
-    this.#disconnectedMs = Math.min(this.#disconnectedMs, this.#nowMs)
+    this.#watch.disconnected()
     // Timers may fire a millisecond early.
     this.#options.clock.after(DISCONNECTED_MS + 2, () => void this.check())
+  }
+
+  /** Asks a silent owner for heartbeats, since it may think that this node rests. */
+  askOwner(): void {
+    if (this.keepsForOther && !this.#isFencing && this.#watch.isSilent)
+      this.#options.heartbeats.send(this.#grant.owner, { ...this.#grant, link: 0 }, 'alive')
   }
 
   /** Tells the keepers of a workload that this node owns, but does not run now, whether they should wait for it. */
@@ -274,11 +296,6 @@ export class Standby {
     await this.#writer?.close('it is closing')
   }
 
-  #hear(): void {
-    this.#heardMs = this.#nowMs
-    this.#disconnectedMs = Number.POSITIVE_INFINITY
-  }
-
   #open(message: Message): void {
     const { isHere, transport } = this.#options
     const { owner, workload } = this.#grant
@@ -291,7 +308,7 @@ export class Standby {
 
   #isUnattended(): boolean {
     if (this.#node.closing.aborted || this.#role === 'runs' || this.#options.isHere(this.#grant.workload)) return false
-    return this.#isOwner || this.#grant.ended !== undefined || this.#isOwnerQuiet
+    return this.#isOwner || this.#grant.ended !== undefined || this.#watch.isInDoubt
   }
 
   #replicasOf(stored: StoredWorkload | undefined): number {
@@ -313,9 +330,7 @@ export class Standby {
     if (this.#isOwner) return true
     if (this.#isForbidden || this.#options.hasFailedDisk?.(this.#options.transport.self)) return false
     const rank = this.#keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)
-    const silentAtMs = Math.max(this.#heardMs + (stored?.settings?.takeOverMs ?? 0), this.#noFailbackUntilMs)
-    const goneAtMs = stored?.outlivesNode ? silentAtMs : this.#disconnectedMs + DISCONNECTED_MS
-    return this.#nowMs >= Math.min(silentAtMs, goneAtMs, this.#resignedMs) + rank * STAGGER_MS
+    return this.#watch.isOverdue(stored, rank * STAGGER_MS)
   }
 
   /** Asked only on a node that the group does not list, or after the workload's end. */
@@ -323,21 +338,11 @@ export class Standby {
     const { active, ended, epoch } = this.#grant
     // A record that is older than the copy cannot say that the copy is not needed: the group has gone on from an old log.
     if ((stored?.content?.ends.at(-1)?.term ?? 0) > epoch) return false
-    if (ended !== undefined) return !this.#isLeftOver(stored)
+    if (ended !== undefined) return !isLeftOver(this.#grant, stored)
     // A start or a restore that has not come that far may still fail.
     if (!active) return false
     // While keepers are missing, this node may become one again, and then needs only what is new.
-    return (this.#keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#nowMs >= this.#heardMs + SPARE_COPY_MS
-  }
-
-  /** Whether the workload has ended without anybody giving up this copy, which may be its last. A machine's disks stay in any case. */
-  #isLeftOver(stored: StoredWorkload | undefined): boolean {
-    const { ended, epoch, keepers } = this.#grant
-    if (ended === undefined || keepers === undefined || stored === undefined || stored.outlivesNode) return false
-    const { cause } = decodeEnding(ended)
-    const term = stored.content?.ends.at(-1)?.term ?? 0
-    // An epoch in which nothing has run, such as that of a failed restore, does not replace the state before it.
-    return cause === 'node-dead' || ((cause === 'not-started' || cause === 'lost') && term > 0 && term < epoch)
+    return (this.#keepers.length > this.#replicasOf(stored) || this.#isForbidden) && this.#watch.silentMs >= SPARE_COPY_MS
   }
 
   async #takeOver(former: Grant): Promise<void> {

@@ -33,7 +33,7 @@ export interface Copies {
 
 /** As much of a durable workload as its keepers use. */
 export interface ReplicatedWorkload
-  extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'probe' | 'removeDisk' | 'requireDisk' | 'settings'> {
-  durableStats(): Pick<ReplicaStats, 'isAsleep' | 'isStoppedForMove' | 'state' | 'unsafeBytes'>
+  extends Pick<PrimaryReplica, 'finished' | 'holdAnswers' | 'id' | 'onChange' | 'probe' | 'removeDisk' | 'requireDisk' | 'settings'> {
+  durableStats(): Pick<ReplicaStats, 'isAsleep' | 'isStoppedForMove' | 'state' | 'unsafeBytes' | 'wakesInMs'>
   addDisk(name: string, disk: StateDisk, options: AddDiskOptions): Promise<void>
 }

@@ -202,7 +202,7 @@ export const PLANS: Readonly<Record<string, Plan>> = {
   replication: {
     weight: 4,
     draw: replication,
-    fleet: (dice) => (dice.random.chance(0.3) ? { pacesHealing: true, sleepAfterMs: 2000 } : {}),
+    fleet: (dice) => (dice.random.chance(0.3) ? { sleepAfterMs: 2000 } : {}),
     workload: (dice) => ({
       isDeclared: false,
       durable: { takeOverMs: dice.one(600, 1000, 3000), whenFewer: dice.one('go on', 'go on', 'wait') },

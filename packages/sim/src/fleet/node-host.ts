@@ -173,7 +173,7 @@ export class NodeHost {
     const hooks = {
       openWal: (open: (directory: string, options: object) => unknown, directory: string) => open(directory, { segmentBytes }),
       keeperOptions: (make: (...values: unknown[]) => KeeperParts, ...values: unknown[]) => {
-        this.keeperParts = { ...make(...values), ...(options.pacesHealing && { pacesHealing: () => true }) }
+        this.keeperParts = make(...values)
         tapMessages(this.keeperParts, OF_KEEPERS, this.messageFaults)
         return this.keeperParts
       },

@@ -44,7 +44,6 @@ const SCHEDULE: v.GenericSchema<Schedule> = fields({
     flags: text,
     segmentBytes: amount,
     sleepAfterMs: amount,
-    pacesHealing: flag,
   }),
   steps: v.pipe(
     v.array(

@@ -23,8 +23,6 @@ export interface FleetOptions {
   readonly segmentBytes?: number
   /** @defaultValue the product's minute */
   readonly sleepAfterMs?: number
-  /** Lets the members replace replicas as slowly as those of a large group do. */
-  readonly pacesHealing?: boolean
 }
 
 export type WorkloadKind = 'program' | 'class' | 'sleeping objects' | 'machine'

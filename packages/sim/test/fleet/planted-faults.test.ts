@@ -61,8 +61,8 @@ const PLANTS: readonly Plant[] = [
     edits: [
       {
         file: 'packages/migration/src/replication/standby.ts',
-        from: 'const silentAtMs =',
-        to: 'if (PLANTED) return false\nconst silentAtMs =',
+        from: 'return this.#watch.isOverdue(',
+        to: 'if (PLANTED) return false\nreturn this.#watch.isOverdue(',
       },
     ],
     schedule: withMachine(3, 1, { do: 'power cut', on: 'owner' }, { do: 'expect answers' }),

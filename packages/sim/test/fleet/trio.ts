@@ -3,7 +3,7 @@ import { expect } from 'vitest'
 import type { NodeHost, WorkloadView } from '../../src/fleet/node-host.ts'
 import { take } from '../../src/fleet/run-schedule.ts'
 import type { Run } from '../../src/fleet/run-state.ts'
-import type { WorkloadOptions } from '../../src/fleet/schedule.ts'
+import type { FleetOptions, WorkloadOptions } from '../../src/fleet/schedule.ts'
 import type { Workload } from '../../src/fleet/workload.ts'
 import { passes } from './products.ts'
 
@@ -79,8 +79,13 @@ export class Trio {
   }
 }
 
-export async function withTrio(options: Partial<WorkloadOptions>, script: (trio: Trio) => Promise<unknown>, seed = 1): Promise<void> {
+export async function withTrio(
+  options: Partial<WorkloadOptions>,
+  script: (trio: Trio) => Promise<unknown>,
+  seed = 1,
+  fleet: Partial<FleetOptions> = {},
+): Promise<void> {
   const as: WorkloadOptions = { kind: 'program', pauseMs: 200, durable: {}, ...options }
   const steps = [{ do: 'settle' }, { do: 'start', on: 'leader', as }, { do: 'settle' }]
-  await passes({ fleet: { nodes: 3 }, steps }, { seed, ending: async (run) => void (await script(new Trio(run))) })
+  await passes({ fleet: { nodes: 3, ...fleet }, steps }, { seed, ending: async (run) => void (await script(new Trio(run))) })
 }

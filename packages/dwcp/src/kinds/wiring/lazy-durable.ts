@@ -79,6 +79,7 @@ export class LazyDurable implements AsyncDisposable {
         labelsOf: (node) => this.#fleet?.labelsOf(node),
         whyNoKeeper: (workload, node) => this.#fleet?.whyNoKeeper(workload, node),
         hasFailedDisk: (node) => this.#fleet?.hasFailedDisk(node) ?? false,
+        isGone: (node) => this.#fleet?.isGone(node) ?? true,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
         authorize: (from) => {

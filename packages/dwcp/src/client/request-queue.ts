@@ -174,15 +174,20 @@ export class RequestQueue implements Seeker {
   }
 
   aim(node: KnownNode): void {
+    // That node may have been asked before it had the workload.
+    if (node !== this.#target || this.#isPaused) node.askForStandbys(this.#workload, this.#parts.clock.monotonicMs(), true)
     this.#target = node
     this.#isPaused = false
     this.#flushSoon()
   }
 
   probe(node: KnownNode): boolean {
+    if (node.link?.takesBatches !== false) {
+      node.send(encodeMessage({ kind: 'locate', workload: this.#workload }))
+      return true
+    }
     node.askForStandbys(this.#workload, this.#parts.clock.monotonicMs(), true)
-    if (node.link?.takesBatches !== false) node.send(encodeMessage({ kind: 'locate', workload: this.#workload }))
-    return node.link?.takesBatches !== false || this.#sendOldest(node)
+    return this.#sendOldest(node)
   }
 
   giveUp(error: Error): void {

@@ -28,6 +28,10 @@ const MAX_SILENCES = 3
 const MAX_PAUSE_RATIO = 10
 /** One of the nodes that are unlikely to know more is asked at every so many silences, since the likely ones may be cut off. */
 const SILENCES_PER_BYSTANDER = 10
+/** A node that may know of a failover is asked again after this share of the time that has passed, so a call learns of it hardly later. */
+const PAUSE_SHARE = 1 / 50
+/** While the node with the requests answers, it is probably only slow, and the others are asked this many times less often. */
+const SLOW_OWNER_RATIO = 6
 
 /** Looks for a workload, from the first request that is not answered at once until the next answer. */
 export class WorkloadSearch {
@@ -53,6 +57,11 @@ export class WorkloadSearch {
   /** The silences while the location was lost, also those that were not in a row. */
   #lostSilences = 0
   #isLocationLost = false
+  /** For how long the workload has been expected at its present location, and when each node was last asked, in multiples of `resendMs`. */
+  #waited = 0
+  readonly #askedAt = new Map<KnownNode, number>()
+  /** Whether the node with the requests has answered the last question to it. */
+  #isOwnerAnswering = false
 
   /** @param from - `node` has been asked already. */
   constructor(
@@ -72,20 +81,23 @@ export class WorkloadSearch {
   }
 
   onSilence(): void {
+    this.#waited += this.pauseRatio
     const asked = [...this.#asked]
     const likely = this.#nodes.likely(this.#workload)
     const bystanders = this.#nodes
       .candidates(this.#workload)
       .filter((node) => !likely.includes(node) && node !== this.#seeker.location?.node)
-    if (++this.#silences >= MAX_SILENCES) {
+    const isLong = ++this.#silences >= MAX_SILENCES
+    if (isLong) {
       asked.push(...[...this.#tried].filter((node) => !this.#asked.has(node)))
       this.askAll()
-      // A node that is down is not busy, and its durable workload may be back at any moment.
-      const isDown = this.#unreachable.size > 0 && this.#nodes.isDurable(this.#workload)
-      this.pauseRatio = Math.min(2 * this.pauseRatio, isDown ? 1 : MAX_PAUSE_RATIO)
     }
     const isSpared = (node: KnownNode): boolean => bystanders.includes(node) && (this.#fates.has(node) || this.#unreachable.has(node))
-    for (const node of asked) if (this.#nodes.has(node) && !isSpared(node)) this.#ask(node)
+    const again = asked.filter((node) => this.#nodes.has(node) && !isSpared(node) && this.#isDue(node))
+    // A node that is down is not busy, and its durable workload may be back at any moment.
+    const isDown = this.#unreachable.size > 0 && this.#nodes.isDurable(this.#workload)
+    if (isLong) this.pauseRatio = Math.min((again.length > 0 ? 2 : 1) * this.pauseRatio, isDown ? 1 : MAX_PAUSE_RATIO)
+    for (const node of again) this.#ask(node)
     if (!this.#isLocationLost || ++this.#lostSilences % SILENCES_PER_BYSTANDER !== 0) return
     const due = bystanders[(this.#lostSilences / SILENCES_PER_BYSTANDER) % bystanders.length]
     if (due !== undefined) this.#ask(due)
@@ -109,6 +121,7 @@ export class WorkloadSearch {
     if (reply.kind === 'here') {
       // A former owner that is cut off says so too. That is why it does not count as news, and the others are still asked.
       if (!this.#seeker.isHeld || reply.epoch >= (this.#seeker.location?.epoch ?? 0)) this.#goTo(node, reply.epoch)
+      this.#isOwnerAnswering ||= node === this.#seeker.location?.node
       return false
     }
     // Without a group, a node may know only of an earlier move. If that counted as news, no other node would ever be asked.
@@ -153,6 +166,11 @@ export class WorkloadSearch {
   }
 
   #goTo(node: KnownNode, epoch: number): void {
+    if (node !== (this.#seeker.location?.node ?? node)) {
+      this.#waited = 0
+      this.#askedAt.clear()
+      this.#isOwnerAnswering = false
+    }
     this.#seeker.location = { node, epoch }
     this.#seeker.aim(this.#note(node))
   }
@@ -163,7 +181,19 @@ export class WorkloadSearch {
     return node
   }
 
+  /** A node that has the requests answers them without being asked, so its pauses double. Each question adds to what makes it slow. */
+  #isDue(node: KnownNode): boolean {
+    const { isHeld, location } = this.#seeker
+    const askedAt = this.#askedAt.get(node)
+    if (askedAt === undefined) return true
+    const least = isHeld && this.#isOwnerAnswering ? SLOW_OWNER_RATIO : 1
+    const pause = isHeld && node === location?.node ? askedAt : Math.max(least, Math.floor(PAUSE_SHARE * askedAt))
+    return this.#waited - askedAt >= Math.min(pause, MAX_PAUSE_RATIO)
+  }
+
   #ask(node: KnownNode): void {
+    this.#askedAt.set(node, this.#waited)
+    if (node === this.#seeker.location?.node) this.#isOwnerAnswering = false
     if (!this.#seeker.probe(this.#note(node))) this.#askFate(node)
   }
 

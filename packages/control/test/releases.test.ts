@@ -70,6 +70,11 @@ class Fleet {
     this.revision++
   }
 
+  addFailure(name: string): void {
+    const note = this.#calls.get(name)
+    if (note) note.after = counts(note.after.failures + 1, note.after.calls + 1)
+  }
+
   #observe(name: string, program: string, calls: number, share: number): ObservedWorkload {
     const note = this.#calls.get(name)
     const more = this.#draw(program === 'v2' ? calls : 0, share)
@@ -280,14 +285,30 @@ test('a halt names the workloads that were started with the new program, and is 
   ])
 })
 
-test('a rollout to more than 100 workloads gains a turn for each ten that have passed, up to eight', () => {
-  const upgradesPerLook = (count: number): readonly number[] => {
-    const fleet = new Fleet(count, { calls: 0, share: 0 })
-    fleet.apply({ upgradePause: '0s' })
-    return Array.from({ length: 40 }, () => fleet.run(0, 0, 0).actions.length)
-  }
-  expect(new Set(upgradesPerLook(100))).toEqual(new Set([1]))
-  const wide = upgradesPerLook(101)
-  expect(wide.slice(0, 11)).toEqual([...Array(10).fill(1), 2])
-  expect([Math.max(...wide), wide.reduce((sum, count) => sum + count)]).toEqual([8, 101])
+/** How many upgrades each look of the loop orders, for a release without pauses. */
+function upgradesPerLook(fleet: Fleet, looks: number): readonly number[] {
+  fleet.apply({ upgradePause: '0s' })
+  return Array.from({ length: looks }, () => fleet.run(0, 0, 0).actions.length)
+}
+
+test('a rollout to more than 100 workloads begins with one, and doubles up to a tenth of them', () => {
+  expect(new Set(upgradesPerLook(new Fleet(100, { calls: 0, share: 0 }), 40))).toEqual(new Set([1]))
+  expect(upgradesPerLook(new Fleet(101, { calls: 0, share: 0 }), 14)).toEqual([1, 2, 4, 8, ...Array(8).fill(10), 6, 0])
+  expect(upgradesPerLook(new Fleet(1000, { calls: 0, share: 0 }), 9)).toEqual([1, 2, 4, 8, 16, 32, 64, 100, 100])
+})
+
+test.each([1, 0.3])('a release to 300 workloads that fails a share of %s of its calls stops early, and goes back', (share) => {
+  const fleet = new Fleet(300, { calls: 1000, share: 0.01 })
+  fleet.run(15_000, 10, share)
+  expect([[...fleet.reached], programsOf(fleet)]).toEqual([['w-0'], ['v1']])
+})
+
+test('a wide release goes on one by one as soon as its calls look worse than before', () => {
+  const fleet = new Fleet(300, { calls: 0, share: 0 })
+  fleet.apply({ upgradePause: '0s' })
+  fleet.run(2000, 0, 0)
+  expect(fleet.reached.size).toBe(15)
+  fleet.addFailure('w-0')
+  expect(fleet.run(2000, 0, 0).workloads.get('w-299')?.state).toBe('upgrading')
+  expect(fleet.reached.size).toBeLessThanOrEqual(19)
 })

@@ -1,23 +1,28 @@
 import { messageOf, Notifier, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
-import { memoAfter, releaseTakenBack } from '../plan/outcome.js'
-import type { Action, History, Memo } from '../plan/plan-types.js'
+import { chooseActions, isPaced } from '../plan/intake.js'
+import { isLater, memoAfter, releaseTakenBack } from '../plan/outcome.js'
+import type { Action, History, Memo, WorkloadState } from '../plan/plan-types.js'
 import type { AuditEntry } from '../store/audit-log.js'
 import { NEW_VERSION, putLive } from '../store/store.js'
 import { readProgram, storedAs } from '../store/stored-programs.js'
 import { planNow } from './observe.js'
 import { carryOut, type Outcome, throwForTenant } from './orders.js'
+import { Pace } from './pace.js'
 import type { Parts } from './parts.js'
 import { Tidier } from './tidy.js'
 
-/** Pauses and patience end without an event, so the plan is made at least this often. */
+/** Pauses and patience end without an event, so the plan is made at least this often while anything waits. */
 const TICK_MS = 500
+/** While nothing waits or changes, the time between two plans doubles up to this. A few things have no event, such as a new member. */
+const RESTING_TICK_MS = 10_000
+/** A workload leaves these states only by an event. */
+const SETTLED: readonly WorkloadState[] = ['running', 'finished', 'paused', 'handed over', 'failed']
 /** Changes come in bursts, for which one plan is made. */
 const COLLECT_MS = 10
 /** The loop rests so many times as long as a plan has taken, up to `TICK_MS`. Its node is a voter, and the group needs it too. */
 const REST_RATIO = 3
-/** How many orders are under way at most. Each start holds a module in memory. */
-const ORDERS_MAX = 16
+const MODULES_MAX = 16
 const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move', 'end']
 
 /** The loop, while this node leads it. It records each decision before it acts, on condition that it still leads. */
@@ -25,6 +30,7 @@ export class Leader {
   /** Why the last round has failed, if it has. */
   failure: string | undefined
   readonly #tidier: Tidier
+  readonly #pace: Pace
   readonly #parts: Parts
   readonly #leads: Condition
   readonly #signal: AbortSignal
@@ -36,9 +42,11 @@ export class Leader {
   readonly #modules = new Map<string, Promise<Uint8Array>>()
   #since: History['since'] = new Map()
   #planMs = 0
+  #tickMs = TICK_MS
 
   constructor(parts: Parts, leads: Condition, signal: AbortSignal, onDecision: (action: string) => void) {
     this.#parts = parts
+    this.#pace = new Pace(parts.store.clock)
     this.#leads = leads
     this.#signal = signal
     this.#onDecision = onDecision
@@ -53,10 +61,12 @@ export class Leader {
   async run(): Promise<void> {
     const { node, report, store } = this.#parts
     const signal = this.#signal
-    const follow = async (changes: AsyncIterable<unknown>): Promise<void> => {
-      for await (const _ of changes) this.#wake.notify()
+    const follow = async <Change>(changes: AsyncIterable<Change>, matters: (change: Change) => boolean = () => true): Promise<void> => {
+      for await (const change of changes) if (matters(change)) this.#noteChange()
     }
-    follow(node.fleet.changes({ signal })).catch(() => undefined)
+    // Links bear on where a workload goes, and never on whether it does.
+    follow(node.fleet.changes({ signal }), ({ kind }) => kind !== 'links').catch(() => undefined)
+    using _owners = node.ownership.watchDurable(() => this.#noteChange())
     follow(store.changes(signal)).catch(() => undefined)
     // This member must know all that the former leader has done.
     await unlessAborted(signal, node.ownership.grants())
@@ -64,9 +74,11 @@ export class Leader {
     while (!signal.aborted) {
       const startMs = store.clock.monotonicMs()
       const woken = this.#wake.wait()
-      using _tick = store.tickClock.after(TICK_MS, () => this.#wake.notify())
+      const tickMs = this.#tickMs
+      this.#tickMs = Math.min(2 * tickMs, RESTING_TICK_MS)
+      let isSettled = false
       try {
-        await this.#round()
+        isSettled = await this.#round()
         this.failure = undefined
       } catch (error) {
         this.failure = messageOf(error)
@@ -74,6 +86,8 @@ export class Leader {
         if (!signal.aborted) report(error)
         await sleepUntilAborted(store.tickClock, TICK_MS, signal)
       }
+      if (!isSettled) this.#tickMs = TICK_MS
+      using _tick = store.tickClock.after(isSettled ? tickMs : TICK_MS, () => this.#wake.notify())
       const restMs = Math.min(REST_RATIO * this.#planMs, TICK_MS)
       await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, restMs, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
       await unlessAborted(signal, woken).catch(() => undefined)
@@ -81,22 +95,29 @@ export class Leader {
     await Promise.all(this.#orders)
   }
 
-  async #round(): Promise<void> {
+  #noteChange(): void {
+    this.#tickMs = TICK_MS
+    this.#wake.notify()
+  }
+
+  /** @returns whether nothing waits for time to pass. */
+  async #round(): Promise<boolean> {
     const { contents, logger, node, store } = this.#parts
     await this.#tidier.takeNotes()
     const version = await this.#tidier.settleDeletions()
     if (contents.isPaused) this.#since = new Map()
-    if (contents.isPaused || version !== store.get('version')?.revision) return
+    if (contents.isPaused || version !== store.get('version')?.revision) return false
     const { declared } = contents
     const beganMs = store.clock.monotonicMs()
-    const { actions, since } = planNow(this.#parts, this.history)
+    const room = this.#pace.room()
+    const { actions, since, workloads } = planNow(this.#parts, { ...this.history, room })
     this.#planMs = store.clock.monotonicMs() - beganMs
     this.#since = since
-    // Many starts must not hold up the healing of what runs.
-    const chosen = actions
-      .toSorted((one, other) => Number(one.action === 'start') - Number(other.action === 'start'))
-      .slice(0, ORDERS_MAX - this.#busy.size)
-    if (chosen.length === 0) return this.#tidier.removeLeftovers()
+    const chosen = chooseActions(actions, { busy: this.#busy, declared, room })
+    if (chosen.length === 0) {
+      await this.#tidier.removeLeftovers()
+      return actions.length + since.size + this.#busy.size === 0 && [...workloads.values()].every(({ state }) => SETTLED.includes(state))
+    }
     const epochs = chosen.map(({ subject }) => node.ownership.known(subject)?.epoch)
     const steps = chosen.map(({ memo, node: learner, subject }) =>
       memo ? putLive(`memos/${subject}`, memo) : putLive('replacement', { voter: subject, learner }),
@@ -109,7 +130,7 @@ export class Leader {
       return settings !== (contents.memo(subject)?.settings ?? settings)
     })
     if (isEnding || hasNewSettings) steps.push(NEW_VERSION)
-    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return
+    if (!(await this.#commit(chosen.map(entryOf), steps, [store.unchanged()]))) return false
     for (const [index, action] of chosen.entries()) {
       const workload = declared.get(action.subject)
       logger.info({ workload: action.subject, node: action.node }, `${action.action}: ${action.why}`)
@@ -119,10 +140,13 @@ export class Leader {
       const module = (): Promise<Uint8Array> => this.#module(storedAs(store, { name: workload.spec.name, program }))
       this.#busy.set(action.subject, action)
       const done = carryOut(this.#parts, { ...action, workload, epoch: epochs[index], module }, this.#signal)
+      const end = isPaced(action.action, workload) ? this.#pace.begin(action.node, `${action.action} ${program}`) : undefined
+      if (end !== undefined) done.then(() => end(), end)
       const order = this.#settle(action, workload.tenant === undefined ? done : done.catch(throwForTenant))
       this.#orders.add(order)
       void order.then(() => this.#orders.delete(order))
     }
+    return false
   }
 
   async #settle(action: Action, order: Promise<Outcome>): Promise<void> {
@@ -135,21 +159,22 @@ export class Leader {
     const memo = memoAfter(action, error, store.clock.nowMs())
     if (memo !== undefined && !this.#signal.aborted) {
       const failure = error === undefined ? [] : [{ ...entryOf(action), why: undefined, error: messageOf(error) }]
-      if (error !== undefined) logger.warn({ workload: action.subject, error }, `the loop's command to ${action.action} it has failed`)
+      if (error !== undefined && !isLater(error))
+        logger.warn({ workload: action.subject, error }, `the loop's command to ${action.action} it has failed`)
       const lost = losses === undefined ? [] : [{ ...entryOf(action), what: 'upgraded', why: losses }]
       const release = memo.release && { ...memo.release, mistyped: memo.release.mistyped ?? mistyped }
       await this.#remember(action.subject, { ...memo, release, losses: losses ?? memo.losses }, [...failure, ...lost]).catch(report)
     }
     this.#busy.delete(action.subject)
     if (this.#busy.size === 0) this.#modules.clear()
-    this.#wake.notify()
+    this.#noteChange()
   }
 
   /** Writes the memo after an order, and keeps the halt of a manual upgrade that has come meanwhile. */
   async #remember(subject: string, memo: Memo, entries: readonly AuditEntry[]): Promise<void> {
     const { contents, store } = this.#parts
     for (const isLastTry of [false, false, true]) {
-      const { manualHalt, revision } = contents.memos().get(subject) ?? {}
+      const { manualHalt, revision } = contents.memo(subject) ?? {}
       // A memo about a later spec is worth more than this one.
       const isOutdated = manualHalt !== undefined && revision !== memo.revision
       const steps = isOutdated ? [] : [putLive(`memos/${subject}`, { ...memo, manualHalt, halt: memo.halt ?? manualHalt })]
@@ -164,7 +189,7 @@ export class Leader {
 
   #module(digest: string): Promise<Uint8Array> {
     const module = this.#modules.get(digest) ?? readProgram(this.#parts.store, digest, this.#signal)
-    if (this.#modules.size >= ORDERS_MAX) this.#modules.clear()
+    if (this.#modules.size >= MODULES_MAX) this.#modules.clear()
     this.#modules.set(digest, module)
     module.catch(() => this.#modules.delete(digest))
     return module

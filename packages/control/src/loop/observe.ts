@@ -1,6 +1,7 @@
 import { backupInWords, type FleetMember, type FleetWorkload, usesV3 } from '@dwcp/core'
+import { declaredBy } from '../plan/declared.js'
 import { NOTHING } from '../plan/node-load.js'
-import { plan } from '../plan/plan.js'
+import { planDeclared } from '../plan/plan.js'
 import type { History, Memo, Observed, ObservedNode, ObservedWorkload, Peer, Plan, StoredSpec, WorkloadReport } from '../plan/plan-types.js'
 import { leadOf, settingsIn } from '../plan/releases.js'
 import { UNKNOWN_VERSION } from '../specs/image-specs.js'
@@ -142,11 +143,13 @@ export function peersNow({ contents, node }: Parts): readonly Peer[] {
 }
 
 /** Any member can make the plan, so any member can explain it. Only the leader knows which actions are under way. */
-export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs: readonly StoredSpec[] = parts.contents.specs()): Plan {
+export function planNow(parts: Parts, history: Omit<History, 'memos'>, specs?: readonly StoredSpec[]): Plan {
+  const { contents } = parts
+  const wanted = specs ? { specs, declared: declaredBy(specs) } : { specs: contents.specs(), declared: contents.declared }
   const observed = observe(parts)
   const memos = withManualHalts(parts, observed)
   if (observed.hasOlderMembers) for (const [name, memo] of memos) memos.set(name, { ...memo, settings: undefined, next: undefined })
-  return plan(specs, observed, { ...history, memos }, parts.store.clock.nowMs())
+  return planDeclared(wanted, observed, { ...history, memos }, parts.store.clock.nowMs())
 }
 
 /** The halt of a manual upgrade is written before it, and holds only while the workload runs another program than its spec names. */

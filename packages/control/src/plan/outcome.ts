@@ -13,7 +13,7 @@ const REFUSALS_KEPT = 16
 const HOPELESS = /^ERR_(MIGRATION_UNSUPPORTED|WORKLOAD_TRAPPED|CONTROL_PROGRAM)$/
 /** These errors say nothing about the program. */
 const PASSING =
-  /^ERR_((OWNERSHIP|AMST)_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER)|CONTROL_NO_STORE)$/
+  /^ERR_((OWNERSHIP|AMST)_\w+|WORKLOAD_(STATE|MOVED|CLOSED)|CORE_(BUSY|NO_ANSWER|UNKNOWN_WORKLOAD|CLOSED|DENIED|NO_MEMBER)|CONTROL_NO_STORE)$/
 
 /** An upgrade also fails with these if the program that it replaces traps meanwhile. */
 const TRAPS = /^ERR_WORKLOAD_(TRAPPED|CRASHED)$/
@@ -22,6 +22,9 @@ export const TRIES_MAX = 3
 
 /** Whether an error tells of a node, a link or a move, and so must not count against a release. */
 export const isPassing = (error: unknown): boolean => PASSING.test(codeOf(error))
+
+/** Whether a node has put an order off, since its queue is full. */
+export const isLater = (error: unknown): boolean => isDwcpError(error, 'ERR_CORE_BUSY')
 
 /** The release that an action takes back, if it does. */
 export const releaseTakenBack = ({ action, memo }: Pick<Action, 'action' | 'memo'>): Release | undefined =>
@@ -39,6 +42,11 @@ export function memoAfter({ action, memo, node, subject }: Action, error: unknow
     if (action === 'upgrade') return { ...done, upgradedMs: nowMs, ...(image && { release: { ...image, atMs: nowMs } }) }
     if (action === 'start' && image && memo.version === image.from) return { ...done, release: { ...image, isBack: true } }
     return memo.errors && { ...memo, errors: undefined }
+  }
+  // That is no failure. The leader's pace says when the order is given again, and `errors` that it is a repetition.
+  if (isLater(error)) {
+    const errors = memo.errors ?? { count: 0, byNode: {}, retryMs: 0 }
+    return { ...memo, errors, ...(action === 'upgrade' && !back && { upgradedMs: undefined }) }
   }
   const reason = messageOf(error).slice(0, REASON_LENGTH_MAX)
   const code = codeOf(error)

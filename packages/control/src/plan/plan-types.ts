@@ -172,6 +172,8 @@ export interface History {
   readonly busy: ReadonlyMap<string, Action>
   /** Since when nodes have been gone, draining or too full. Pass on what the last plan has returned. */
   readonly since: ReadonlyMap<string, number>
+  /** How many more programs may be started, or upgraded by a wide release, in all and on each node. The others wait. @defaultValue any number */
+  readonly room?: { readonly total: number; on(node: string): number }
 }
 
 /** How far a workload is what its spec declares. With `running` it is as declared, and has all its copies. */

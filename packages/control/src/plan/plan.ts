@@ -5,6 +5,7 @@ import { isMachine } from '../specs/image-specs.js'
 import { millisecondsIn, namesOf } from '../specs/spec.js'
 import { type Declared, declaredBy } from './declared.js'
 import { planImageStart } from './image-starts.js'
+import { Intake, isPaced } from './intake.js'
 import { Moves, type MovesRound, type Placed } from './moves.js'
 import { Placement } from './placement.js'
 import type {
@@ -40,8 +41,18 @@ export function plan(specs: readonly StoredSpec[], observed: Observed, history: 
   checkObject('observed', observed)
   checkObject('history', history)
   checkNumber('nowMs', nowMs)
-  return new Planner(specs, observed, history, nowMs).run()
+  return planDeclared({ specs, declared: declaredBy(specs) }, observed, history, nowMs)
 }
+
+/** The specs, and the workloads that they declare. */
+interface Wanted {
+  readonly specs: readonly StoredSpec[]
+  readonly declared: ReadonlyMap<string, Declared>
+}
+
+/** As {@link plan}, for a caller that keeps the workloads of its specs from round to round. */
+export const planDeclared = (wanted: Wanted, observed: Observed, history: History, nowMs: number): Plan =>
+  new Planner(wanted, observed, history, nowMs).run()
 
 /** Plans without patience, limits on moves and refusals of nodes, to show whether a fleet has room. The fleet need not exist. */
 export function rehearse(specs: readonly StoredSpec[], observed: Observed, memos: History['memos'], nowMs: number): Rehearsal {
@@ -49,7 +60,7 @@ export function rehearse(specs: readonly StoredSpec[], observed: Observed, memos
   checkObject('observed', observed)
   checkObject('memos', memos)
   checkNumber('nowMs', nowMs)
-  return new Planner(specs, observed, { memos, busy: new Map(), since: new Map() }, nowMs, true).simulate()
+  return new Planner({ specs, declared: declaredBy(specs) }, observed, { memos, busy: new Map(), since: new Map() }, nowMs, true).simulate()
 }
 
 class Planner {
@@ -69,12 +80,19 @@ class Planner {
   readonly #round: MovesRound
   readonly #placement: Placement
   readonly #moves: Moves
+  readonly #starts: Intake
+  /** Whether no node has room for another start. The workloads that are left are not even placed then. */
+  #isCongested: boolean
+  #hasPutOff = false
+  /** The memos that were carried over from an earlier revision. */
+  readonly #carried = new Map<string, Memo>()
 
-  constructor(specs: readonly StoredSpec[], observed: Observed, history: History, nowMs: number, isSimulation = false) {
+  constructor({ declared, specs }: Wanted, observed: Observed, history: History, nowMs: number, isSimulation = false) {
     this.#observed = observed
     this.#history = history
     this.#nowMs = nowMs
-    this.#declared = declaredBy(specs)
+    this.#declared = declared
+    this.#starts = new Intake(history.room)
     for (const off of observed.off ?? []) this.#off.set(off.id, [...(this.#off.get(off.id) ?? []), off])
     this.#round = {
       declared: this.#declared,
@@ -92,6 +110,7 @@ class Planner {
     }
     this.#placement = new Placement(specs, this.#round)
     this.#moves = new Moves(this.#round, this.#placement)
+    this.#isCongested = this.#findCongested()
     this.#rollouts = new Rollouts({
       declared: this.#declared,
       history,
@@ -117,7 +136,8 @@ class Planner {
     this.#moves.relieve()
     if (!this.#round.isSimulation) {
       this.#moves.overflow()
-      new Spreading(this.#round, this.#placement, this.#moves).run()
+      // A move that nothing forces must not take the room of a start.
+      if (!this.#hasPutOff) new Spreading(this.#round, this.#placement, this.#moves).run()
     }
     this.#replaceVoter()
     return {
@@ -197,6 +217,7 @@ class Planner {
       return this.#act({ action: 'finish', subject: name, node, why: 'its program has finished', memo: { ...memo, isFinished: true } })
     const attempt = end !== undefined && FAULTS.includes(end.cause) ? this.#attempt(workload, end.reason) : {}
     if (attempt === undefined) return
+    if (this.#isCongested && isPaced('start', workload)) return this.#putOff(name)
     const placement = this.#placement
     const claim = placement.claim(workload)
     // If unrelated disks have its name, those of its last owner are meant.
@@ -210,6 +231,11 @@ class Planner {
     if (to === undefined) this.#moves.unschedulable.set(name, undefined)
     if (to === undefined) return this.#tell(name, 'waiting', `no node can take it (${placement.refusals(claim)})`)
     placement.put(claim, to)
+    if (isPaced('start', workload)) {
+      // It keeps its place in this plan. If it went elsewhere, a busy node would get too few, and moves would have to make up for that.
+      if (!this.#starts.take(to.id)) return this.#putOff(name)
+      this.#isCongested = this.#findCongested()
+    }
     const cause = ended === undefined ? 'it is declared' : `it has ended (${ended})`
     const blank =
       home === undefined && ended !== undefined && isMachine(workload.spec) ? '; it begins anew, since no node has its disks' : ''
@@ -219,6 +245,21 @@ class Planner {
     const last = { ended, epoch }
     const { changes, ...image } = workload.spec.image === undefined ? { changes: {} } : planImageStart(workload, memo, last, this.#nowMs)
     this.#act({ action: 'start', subject: name, node: to.id, why, ...image, memo: { ...memo, ...attempt, ...settings, ...changes, epoch } })
+  }
+
+  #putOff(name: string): void {
+    this.#hasPutOff = true
+    this.#tell(name, 'starting', 'it waits for its turn')
+  }
+
+  /** A fleet without an open node is not congested: its workloads must be told that no node can take them. */
+  #findCongested(): boolean {
+    let hasOpen = false
+    for (const { id, isOpen } of this.#placement.nodes.values()) {
+      if (isOpen && this.#starts.hasRoomOn(id)) return false
+      hasOpen ||= isOpen
+    }
+    return hasOpen
   }
 
   #revive({ seen, workload }: Placed): void {
@@ -294,9 +335,12 @@ class Planner {
   #memo(workload: Declared): Memo {
     const { name, revision } = workload
     const memo = this.#history.memos.get(name)
-    return memo?.revision === revision
-      ? memo
-      : { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use, ...carriedRelease(memo, workload) }
+    if (memo?.revision === revision) return memo
+    const known = this.#carried.get(name)
+    if (known !== undefined) return known
+    const carried = { revision, movedMs: memo?.movedMs, spreadMs: memo?.spreadMs, use: memo?.use, ...carriedRelease(memo, workload) }
+    this.#carried.set(name, carried)
+    return carried
   }
 
   /** Notes that a condition holds now, and says for how long it has. */

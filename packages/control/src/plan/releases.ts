@@ -100,6 +100,12 @@ export class Upgraded implements Comparison {
     return this.#rules.check === undefined && this.workload.spec.image === undefined
   }
 
+  /** Whether its check fails although the time for its start is over. */
+  get isFailing(): boolean {
+    const { pauseMs, startMs } = this.#rules
+    return this.#check()?.status === 'failing' && this.#ageMs >= startMs + pauseMs
+  }
+
   /** The shard whose new program has trapped, if the former one had not. */
   get trapped(): Upgraded['shards'][number] | undefined {
     return this.release.hadTrapped ? undefined : this.shards.find(({ report }) => report?.hasTrapped)
@@ -122,7 +128,7 @@ export class Upgraded implements Comparison {
 
   /** Says why the next workload must wait, although the pause is over by `overMs`. */
   whyHold(overMs: number): string | undefined {
-    const { after, before, shards } = this
+    const { after, shards } = this
     const { check, pauseMs } = this.#rules
     if (check !== undefined) {
       const isDue = this.#ageMs < this.#rules.watchMs && this.#check()?.status !== 'well'
@@ -133,8 +139,7 @@ export class Upgraded implements Comparison {
     // An owner that has had enough calls stops counting when the watch is over.
     const isCounted = after.calls < ENOUGH_CALLS || this.#ageMs < this.#rules.watchMs
     if (overMs < DOUBT_WAIT_MS && isCounted && shards.some(isAwaited)) return 'it is watched for a moment after its upgrade'
-    const isInDoubt = overMs < DOUBT_WAIT_MS && after.failures > 0 && after.failures > after.calls * toleratedShare(before)
-    return isInDoubt ? `it is watched for longer, since ${figuresOf([this])}` : undefined
+    return overMs < DOUBT_WAIT_MS && looksWorse(this) ? `it is watched for longer, since ${figuresOf([this])}` : undefined
   }
 
   #check(): NonNullable<ObservedWorkload['health']>['check'] {
@@ -157,6 +162,17 @@ export function judge(all: readonly Upgraded[], count: number, isRollingOut: boo
   return verdicts.find(({ goesBack }) => goesBack) ?? verdicts[0]
 }
 
+const looksWorse = ({ after, before }: Comparison): boolean => after.failures > 0 && after.failures > after.calls * toleratedShare(before)
+
+const sumOf = (all: readonly Comparison[], when: keyof Comparison): Comparison['after'] =>
+  all.reduce((sum, one) => addCounts(sum, one[when]), NO_CALLS)
+
+/** Whether a check of a release fails, or all its calls together look worse than before, although that is no verdict yet. */
+export function isInDoubt(all: readonly Upgraded[]): boolean {
+  const compared = all.filter(({ isCompared }) => isCompared)
+  return all.some(({ isFailing }) => isFailing) || looksWorse({ before: sumOf(compared, 'before'), after: sumOf(compared, 'after') })
+}
+
 /** Says how the calls of a release compare, unless a health check judges it. */
 export function describeCalls(all: readonly Upgraded[], isRollingOut: boolean): string | undefined {
   const compared = all.filter(({ isCompared }) => isCompared)
@@ -173,7 +189,7 @@ export function describeCalls(all: readonly Upgraded[], isRollingOut: boolean): 
 
 function figuresOf(all: readonly Comparison[]): string {
   const [before, after] = (['before', 'after'] as const).map((when) => {
-    const { calls, failures } = all.reduce((sum, one) => addCounts(sum, one[when]), NO_CALLS)
+    const { calls, failures } = sumOf(all, when)
     return { text: `${failures} of ${calls}`, share: calls === 0 ? '' : ` (${Number(((100 * failures) / calls).toFixed(1))} %)` }
   })
   return `${after?.text} calls${after?.share} have failed since the upgrade, and ${before?.text}${before?.share} before it`

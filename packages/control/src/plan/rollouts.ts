@@ -2,9 +2,10 @@ import { healthRulesOf } from '../specs/health.js'
 import { isImageVersion } from '../specs/image-specs.js'
 import { type Declared, rolloutOf } from './declared.js'
 import type { Release } from './health-types.js'
+import { Intake } from './intake.js'
 import { TRIES_MAX } from './outcome.js'
 import type { Action, History, Memo, ObservedWorkload, WorkloadState } from './plan-types.js'
-import { changesSettings, describeCalls, following, judge, leadOf, settingsIn, shardsOf, Upgraded } from './releases.js'
+import { changesSettings, describeCalls, following, isInDoubt, judge, leadOf, settingsIn, shardsOf, Upgraded } from './releases.js'
 import { isStopped } from './stops.js'
 
 /** What the rollouts need of the plan that is being made. */
@@ -36,6 +37,8 @@ export class Rollouts {
   readonly #rollouts = new Map<string, Rollout>()
   /** The specs whose settings change. */
   readonly #resetting = new Set<string>()
+  /** All workloads of a spec have the same key. */
+  readonly #keys = new Map<string, string>()
 
   constructor(round: Round) {
     this.#round = round
@@ -65,7 +68,8 @@ export class Rollouts {
     }
     const turns = new Map<string, readonly string[]>()
     for (const rollout of going) turns.set(rollout.program, [...(turns.get(rollout.program) ?? []), ...rollout.watch()])
-    for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program) ?? []))
+    const intake = new Intake(this.#round.history.room)
+    for (const rollout of going) turns.set(rollout.program, rollout.upgrade(turns.get(rollout.program) ?? [], intake))
     return new Map(halts)
   }
 
@@ -78,6 +82,12 @@ export class Rollouts {
   }
 
   #keyOf(workload: Declared): string {
+    const key = this.#keys.get(workload.spec.name) ?? this.#makeKey(workload)
+    this.#keys.set(workload.spec.name, key)
+    return key
+  }
+
+  #makeKey(workload: Declared): string {
     // The machines of one image take turns, but each version of it is judged by itself.
     if (workload.spec.image !== undefined) return `${rolloutOf(workload)} ${workload.program}`
     return this.#resetting.has(workload.spec.name) ? `${rolloutOf(workload)} ${workload.settings}` : rolloutOf(workload)
@@ -103,8 +113,8 @@ const lacksSettings = (round: Round, workload: Declared): boolean =>
 type Halt = readonly [workload: string, why: string]
 
 const NAMES_SHOWN = 5
-/** A rollout to more workloads than `from` would take hours in single turns. It gains a turn for each `step` that have passed, up to `most`. */
-const WIDE = { from: 100, step: 10, most: 8 }
+/** A rollout to more workloads than `from` would take hours in single turns. It upgrades and watches at most `share` of them at once. */
+const WIDE = { from: 100, share: 0.1 }
 
 const partOf = ({ from, to }: Release): string => (from === to ? 'settings' : isImageVersion(to) ? 'version' : 'program')
 
@@ -127,7 +137,7 @@ class Rollout {
     this.#round = round
     this.#all = workloads
     this.program = workloads.slice(0, 1).map(rolloutOf).join()
-    this.#stopped = new Set(workloads.flatMap((one) => (isStopped(one, round.live(one.name)) ? [one.name] : [])))
+    this.#stopped = new Set(workloads.filter((one) => isStopped(one, round.live(one.name))).map(({ name }) => name))
     this.#workloads = workloads.filter(({ name }) => !this.#stopped.has(name))
     this.#upgraded = new Map(
       workloads.flatMap((workload) => {
@@ -202,13 +212,15 @@ class Rollout {
   }
 
   /** Gives the next workloads their release, as far as turns are free. @returns those that have a turn then. */
-  upgrade(taken: readonly string[]): readonly string[] {
+  upgrade(taken: readonly string[], intake: Intake): readonly string[] {
+    if (!this.#isRollingOut) return taken
     const round = this.#round
     const turns = [...taken]
-    const width = this.#width(taken)
+    const hasTurn = new Set(taken)
+    const width = this.#width(hasTurn)
     for (const workload of this.#workloads) {
       const { name, spec } = workload
-      const turn = turns.length >= width || turns.includes(name) ? turns.at(-1) : undefined
+      const turn = turns.length >= width || hasTurn.has(name) ? turns.at(-1) : undefined
       if (this.#isCurrent(workload) || !this.#isFree(name) || turn === name) continue
       // The shards that are in another cluster could not follow.
       if (shardsOf(workload).some((shard) => round.isAway(shard))) continue
@@ -220,6 +232,11 @@ class Rollout {
         round.tell(name, 'upgrading', `it waits for the upgrade of ${awaited}`)
         continue
       }
+      const { node = '' } = round.live(name) ?? {}
+      if (width > 1 && !intake.hasRoomOn(node)) {
+        round.tell(name, 'upgrading', 'it waits for its turn')
+        continue
+      }
       const other =
         spec.image === undefined
           ? `names another program, ${spec.program?.slice(0, 19)}`
@@ -229,20 +246,24 @@ class Rollout {
         ...(lacksSettings(round, workload) ? ['has other settings'] : []),
       ]
       const changes = { upgradedMs: round.nowMs, release: first ? undefined : this.#releaseOf(workload) }
-      if (
-        this.#give(workload, { program: workload.program ?? '', settings: workload.settings }, `its spec ${news.join(', and ')}`, changes)
-      )
-        turns.push(name)
+      const to = { program: workload.program ?? '', settings: workload.settings }
+      if (!this.#give(workload, to, `its spec ${news.join(', and ')}`, changes)) continue
+      turns.push(name)
+      if (width > 1) intake.take(node)
     }
     return turns
   }
 
-  /** How many workloads may have a turn at once. Machines reboot, and shards serve one class together, so those go one by one. */
-  #width(taken: readonly string[]): number {
+  /**
+   * How many workloads may have a turn at once. Each that has passed adds one, so the width doubles with each wave. Machines reboot, and
+   * shards serve one class together, so those go one by one.
+   */
+  #width(taken: ReadonlySet<string>): number {
     const all = this.#workloads
     if (all.length <= WIDE.from || all.some(({ spec }) => spec.program === undefined || (spec.shards ?? 1) > 1)) return 1
-    const passed = all.filter(({ name }) => this.#upgraded.get(name)?.shards.length === 1 && !taken.includes(name))
-    return Math.min(WIDE.most, 1 + Math.floor(passed.length / WIDE.step))
+    if (isInDoubt(this.#judged())) return 1
+    const passed = all.filter(({ name }) => this.#upgraded.get(name)?.shards.length === 1 && !taken.has(name))
+    return Math.min(1 + passed.length, Math.floor(WIDE.share * all.length))
   }
 
   /** Orders a program together with its settings. */

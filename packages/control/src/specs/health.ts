@@ -18,7 +18,16 @@ interface HealthRules {
 export const ENOUGH_CALLS = 100
 const DAY_MS = 86_400_000
 
-export function healthRulesOf({ health = {}, image, upgradePause }: WorkloadSpec): HealthRules {
+const known = new WeakMap<WorkloadSpec, HealthRules>()
+
+/** Each plan asks this several times for each workload, so a spec is read once. */
+export function healthRulesOf(spec: WorkloadSpec): HealthRules {
+  const rules = known.get(spec) ?? readRules(spec)
+  known.set(spec, rules)
+  return rules
+}
+
+function readRules({ health = {}, image, upgradePause }: WorkloadSpec): HealthRules {
   const { grace = '3s', method, port, start = image === undefined ? '0s' : '5min', timeout = '2s', watch } = health
   const startMs = millisecondsIn(start)
   const afterStartMs = millisecondsIn(watch ?? '10min')

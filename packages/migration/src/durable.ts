@@ -4,7 +4,6 @@ export { openPeerPipe, type PeerPipe, type ReceiveRun } from './engine/pages/pee
 export { hasUpgradedMethod } from './programs/fields/upgraded-method.js'
 export { inspectCheckpoint } from './programs/log/checkpoint-copies.js'
 export { sha256OfFile } from './programs/log/checkpoint-file.js'
-export { programDigest } from './programs/log/checkpoint-format.js'
 export { writeReceivedCheckpoint } from './programs/log/checkpoint-writer.js'
 export { settingsOf } from './programs/log/durable-settings.js'
 export type {
@@ -17,6 +16,7 @@ export type {
   UpgradeOptions,
 } from './programs/log/durable-types.js'
 export type { StoredSnapshot, WorkloadLog, WriteAheadLog } from './programs/log/write-ahead-log.js'
+export { programDigest } from './programs/module/shared-modules.js'
 export { type DurableStoreOptions, openDurableStore } from './programs/primary/durable-store.js'
 export { type LoadedObjects, type LoadObjectsOptions, loadObjects } from './programs/primary/load-objects.js'
 export type { KeepersOptions } from './replication/context.js'

@@ -94,7 +94,7 @@ test.runIf(IS_WHOLE)(
     expect([...ran]).toEqual([])
     const directory = join(nodes.home, owner.id, 'durable')
     await using image = await open(join(directory, (await readdir(directory)).find((name) => name.endsWith('.image')) ?? ''), 'r+')
-    await image.write('damage', 1000)
+    await image.write('damage', 200_000)
     expect(await dozerOn(owner).act('', 'call')).toBe(2)
   },
 )

@@ -8,7 +8,7 @@ import { programDigest } from '@dwcp/migration/durable'
 import { SeededRandom, shareOf } from '@dwcp/sim'
 import { afterAll, expect, test, vi } from 'vitest'
 import { cutPower, type FileStep, filesAfter, watchers } from './store-files.ts'
-import { Counter, MOVED, NEXT_KV, newDirectory, openStore, putLarge, reached, run, started } from './store-lab.ts'
+import { Counter, largeKv, MOVED, NEXT_KV, newDirectory, openStore, putLarge, reached, run, started } from './store-lab.ts'
 
 // Test files share their modules, and these must see the watched file system.
 vi.hoisted(() => vi.resetModules())
@@ -90,6 +90,31 @@ test(`no answer is lost or repeated by a kill or a power cut at any step, nor by
   const record = life.steps.findIndex((step) => step.kind === 'write' && Buffer.from(step.bytes).includes(`${last.told} `.repeat(100)))
   await expect(nextLife(life, life.steps.slice(0, record), last)).rejects.toThrow('an answer was lost or repeated')
 }, 1_800_000)
+
+test(`workloads keep the modules that they share through a power cut at any step, and leave none behind (seed ${seed})`, async () => {
+  const random = new SeededRandom(seed)
+  const [first, second] = [largeKv(1), largeKv(2)]
+  const counter = new Counter()
+  const life = watch(newDirectory(), [], () => ({ told: counter.told, program: undefined }))
+  await using store = await openStore(life.directory)
+  await store.create({ id: 'other', module: first, epoch: 1 })
+  const workload = await run(store, first)
+  await counter.raise(workload)
+  await store.remove('other')
+  await store.create({ id: 'other', module: second, epoch: 1 })
+  await workload.upgrade(second)
+  await counter.raise(workload)
+  await store.close()
+  for (const { steps, told } of shareOf('crashes with shared modules', life.moments, 2)) {
+    const directory = newDirectory()
+    filesAfter(cutPower(life.steps.slice(0, steps), random), life.directory, directory)
+    await using next = await openStore(directory)
+    const ids = next.list().map(({ id }) => id)
+    expect(filesOf(directory, '.module')).toHaveLength(ids.length)
+    if (ids.includes('other')) await next.recover('other', 1)
+    if (told > 0 || ids.includes('w')) await new Counter('c', told).raise(await started(next.recover('w', 1)))
+  }
+}, 600_000)
 
 const ARRIVALS = [
   { checkpoint: 'in the rounds', changedBytes: 0 },

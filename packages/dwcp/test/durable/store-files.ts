@@ -43,6 +43,12 @@ export function watched(real: typeof Files): object {
         sync: () => report({ kind: 'syncDirectory', path }),
       })
     },
+    async link(from: string, path: string) {
+      const file = files.get(from) ?? {}
+      await real.link(from, path)
+      files.set(path, file)
+      await report({ kind: 'create', path, file })
+    },
     async rename(from: string, path: string) {
       const file = files.get(from) ?? {}
       await report({ kind: 'rename', path, from, file })

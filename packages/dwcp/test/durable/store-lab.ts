@@ -13,6 +13,9 @@ type Disk = NonNullable<WalOptions['disk']>
 export const KV: Uint8Array = await loadWorkload('kv')
 /** The same program with a custom section, which gives it another digest. */
 export const NEXT_KV: Uint8Array = Uint8Array.from([...KV, 0, 2, 1, 0x78])
+/** The same program with a custom section of 256 KiB, so that it is stored in a file of its own, as a class is. */
+export const largeKv = (filling: number): Uint8Array =>
+  new Uint8Array(Buffer.concat([KV, Uint8Array.of(0, 0x82, 0x80, 0x10, 1, 0x78), Buffer.alloc(256 << 10, filling)]))
 export const MOVED = { workload: 'w', epoch: 2, owner: 'b', active: true } as const
 
 export function newDirectory(): string {

@@ -5,6 +5,7 @@ import { type Logger, silentLogger, type WorkloadDriver } from '@dwcp/interface'
 import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
 import { unsupported } from '../errors.js'
 import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
+import { sharedModule } from '../module/shared-modules.js'
 import { wasmLimits } from '../worker/worker-limits.js'
 import { Parking } from './parking.js'
 import type { WasmDriverOptions, WasmRuntime } from './wasm-options.js'
@@ -104,7 +105,7 @@ export function checkRun(
   if (!Number.isSafeInteger(seed) || seed < 0) throw new RangeError(`seed is ${seed}; it must be an integer of at least 0`)
   if (module.length > limits.maxModuleBytes)
     throw unsupported(`a module of ${module.length} bytes; ${limits.maxModuleBytes} are allowed (maxModuleBytes)`)
-  const own = new Uint8Array(module)
+  const own = sharedModule(types.isUint8Array(module) ? module : new Uint8Array(module))
   const { initialPages, maximumPages } = checkModule(own, limits.maxMemoryBytes)
   const { memoryBytes = Number.POSITIVE_INFINITY } = limitsOf?.(id) ?? {}
   if (initialPages * WASM_PAGE_BYTES > memoryBytes)

@@ -88,4 +88,6 @@ export interface WasmRuntime {
   readonly scratchDirectory?: string
   /** How long a worker with limits may be silent. A durable workload watches its worker itself. @defaultValue without end */
   readonly maxSilentMs?: number
+  /** Whether its programs take and leave spare threads. Those that sleep and wake need a thread often. @defaultValue false */
+  readonly reusesThreads?: boolean
 }

@@ -1,19 +1,21 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, ByteWriter, messageOf, onAbort, unlessLate } from '@dwcp/base'
+import { afterPromises, ByteWriter, Deferred, messageOf, onAbort, unlessLate } from '@dwcp/base'
 import { type DwcpError, systemClock } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
+import { forThreads } from '../module/shared-modules.js'
 import type { PagingOptions } from '../shard/paged-memory.js'
 import type { WorkloadRequest } from '../worker/client-requests.js'
 import { BATCH_BYTES, RECORD_CALL, readAnswers, readRecord, writeRequest } from '../worker/request-batches.js'
 import { SharedMailbox } from '../worker/shared-mailbox.js'
 import type { Command, CommandName, Commands } from '../worker/worker-commands.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
-import type { PlainError, ProgramLine, WorkerMessage, WorkerSetup } from '../worker/worker-protocol.js'
+import { CLEAR, type PlainError, type ProgramLine, type WorkerMessage, type WorkerSetup } from '../worker/worker-protocol.js'
 import { workerFile } from './bundled-programs.js'
 import { heldEngines, holdEngine } from './held-engines.js'
 import { returnMemorySoon } from './memory-return.js'
+import { keepSpare, takeSpare } from './spare-threads.js'
 import type { WasmRuntime } from './wasm-options.js'
 
 /** How the run of a workload on this node ended. */
@@ -36,6 +38,8 @@ const YOUNG_HEAP_MB = 3
 const LIMIT_POLL_MS = 1000
 /** An endless loop ends at once when its worker is told to end. A thread that has not by this time is held by the system. */
 const EXIT_MS = 3000
+/** A thread that has not been cleared by this time may be in a slice without end, and is ended. */
+const CLEAR_MS = 500
 /**
  * Node 20 aborts the whole process if a worker ends while V8 still optimises its code, and its memory has just grown past what starts a
  * collection. A worker that has only been filled is in that state, so it first gets time to finish.
@@ -70,11 +74,17 @@ interface OpenCall {
 
 /** The main thread's side of a worker. Each command is one call, which settles once even if the worker dies. */
 export class WorkerThread {
-  readonly #worker: Worker
+  /** Undefined once the thread is free for another workload. */
+  #worker: Worker | undefined
+  /** The file that the thread runs, for as long as it may be used again. */
+  #reusableAs: string | undefined
   readonly #calls = new Map<number, OpenCall>()
   readonly #runtime: WasmRuntime
   readonly #workload: string
-  readonly #exited: Promise<true>
+  /** Resolves when the thread has ended, or is free for another workload. */
+  readonly #gone = new Deferred<true>()
+  /** Resolves when the thread has answered {@link CLEAR}, or has ended. */
+  #clearing: Deferred<true> | undefined
   /** Settles when the program finishes or traps, or its worker dies. After a {@link WorkerThread.rest}, each new run has a new promise. */
   ended: Promise<WorkloadEnd>
   /** Gets each record of a durable workload, before the calls that its slices have answered settle. */
@@ -95,41 +105,27 @@ export class WorkerThread {
   constructor(runtime: WasmRuntime, workload: string, stackSizeMb: number = STACK_MB) {
     this.#runtime = runtime
     this.#workload = workload
+    const file = runtime.workerFile ?? workerFile()
+    this.#reusableAs = runtime.reusesThreads && stackSizeMb === STACK_MB ? String(file) : undefined
+    const spare = this.#reusableAs === undefined ? undefined : takeSpare(this.#reusableAs)
+    const resourceLimits = { stackSizeMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB }
     // The worker is built code and needs none of the flags with which a process runs from source.
-    this.#worker = new Worker(runtime.workerFile ?? workerFile(), {
-      name: `dwcp ${workload}`,
-      execArgv: [],
-      workerData: this.#mailbox.buffer,
-      resourceLimits: { stackSizeMb, maxYoungGenerationSizeMb: YOUNG_HEAP_MB },
-    })
+    const worker = spare ?? new Worker(file, { name: 'dwcp program', execArgv: [], resourceLimits })
+    this.#worker = worker
     this.ended = new Promise((resolve) => (this.#end = resolve))
-    this.#exited = new Promise((resolve) => {
-      this.#worker.once('exit', () => {
-        this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" has ended`))
-        returnMemorySoon()
-        resolve(true)
-      })
-    })
-    this.#worker.on('message', (message) => {
-      if (isUint8Array(message)) readAnswers(message, this.#answer)
-      else this.#take(message)
-      this.#mailbox.countReply()
-    })
-    this.#worker.on('error', (cause) => {
-      this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${workload}" died: ${messageOf(cause)}`, {}, cause))
-    })
+    worker.on('message', this.#onMessage).on('error', this.#onError).on('exit', this.#onExit)
+    worker.postMessage(this.#mailbox.buffer)
     if (runtime.limitsOf?.(workload) !== undefined) this.#followLimit()
   }
 
-  /** Loads a copy of the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
+  /** Loads the module into the worker. It must have passed `checkModule`, since the worker does not scan its code again. */
   async load(module: Uint8Array, limits: WasmLimits, { image, ...setup }: ProgramSetup): Promise<void> {
     const { dirtyTracking, record, scratchDirectory: directory } = this.#runtime
     const paging = { directory, image }
     this.#isOnlyFilled = setup.memoryBytes >= FILLED.leastBytes
     const ofNode = { recording: record !== undefined, dirtyTracking, paging, hasOlderPeers: this.#runtime.hasOlderPeers?.() }
-    const own = new Uint8Array(module)
-    const value = { ...setup, ...ofNode, module: own, limits, heldEngines: heldEngines() }
-    const engine = await this.call('load', value, { transfer: [own.buffer] })
+    const value = { ...setup, ...ofNode, module: forThreads(module), limits, heldEngines: heldEngines() }
+    const engine = await this.call('load', value)
     if (engine !== undefined) holdEngine(engine)
   }
 
@@ -183,27 +179,66 @@ export class WorkerThread {
   /** Ends the run, and keeps the worker and its memory. They do not keep the process alive. */
   rest(end: WorkloadEnd): void {
     this.#end(end)
-    this.#worker.unref()
+    this.#worker?.unref()
   }
 
   /** Prepares a resting worker for another run. */
   wake(): void {
-    this.#worker.ref()
+    this.#worker?.ref()
     this.ended = new Promise((resolve) => (this.#end = resolve))
     if (this.#dead !== undefined) this.#end({ kind: 'failed', error: this.#dead })
   }
 
-  /** Ends the worker, even in the middle of a slice, and frees its memory. Idempotent. */
+  /** Ends the program, even in the middle of a slice, and frees its memory. Only an orderly close leaves a spare thread. Idempotent. */
   async terminate(end: WorkloadEnd): Promise<void> {
     if (end.kind === 'failed') this.#logFailure(end.error.message)
     this.#end(end)
+    if (end.kind !== 'closed' || this.#isOnlyFilled) this.#reusableAs = undefined
+    if (this.#reusableAs !== undefined) await this.#clear()
     if (this.#isOnlyFilled && this.#calls.size === 0 && this.#dead === undefined) await delay(FILLED.settleMs)
-    void this.#worker.terminate()
-    if (this.isFrozen || (await unlessLate(systemClock, EXIT_MS, this.#exited))) return
+    void this.#worker?.terminate()
+    if (this.isFrozen || (await unlessLate(systemClock, EXIT_MS, this.#gone.promise))) return
     this.isFrozen = true
-    this.#worker.unref()
+    this.#worker?.unref()
     this.#runtime.logger.warn({ workload: this.#workload }, 'the thread of a program does not end, and is left behind')
     this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${this.#workload}" hangs`))
+  }
+
+  async #clear(): Promise<void> {
+    if (this.#clearing === undefined) this.#post(CLEAR)
+    this.#clearing ??= new Deferred()
+    await unlessLate(systemClock, CLEAR_MS, this.#clearing.promise)
+    this.#reusableAs = undefined
+  }
+
+  #onCleared(isReusable: boolean): void {
+    const worker = this.#worker
+    this.#clearing?.resolve(true)
+    if (!isReusable || worker === undefined || this.#reusableAs === undefined) return
+    this.#worker = undefined
+    worker.off('message', this.#onMessage).off('error', this.#onError).off('exit', this.#onExit)
+    keepSpare(worker, this.#reusableAs)
+    this.#onGone()
+  }
+
+  #onGone(): void {
+    this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${this.#workload}" has ended`))
+    this.#clearing?.resolve(true)
+    this.#gone.resolve(true)
+  }
+
+  readonly #onExit = (): void => {
+    this.#onGone()
+    returnMemorySoon()
+  }
+
+  readonly #onError = (cause: unknown): void =>
+    this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${this.#workload}" died: ${messageOf(cause)}`, {}, cause))
+
+  readonly #onMessage = (message: WorkerMessage | Uint8Array): void => {
+    if (isUint8Array(message)) readAnswers(message, this.#answer)
+    else this.#take(message)
+    this.#mailbox.countReply()
   }
 
   /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */
@@ -221,7 +256,7 @@ export class WorkerThread {
     }
     tell()
     const timer = setInterval(tell, tickMs).unref()
-    void this.#exited.then(() => clearInterval(timer))
+    void this.#gone.promise.then(() => clearInterval(timer))
   }
 
   readonly #postRequests = (): void => {
@@ -231,7 +266,7 @@ export class WorkerThread {
   }
 
   #post(message: unknown, transfer: readonly ArrayBuffer[] = []): void {
-    this.#worker.postMessage(message, transfer)
+    this.#worker?.postMessage(message, transfer)
     this.#mailbox.countMessage()
   }
 
@@ -260,7 +295,10 @@ export class WorkerThread {
         return this.#log(message.lines)
       case 'finished':
         return this.#end({ kind: 'finished' })
+      case 'cleared':
+        return this.#onCleared(message.isReusable)
       case 'trapped':
+        this.#reusableAs = undefined
         this.#logFailure(message.error.message)
         return this.#end({ kind: 'failed', error: endingError(restoreError(message.error)) })
     }
@@ -289,6 +327,7 @@ export class WorkerThread {
   #die(error: DwcpError<WasmErrorCode>): void {
     if (this.#dead !== undefined) return
     this.#dead = error
+    this.#reusableAs = undefined
     this.#end({ kind: 'failed', error })
     for (const id of this.#calls.keys()) this.#settle(id)?.reject(error)
   }

@@ -1,4 +1,3 @@
-import { createHash } from 'node:crypto'
 import { crc32 } from 'node:zlib'
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import type { LogPosition, RunSender } from '@dwcp/interface'
@@ -9,8 +8,8 @@ import { frameHeader, readFrames } from '../../engine/pages/state-framing.js'
 import { Count, Name, Reason } from '../../engine/parser.js'
 import { maxHostStateBytes } from '../driver/wasm-target.js'
 import { invalidState } from '../errors.js'
-import { abiOf, moduleTraits } from '../module/class-module.js'
 import { WASM_PAGE_BYTES } from '../module/module-check.js'
+import { sharedModule } from '../module/shared-modules.js'
 import type { Failures } from '../worker/recorder.js'
 import type { WasmLimits } from '../worker/worker-limits.js'
 import { type Profile, ProfileSchema } from './durable-settings.js'
@@ -42,7 +41,7 @@ export interface ImageLayout {
   readonly name: string
   readonly moduleBytes: number
   readonly memoryBytes: number
-  /** The file of the module that has replaced the image's own. Only a class that sleeps can have one. */
+  /** The file that has the module, if the image has none or a former one. */
   readonly moduleName?: string | undefined
 }
 
@@ -77,17 +76,6 @@ const State = v.object({
   memoryDigest: Name,
   asleep: v.optional(v.object({ outline: v.string(), hasTimeOfDay: v.boolean(), isBusy: v.boolean(), note: v.optional(Name) })),
 })
-
-/**
- * The digest by which a durable workload knows its program: `sha-256:` and the hash of the module. That of a module with later imports
- * goes on with `;abi=` and a number, which makes a keeper of a former version refuse a checkpoint that it could not run. That of a class ends with
- * `;source=` and the hash of the user's code.
- */
-export function programDigest(module: Uint8Array): string {
-  const abi = abiOf(module)
-  const { source } = moduleTraits(module)
-  return `sha-256:${createHash('sha256').update(module).digest('hex')}${abi === '1' ? '' : `;abi=${abi}`}${source ? `;source=${source}` : ''}`
-}
 
 export function encodePart(part: CheckpointPart): Uint8Array {
   const head = new ByteWriter().u8(part.kind === 'state' && part.state.profile.stoppedBy ? STOPPED_STATE_KIND : KINDS[part.kind])
@@ -133,7 +121,7 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
   const kind = reader.u8()
   switch (kind) {
     case KINDS.module:
-      return { kind: 'module', module: new Uint8Array(reader.rest()) }
+      return { kind: 'module', module: sharedModule(reader.rest()) }
     case KINDS.base:
       return { kind: 'base', digest: reader.text16() }
     case KINDS.image: {

@@ -215,6 +215,8 @@ export interface DurableStore extends AsyncDisposable {
   verify?(id: string, check: CopyCheck): Promise<CopyVerdict>
   /** Refuses to use a copy until a whole checkpoint has replaced it. If its workload is loaded, that fails. */
   markDamaged?(id: string, damage: string): void
+  /** The module with this SHA-256, if some copy on this disk has it in a file of its own. A small module has none. */
+  findModule?(sha256: string): Promise<Uint8Array | undefined>
   /** Deletes a workload from the disk. If it is loaded, it is closed first. */
   remove(id: string): Promise<void>
   /** Closes the loaded workloads and the write-ahead log. */

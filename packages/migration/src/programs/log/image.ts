@@ -5,6 +5,7 @@ import { fileSink, fileSource } from '@dwcp/native-rdma/pipe'
 import { BATCH_PAGES, PAGE_BYTES, pageRange } from '../../engine/pages/page-lists.js'
 import { frameHeader } from '../../engine/pages/state-framing.js'
 import { invalidState } from '../errors.js'
+import { batchBuffers, readSharedModule } from '../module/buffers.js'
 import { type CheckpointPart, type CheckpointState, decodePart, encodePart, type ImageLayout } from './checkpoint-format.js'
 import { checkpointRefusal, type PipedPart, pipedParts } from './piped-pages.js'
 
@@ -78,14 +79,16 @@ export class Image implements AsyncDisposable {
 
   /** Reads the module and so much of the memory. The bytes of pages are valid until the next part is asked for. */
   async *read(memoryBytes: number, laterModule: Uint8Array | undefined, isPiped: () => boolean): AsyncGenerator<CheckpointPart> {
-    yield { kind: 'module', module: laterModule ?? (await this.#read(0, this.#moduleBytes)) }
+    yield { kind: 'module', module: laterModule ?? (await readSharedModule(this.#file, this.#moduleBytes)) }
     if (isPiped())
       return yield* pipedParts(fileSource(this.#file.fd, this.#startBytes, checkpointRefusal), pageRange(0, memoryBytes / PAGE_BYTES))
-    const buffer = new ArrayBuffer(Math.min(BATCH_BYTES, memoryBytes))
+    const buffer = batchBuffers.take()
     for (let at = 0; at < memoryBytes; at += BATCH_BYTES) {
       const bytes = await this.#read(this.#startBytes + at, Math.min(BATCH_BYTES, memoryBytes - at), buffer)
       yield { kind: 'pages', pages: pageRange(at / PAGE_BYTES, bytes.length / PAGE_BYTES), bytes }
     }
+    // A reader that stops early may still be using the last part.
+    batchBuffers.giveBack(buffer)
   }
 
   [Symbol.asyncDispose](): Promise<void> {

@@ -1,15 +1,17 @@
 import { isArrayBuffer } from 'node:util/types'
 import type { Grant } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
-import { BATCH_PAGES, batchesOf, PAGE_BYTES } from '../../engine/pages/page-lists.js'
+import { batchesOf } from '../../engine/pages/page-lists.js'
 import type { WasmDriverOptions, WasmRuntime } from '../driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../driver/wasm-workload.js'
 import { type ProgramSetup, WorkerThread } from '../driver/worker-thread.js'
 import { wasmError } from '../errors.js'
+import { batchBuffers } from '../module/buffers.js'
 import { moduleTraits, outlineOf } from '../module/class-module.js'
+import { programDigest } from '../module/shared-modules.js'
 import { CurrentWork } from '../worker/current-work.js'
 import type { CheckpointBatch } from '../worker/recorder.js'
-import { type CheckpointPart, programDigest } from './checkpoint-format.js'
+import { type CheckpointPart } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import { MemoryDigest } from './memory-digest.js'
 
@@ -138,7 +140,7 @@ export class Instance {
     const which = changes?.isRepeated ? 'again' : 'changed'
     await this.thread.call('checkpoint', changes === undefined ? 'whole' : which)
     // Filling the buffer maps its pages, which would otherwise happen while the program waits.
-    let spare = new Uint8Array(BATCH_PAGES * PAGE_BYTES).fill(1).buffer
+    let spare = new Uint8Array(batchBuffers.take()).fill(1).buffer
     let batch: CheckpointBatch
     do {
       batch = await this.thread.call('nextBatch', spare, { transfer: [spare] })
@@ -149,6 +151,7 @@ export class Instance {
         yield { kind: 'pages', pages, bytes }
       }
     } while (batch.end === undefined)
+    batchBuffers.giveBack(spare)
     const { records, ...end } = batch.end
     const { profile, maxMemoryBytes } = this.#options
     const digests = { program: this.program, memoryDigest: this.#digest.of(end.memoryBytes) }

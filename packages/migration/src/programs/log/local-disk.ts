@@ -5,6 +5,8 @@ import { join } from 'node:path'
 import { disposable, SerialQueue, syncDirectory } from '@dwcp/base'
 import type { DiskContent, LogPosition, LogRecord } from '@dwcp/interface'
 import { invalidState } from '../errors.js'
+import { type ModuleFiles, newModuleName, readModuleFile, SHARED_MODULE_BYTES } from '../module/module-files.js'
+import { programDigest } from '../module/shared-modules.js'
 import type { ImageFile } from '../shard/paged-memory.js'
 import {
   CheckpointBody,
@@ -13,7 +15,6 @@ import {
   decodeParts,
   encodeParts,
   type ImageLayout,
-  programDigest,
 } from './checkpoint-format.js'
 import { type DiskHealth, damaged, isDamage, isDiskFull } from './disk-health.js'
 import { Image, memoryStartOf } from './image.js'
@@ -26,6 +27,7 @@ interface LocalDiskOptions {
   readonly directory: string
   readonly log: WorkloadLog
   readonly health: DiskHealth
+  readonly modules: ModuleFiles
   onCheckpoint(): void
 }
 
@@ -123,6 +125,8 @@ export class LocalDisk {
       if (!isDamage(error)) throw error
       this.damage = damaged(this.id, error)
     }
+    const { moduleName } = this.#stored?.image ?? {}
+    if (this.#stored && moduleName !== undefined) this.#options.modules.note(moduleName, this.#stored.state.program)
     const shift = (this.#stored?.state.index ?? 0) - this.#walIndex
     this.#records = entries.map(({ index, term, data }) => ({ index: index + shift, term, data: new Uint8Array(data) }))
   }
@@ -170,8 +174,9 @@ export class LocalDisk {
 
   /** Does all that can be done ahead, so that the commit is one sync of the image and one small record. */
   async newImage(module: Uint8Array): Promise<NewImage> {
-    const { directory, health, log } = this.#options
-    const image = { name: `${randomUUID()}.image`, moduleBytes: module.length, memoryBytes: 0 }
+    const { directory, health, log, modules } = this.#options
+    const moduleName = module.length < SHARED_MODULE_BYTES ? undefined : newModuleName(module)
+    const image = { name: `${randomUUID()}.image`, moduleBytes: moduleName === undefined ? module.length : 0, memoryBytes: 0, moduleName }
     const snapshot = await health.guard(() => log.store(encodeParts([{ kind: 'image', image }])))
     let opened: Image | undefined
     let replaced: Stored | undefined
@@ -183,7 +188,8 @@ export class LocalDisk {
     try {
       const file = await health.guard(() => Image.open(directory, image, 'wx'))
       opened = file
-      await health.guard(() => file.writeModule(module).then(() => syncDirectory(directory)))
+      await health.guard(() => (moduleName === undefined ? file.writeModule(module) : modules.add(moduleName, module)))
+      await health.guard(() => syncDirectory(directory))
       return {
         write: (pages, bytes) => health.guard(() => file.writePages(pages, bytes)),
         writePiped: (part) => health.guard(() => file.writePiped(part)),
@@ -207,7 +213,8 @@ export class LocalDisk {
    */
   async *read(isWhole: boolean, isPiped = (): boolean => false): AsyncGenerator<CheckpointPart> {
     const { state, image, snapshot, base, hasModule } = this.#require()
-    const module = image.moduleName !== undefined && (isWhole || hasModule) ? this.readModule() : undefined
+    const name = isWhole || base === undefined || hasModule ? image.moduleName : undefined
+    const module = name === undefined ? undefined : this.#checked(await readModuleFile(join(this.#options.directory, name)), state)
     if (isWhole || base === undefined) {
       await using file = await Image.open(this.#options.directory, image, 'r')
       yield* file.read(image.memoryBytes, module, isPiped)
@@ -226,8 +233,7 @@ export class LocalDisk {
     using _file = disposable(() => closeSync(file))
     const module = new Uint8Array(image.moduleName === undefined ? image.moduleBytes : fstatSync(file).size)
     readSync(file, module)
-    if (programDigest(module) !== state.program) throw damaged(this.id, 'its module has changed')
-    return module
+    return this.#checked(module, state)
   }
 
   async remove(): Promise<void> {
@@ -256,6 +262,11 @@ export class LocalDisk {
   async idle(): Promise<void> {
     await this.#logWrites.idle()
     await this.#fileWrites.idle()
+  }
+
+  #checked(module: Uint8Array, { program }: CheckpointState): Uint8Array {
+    if (programDigest(module) !== program) throw damaged(this.id, 'its module has changed')
+    return module
   }
 
   async #readSnapshot(snapshot: StoredSnapshot): Promise<Stored> {
@@ -287,13 +298,13 @@ export class LocalDisk {
   }
 
   async #writeChanges(base: string, parts: AsyncGenerator<CheckpointPart>, check: () => void): Promise<void> {
-    const { directory, health, log } = this.#options
+    const { directory, health, log, modules } = this.#options
     const former = this.#require()
     if (former.state.memoryDigest !== base) throw invalidState('a checkpoint builds on one that is not here')
     await health.guard(() => this.#updateImage(former))
     const { value: second }: { value?: CheckpointPart } = await parts.next()
     const module = second?.kind === 'module' ? second.module : undefined
-    const moduleName = module === undefined ? former.image.moduleName : `${randomUUID()}.image`
+    const moduleName = module === undefined ? former.image.moduleName : newModuleName(module)
     const image = { ...former.image, memoryBytes: former.state.memoryBytes, moduleName }
     const rest = async function* (): AsyncGenerator<CheckpointPart> {
       if (second !== undefined && module === undefined) yield second
@@ -308,7 +319,7 @@ export class LocalDisk {
     const snapshot = await health.guard(() => log.store(encodeParts(stored())))
     try {
       const { state } = body
-      if (module !== undefined) await health.guard(() => writeModuleFile(directory, String(moduleName), module))
+      if (module !== undefined) await health.guard(() => modules.add(String(moduleName), module).then(() => syncDirectory(directory)))
       else if (state.program !== former.state.program) throw invalidState('a checkpoint names a module that is not here')
       // As that of any upgrade, a checkpoint with a module has an index that no record has.
       const follows = (): boolean => (module === undefined ? this.#has(state) : this.#sameLife(state) !== undefined)
@@ -379,7 +390,7 @@ export class LocalDisk {
   async #collect({ image, snapshot }: Pick<Stored, 'image' | 'snapshot'>): Promise<void> {
     const deleted = this.#options.health.guard(async () => {
       if (snapshot !== this.#stored?.snapshot) await snapshot.discard()
-      for (const name of namesOf(image)) if (!this.fileNames?.includes(name)) await rm(join(this.#options.directory, name), { force: true })
+      for (const name of namesOf(image)) if (!this.fileNames?.includes(name)) await this.#options.modules.remove(name)
     })
     await deleted.catch(() => undefined)
   }
@@ -398,10 +409,4 @@ export class LocalDisk {
     if (this.#stored === undefined || this.damage !== undefined) throw this.damage ?? damaged(this.id, 'it is not there')
     return this.#stored
   }
-}
-
-async function writeModuleFile(directory: string, name: string, module: Uint8Array): Promise<void> {
-  await using file = await Image.open(directory, { name, moduleBytes: module.length, memoryBytes: 0 }, 'wx')
-  await file.writeModule(module)
-  await Promise.all([file.sync(), syncDirectory(directory)])
 }

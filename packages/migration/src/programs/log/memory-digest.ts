@@ -2,8 +2,9 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import type { RunResult } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { invalidState } from '../errors.js'
+import { programDigest } from '../module/shared-modules.js'
 import { createPageTree, type PageTree } from '../page-tree.js'
-import { type CheckpointPart, MAX_MEMORY_BYTES, programDigest } from './checkpoint-format.js'
+import { type CheckpointPart, MAX_MEMORY_BYTES } from './checkpoint-format.js'
 import type { PipedPart } from './piped-pages.js'
 
 const HASH_BYTES = 16

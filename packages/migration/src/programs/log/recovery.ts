@@ -1,15 +1,16 @@
 import { codeOf, messageOf } from '@dwcp/base'
 import type { LogRecord } from '@dwcp/interface'
 import { memorySink } from '@dwcp/native-rdma/pipe'
-import { BufferPool } from '../../engine/pages/buffer-pool.js'
-import { BATCH_PAGES, PAGE_BYTES } from '../../engine/pages/page-lists.js'
+import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { STACK_MB, WorkerThread } from '../driver/worker-thread.js'
 import { invalidState } from '../errors.js'
+import { batchBuffers } from '../module/buffers.js'
 import { checkModule } from '../module/module-check.js'
 import { readModule } from '../module/module-layout.js'
+import { programDigest } from '../module/shared-modules.js'
 import { decodeHostState } from '../worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../worker/record-format.js'
-import { type CheckpointPart, programDigest } from './checkpoint-format.js'
+import { type CheckpointPart } from './checkpoint-format.js'
 import { damaged, isDamage } from './disk-health.js'
 import type { Profile } from './durable-settings.js'
 import { Instance, type Runtime } from './instance.js'
@@ -116,7 +117,6 @@ async function replayUnconfirmed(instance: Instance): Promise<void> {
 
 /** The worker copies one batch while the next one is read. @param skippedPages - So many come first that it does not need. */
 export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<CheckpointPart>, skippedPages = 0): Promise<void> {
-  const buffers = new BufferPool(BATCH_PAGES * PAGE_BYTES, 2)
   let writing: Promise<void> | undefined
   let seenPages = 0
   for await (const part of parts) {
@@ -127,12 +127,12 @@ export async function fillMemory(thread: WorkerThread, parts: AsyncIterable<Chec
       for await (const { pages } of part.carry(lent && memorySink(lent))) seenPages += pages.length
     }
     if (part.kind !== 'pages' || (seenPages += part.pages.length) <= skippedPages) continue
-    const bytes = new Uint8Array(buffers.take(), 0, part.bytes.length)
+    const bytes = new Uint8Array(batchBuffers.take(), 0, part.bytes.length)
     bytes.set(part.bytes)
     await writing
     writing = thread
       .call('write', { pages: part.pages, bytes }, { transfer: [bytes.buffer] })
-      .then(({ buffer }) => buffers.giveBack(buffer))
+      .then(({ buffer }) => batchBuffers.giveBack(buffer))
     writing.catch(() => undefined)
   }
   await writing

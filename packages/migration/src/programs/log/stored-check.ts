@@ -2,12 +2,12 @@
 import { subtle } from 'node:crypto'
 import { stat } from 'node:fs/promises'
 import { join } from 'node:path'
-import { readFileLimited } from '@dwcp/base'
 import type { CopyCheck, CopyVerdict } from '@dwcp/interface'
 import type { Hash } from '@dwcp/native-rdma/hash'
 import { copyRuns } from '@dwcp/native-rdma/pipe'
 import { PAGE_BYTES } from '../../engine/pages/page-lists.js'
 import { invalidState, wasmError } from '../errors.js'
+import { moduleBytesOf, readModuleFile } from '../module/module-files.js'
 import { type CheckpointState, decodeParts, type ImageLayout } from './checkpoint-format.js'
 import { isDamage, reasonOf } from './disk-health.js'
 import { Image, memoryStartOf } from './image.js'
@@ -40,17 +40,17 @@ export interface StoredFiles {
 
 const HASH_BYTES = 16
 const ATTEMPTS = 3
-/** Engines compile no longer module. */
-const MODULE_LIMIT = { maxBytes: 1 << 30, refuse: invalidState }
 
 export const namesOf = ({ name, moduleName }: ImageLayout): readonly string[] => (moduleName === undefined ? [name] : [name, moduleName])
 
 /** @returns when a file was last written. @throws damage if one is gone or cut */
 export async function requireFiles(directory: string, { base, image, snapshot }: Stored): Promise<number> {
-  const [file] = await Promise.all(namesOf(image).map((name) => stat(join(directory, name))))
+  const [file, module] = await Promise.all(namesOf(image).map((name) => stat(join(directory, name))))
   // A new image ends with its state.
   const leastBytes = memoryStartOf(image.moduleBytes) + image.memoryBytes + (base === undefined ? 1 : 0)
   if (file === undefined || file.size < leastBytes) throw invalidState(`${join(directory, image.name)} is cut`)
+  const { moduleName = '' } = image
+  if (module !== undefined && module.size < moduleBytesOf(moduleName)) throw invalidState(`${join(directory, moduleName)} is cut`)
   return Math.max(file.mtimeMs, (await snapshot.requireFile?.()) ?? 0)
 }
 
@@ -91,8 +91,7 @@ async function requireBytes(files: StoredFiles, hash: Hash, { pace, signal }: Co
     const { image } = first
     await readSnapshot(first, pace)
     await using file = await Image.open(files.directory, image, 'r')
-    const laterModule =
-      image.moduleName === undefined ? undefined : await readFileLimited(join(files.directory, image.moduleName), MODULE_LIMIT)
+    const laterModule = image.moduleName === undefined ? undefined : await readModuleFile(join(files.directory, image.moduleName))
     for await (const part of file.read(image.memoryBytes, laterModule, () => isWorthPiping(image.memoryBytes))) {
       if (part.kind === 'pages') await takeHashes(part.pages, hash.hashPages(part.bytes, PAGE_BYTES))
       if (part.kind === 'piped' && part.local !== undefined)

@@ -4,7 +4,7 @@
 import { unsupported } from '../errors.js'
 import { compile, type EngineInstance, engine, type Imports } from './engine-types.js'
 import type { CheckedModule } from './module-check.js'
-import { SECTION } from './module-layout.js'
+import { SECTION, type Section } from './module-layout.js'
 import { PATCHED_MEMORY, patchModule } from './module-patch.js'
 
 /** The module of a class without its data. */
@@ -21,9 +21,16 @@ export interface ProgramInstance extends EngineInstance {
 
 const I32_CONST = 0x41
 
+/** The engine that this thread has used last, with all that it was made from. It has code only, and nothing of any class. */
+let last: { readonly code: ClassEngine; readonly sections: readonly Buffer[]; readonly maximumPages: number } | undefined
+
+const isOfEngine = ({ id }: Section): boolean => id !== SECTION.custom && id !== SECTION.data
+/** The patch writes the section of the memory anew. */
+const isCompared = (section: Section): boolean => isOfEngine(section) && section.id !== SECTION.memory
+
 /** The patched module without its data, and with one page of memory. */
 export function engineBytesOf(module: CheckedModule): Uint8Array<ArrayBuffer> {
-  const sections = module.layout.sections.filter(({ id }) => id !== SECTION.custom && id !== SECTION.data)
+  const sections = module.layout.sections.filter(isOfEngine)
   return patchModule({ ...module, initialPages: 1, layout: { ...module.layout, sections } }, { restore: false })
 }
 
@@ -39,8 +46,7 @@ export function writeData({ layout }: CheckedModule, memory: Uint8Array): void {
 /** @param restore - Leaves the data out, since the whole memory comes from elsewhere. @throws what the engine throws. */
 export function instantiate(module: CheckedModule, imports: Imports, restore: boolean): ProgramInstance {
   if (!isLaidOutAsClass(module)) return new engine.Instance(compile(patchModule(module, { restore })), imports)
-  const engineBytes = engineBytesOf(module)
-  const code = { engine: compile(engineBytes), engineBytes }
+  const code = engineOf(module)
   const { exports } = new engine.Instance(code.engine, imports)
   const memory = exports[PATCHED_MEMORY]
   if (memory instanceof engine.Memory) {
@@ -48,6 +54,20 @@ export function instantiate(module: CheckedModule, imports: Imports, restore: bo
     if (!restore) writeData(module, new Uint8Array(memory.buffer))
   }
   return { exports, code }
+}
+
+function engineOf(module: CheckedModule): ClassEngine {
+  const { layout, maximumPages } = module
+  const sections = layout.sections.filter(isCompared)
+  const isSame = (known: Buffer, at: number): boolean => {
+    const section = sections[at]
+    return section !== undefined && known[0] === section.id && known.subarray(1).equals(section.bytes)
+  }
+  if (last?.maximumPages === maximumPages && last.sections.length === sections.length && last.sections.every(isSame)) return last.code
+  const engineBytes = engineBytesOf(module)
+  const code = { engine: compile(engineBytes), engineBytes }
+  last = { code, maximumPages, sections: sections.map(({ bytes, id }) => Buffer.concat([Uint8Array.of(id), bytes])) }
+  return code
 }
 
 /** Any module may have the section of a class, so this also checks that its code can do without the data segments. */

@@ -8,6 +8,7 @@ import { silentLogger } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { durableSettings } from '../../replication/settings.js'
 import type { StateDisk } from '../../replication/state-disk.js'
+import { endSpares } from '../driver/spare-threads.js'
 import { checkRun } from '../driver/wasm-driver.js'
 import type { WasmDriverOptions } from '../driver/wasm-options.js'
 import { wasmError } from '../errors.js'
@@ -23,6 +24,7 @@ import { recover } from '../log/recovery.js'
 import { Sleeper } from '../log/sleeper.js'
 import { verifyStored } from '../log/stored-check.js'
 import type { WorkloadLog, WriteAheadLog } from '../log/write-ahead-log.js'
+import { ModuleFiles } from '../module/module-files.js'
 import { wasmLimits } from '../worker/worker-limits.js'
 import { DurableProgram } from './durable-program.js'
 import { restore } from './restore.js'
@@ -57,7 +59,7 @@ export async function openDurableStore(directory: string, given: DurableStoreOpt
     checkNumber('sleepAfterMs', sleepAfterMs, { min: 0 })
     const sleep = { sleepAfterMs, wakes: options.wakes ?? new WorkQueue(availableParallelism()) }
     const runtime = { ...options, ...sleep, hash: await loadHash(), limits: wasmLimits(options), logger: options.logger ?? silentLogger }
-    const store = new FileStore(directory, wal, { ...runtime, scratchDirectory: directory })
+    const store = new FileStore(directory, wal, { ...runtime, scratchDirectory: directory, reusesThreads: true })
     await store.open()
     return store
   } catch (error) {
@@ -71,6 +73,7 @@ class FileStore implements DurableStore {
   readonly #wal: WriteAheadLog
   readonly #runtime: Runtime
   readonly #health: DiskHealth
+  readonly #modules: ModuleFiles
   readonly #entries = new Map<string, Entry>()
   readonly #turns = new KeyedSerialQueue<string>()
   /** What each round of checks has found in the log, which all copies share. */
@@ -84,6 +87,7 @@ class FileStore implements DurableStore {
     this.#directory = directory
     this.#wal = wal
     this.#runtime = runtime
+    this.#modules = new ModuleFiles(directory)
     this.#health = new DiskHealth(directory, (error) => {
       runtime.logger.error({ code: error.code, cause: error.cause }, error.message)
       for (const { workload } of this.#entries.values()) workload?.fail(error)
@@ -97,7 +101,8 @@ class FileStore implements DurableStore {
     const mayLackLogs = (await this.#log(randomUUID()).recover()).unknownFrom !== undefined
     const used = new Set(disks.flatMap(({ fileNames }): readonly (string | undefined)[] => fileNames ?? [undefined]))
     if (mayLackLogs || used.has(undefined)) return
-    for (const name of await readdir(this.#directory)) if (name.endsWith('.image') && !used.has(name)) await rm(join(this.#directory, name))
+    for (const name of await readdir(this.#directory))
+      if (/\.(image|module)$/.test(name) && !used.has(name)) await rm(join(this.#directory, name))
   }
 
   list(only?: string): readonly StoredWorkload[] {
@@ -110,6 +115,10 @@ class FileStore implements DurableStore {
     await workload?.closing
     await disk?.logged()
     return disk && describe(disk)
+  }
+
+  findModule(sha256: string): Promise<Uint8Array | undefined> {
+    return this.#modules.find(sha256)
   }
 
   disk(id: string): StateDisk {
@@ -214,8 +223,10 @@ class FileStore implements DurableStore {
       if (fault === undefined) throw error
       return { fault }
     }
-    const verdict = await verifyStored(disk.files, this.#runtime.hash, check)
-    const mended = this.#logChecks.get(check.round)
+    const found = await verifyStored(disk.files, this.#runtime.hash, check)
+    const isMended = found.fault !== undefined && (await this.#mendModule(disk))
+    const verdict = isMended ? await verifyStored(disk.files, this.#runtime.hash, check) : found
+    const mended = isMended ? found.fault : this.#logChecks.get(check.round)
     return verdict.fault === undefined && mended !== undefined ? { ...verdict, fault: mended, isRepaired: true } : verdict
   }
 
@@ -260,7 +271,7 @@ class FileStore implements DurableStore {
       await disk.idle()
     }
     await Promise.all([...this.#entries.values()].map(close))
-    await this.#wal.close()
+    await Promise.all([this.#wal.close(), endSpares()])
   }
 
   /** Each disk has its records in memory, so a damaged log costs no copy. @returns the damage that it has mended */
@@ -271,6 +282,15 @@ class FileStore implements DurableStore {
     for (const { disk } of [...this.#entries.values()]) await disk.rewriteRecords()
     this.#logDamage = undefined
     return damage
+  }
+
+  /** All copies of a program share the file of its module, so any workload that is awake can mend it for those that sleep. */
+  async #mendModule(disk: LocalDisk): Promise<boolean> {
+    const { image, state } = disk.files.current()
+    const { moduleName } = image
+    const isSource = ({ workload }: Entry): boolean => workload?.program === state.program && workload.sleep === undefined
+    const module = [...this.#entries.values()].find(isSource)?.workload?.module
+    return moduleName !== undefined && module !== undefined && this.#health.guard(() => this.#modules.mend(moduleName, module))
   }
 
   async #restore(
@@ -331,7 +351,13 @@ class FileStore implements DurableStore {
       // If this fails, the next checkpoint tries again.
       for (const { disk } of this.#entries.values()) disk.moveRecords().catch(() => undefined)
     }
-    const disk = new LocalDisk(id, { directory: this.#directory, log: this.#log(id), health: this.#health, onCheckpoint })
+    const disk = new LocalDisk(id, {
+      directory: this.#directory,
+      log: this.#log(id),
+      health: this.#health,
+      modules: this.#modules,
+      onCheckpoint,
+    })
     const entry = { disk, lending: new AbortController() }
     this.#entries.set(id, entry)
     return entry

@@ -94,6 +94,7 @@ export class Recorder {
   /** In a replay, the announced slice of the last record. The next record says whether it has run. */
   #announced: RecordedInput | undefined
   #timer: NodeJS.Timeout | undefined
+  readonly #sleepTimer: NodeJS.Timeout | undefined
   readonly #answers: Answer[] = []
   readonly #replies: Reply[] = []
   /** These two are kept from the last complete slice, since a trap may change them in the program. */
@@ -115,7 +116,13 @@ export class Recorder {
     program.admitBytes = RECORD_BYTES
     options.dirty.open('checkpoint')
     this.sleptMs = options.sinceMs()
-    if (!program.hasTimeOfDay) setInterval(() => this.#recordSleep(), sleepStepMs(0)).unref()
+    if (!program.hasTimeOfDay) this.#sleepTimer = setInterval(() => this.#recordSleep(), sleepStepMs(0)).unref()
+  }
+
+  /** Ends its timers, and drops the slices that wait for a record. */
+  close(): void {
+    clearTimeout(this.#timer)
+    clearInterval(this.#sleepTimer)
   }
 
   get mayRun(): boolean {

@@ -52,6 +52,8 @@ export type Handlers = { [Name in CommandName]: (value: Commands[Name]['takes'],
 
 /** Most held requests are answered sooner than this, and nobody needs to hear of them. */
 const HELD_REPORT_MS = 10
+/** A larger memory goes with its thread, which frees it at once. */
+const REUSED_BYTES_MAX = 16 << 20
 
 /** One program with its run loop and its dirty pages. Its handlers carry out the commands of the main thread. */
 export class WorkerWorkload {
@@ -85,6 +87,16 @@ export class WorkerWorkload {
   /** The run loop, unless answers have to wait for the message with their slice's input. */
   get directLoop(): Pick<RunLoop, 'isIdle' | 'runDue'> | undefined {
     return this.#setup?.recording ? undefined : this.#loop
+  }
+
+  /** Stops all that the program has begun. @returns false if it holds what only the end of the thread frees, as the files of a shard. */
+  clear(): boolean {
+    this.#loop?.stop()
+    this.#recorder?.close()
+    const { pages, sleepers } = this.#program ?? {}
+    if (pages === undefined || sleepers !== undefined || this.#loan !== undefined || pages.lengthBytes > REUSED_BYTES_MAX) return false
+    for (const reader of ['export', 'checkpoint'] as const) this.#dirty?.close(reader)
+    return true
   }
 
   readonly handlers = {

@@ -9,7 +9,7 @@ import type { WasmLimits } from './worker-limits.js'
 
 /** What a worker needs to load its program. */
 export interface WorkerSetup {
-  readonly module: Uint8Array<ArrayBuffer>
+  readonly module: Uint8Array
   readonly limits: WasmLimits
   readonly seed: number
   /** Whether the state of the program comes from another node. */
@@ -69,6 +69,9 @@ export interface LeftState extends Pick<Failures, 'refused'> {
   readonly parts: Uint8Array
 }
 
+/** The last message to a program's thread, if that may take another program. Such a program begins with the memory of its mailbox. */
+export const CLEAR = 'clear'
+
 /** A handler returns this if its result is sent by other means, when it is there. */
 export const LATER: unique symbol = Symbol('later')
 
@@ -107,4 +110,6 @@ export type WorkerMessage =
   | { readonly kind: 'held'; readonly ids: readonly number[] }
   | { readonly kind: 'log'; readonly lines: readonly ProgramLine[] }
   | { readonly kind: 'finished' }
+  /** Answers {@link CLEAR}. Nothing of this program follows. */
+  | { readonly kind: 'cleared'; readonly isReusable: boolean }
   | { readonly kind: 'trapped'; readonly error: PlainError }

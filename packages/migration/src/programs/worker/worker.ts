@@ -1,29 +1,55 @@
-import { isUint8Array } from 'node:util/types'
-import { type MessagePort, parentPort, workerData } from 'node:worker_threads'
+import { isSharedArrayBuffer, isUint8Array } from 'node:util/types'
+import { type MessagePort, parentPort } from 'node:worker_threads'
 import { ByteWriter } from '@dwcp/base'
-import { loadHash } from '@dwcp/native-rdma/hash'
+import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
+import { returnMemory } from '@dwcp/native-rdma/memory'
 import type { WorkloadRequest } from './client-requests.js'
 import { BATCH_BYTES, readRequests, writeAnswer, writeRecord } from './request-batches.js'
 import { SharedMailbox } from './shared-mailbox.js'
 import { type Command, type CommandName, type Handlers, WorkerWorkload } from './worker-commands.js'
-import { LATER, plainError, type WorkerMessage } from './worker-protocol.js'
+import { CLEAR, LATER, plainError, type WorkerMessage } from './worker-protocol.js'
 
 /** The worker returns to its event loop after so many requests through the mailbox. */
 const MAILBOX_REQUESTS = 1000
 /** The mailbox opens when one client has sent so many requests in a row, each after the answer to the one before. */
 const LONE_REQUESTS = 4
 const NOTHING = new Uint8Array(0)
+/** A program that stays for so long has the memories of its predecessors collected, which an idle thread would keep for ever. */
+const COLLECT_AFTER_MS = 5_000
+
+type Message = Command<CommandName> | Uint8Array | typeof CLEAR
+
+/** Serves one workload after the other. All that belongs to one is made by {@link serve}, and the next one is given none of it. */
+function listen(port: MessagePort, hash: Hash): void {
+  let take: ((message: Message) => void) | undefined
+  let isUsed = false
+  let collection: NodeJS.Timeout | undefined
+  port.on('message', (message) => {
+    if (isSharedArrayBuffer(message)) {
+      take = serve(port, new SharedMailbox(message), hash)
+      // Best effort: the end of the thread frees them too.
+      if (isUsed) collection = setTimeout(() => returnMemory().catch(() => undefined), COLLECT_AFTER_MS)
+      isUsed = true
+      return
+    }
+    take?.(message)
+    if (message !== CLEAR) return
+    take = undefined
+    clearTimeout(collection)
+  })
+}
 
 /** Runs one workload in the worker. Commands are handled between slices, in the order in which they were sent. */
-async function serve(port: MessagePort): Promise<void> {
-  const mailbox = new SharedMailbox(workerData)
+function serve(port: MessagePort, mailbox: SharedMailbox, hash: Hash): (message: Message) => void {
+  let isCleared = false
   let answers: ByteWriter | undefined
   /** Whether the main thread waits at the mailbox. That ends when anything else is posted, which answers must not overtake. */
   let isAtMailbox = false
   let posted = 0
   const send = (message: WorkerMessage | Uint8Array, transfer: readonly ArrayBuffer[] = []): void => {
     posted++
-    port.postMessage(message, transfer)
+    // The port may belong to another workload by now.
+    if (!isCleared) port.postMessage(message, transfer)
   }
   const postAnswers = (): void => {
     if (answers !== undefined && answers.length > 0) send(answers.finish())
@@ -34,7 +60,7 @@ async function serve(port: MessagePort): Promise<void> {
     postAnswers()
     send(message, transfer)
   }
-  const workload = new WorkerWorkload(await loadHash(), {
+  const workload = new WorkerWorkload(hash, {
     answered: (id, payload, isLast) => {
       if (answers === undefined && !isAtMailbox) queueMicrotask(postAnswers)
       answers ??= new ByteWriter()
@@ -84,13 +110,18 @@ async function serve(port: MessagePort): Promise<void> {
     mailbox.close()
     postAnswers()
   }
-  port.on('message', (message) => {
+  return (message) => {
     mailbox.countMessage()
+    if (message === CLEAR) {
+      post({ kind: 'cleared', isReusable: workload.clear() })
+      isCleared = true
+      return
+    }
     if (!isUint8Array(message)) return obey(message)
     readRequests(message, request)
     // This runs after the request's slice.
     if (last.times >= LONE_REQUESTS) setImmediate(serveMailbox)
-  })
+  }
 }
 
 /** Buffers with pages are transferred and not copied. */
@@ -100,4 +131,4 @@ function transferOf(name: CommandName, result: unknown): readonly ArrayBuffer[] 
   return bytes instanceof Uint8Array && bytes.buffer instanceof ArrayBuffer ? [bytes.buffer] : []
 }
 
-if (parentPort !== null) await serve(parentPort)
+if (parentPort !== null) listen(parentPort, await loadHash())

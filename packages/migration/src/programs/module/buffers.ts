@@ -1,0 +1,24 @@
+// V8 collects all garbage of a thread after each 64 MiB of new buffers, and a class that wakes and falls asleep would take a tenth of that.
+// A buffer from here has content of another workload, so its user must pass on only what it has written itself.
+import type { FileHandle } from 'node:fs/promises'
+import { readInto } from '@dwcp/base'
+import { BufferPool } from '../../engine/pages/buffer-pool.js'
+import { BATCH_PAGES, PAGE_BYTES } from '../../engine/pages/page-lists.js'
+import { invalidState } from '../errors.js'
+import { sharedModule } from './shared-modules.js'
+
+/** Holds the module of most classes. */
+const MODULE_BYTES = 4 << 20
+
+/** Each holds one batch of pages. */
+export const batchBuffers: BufferPool = new BufferPool(BATCH_PAGES * PAGE_BYTES, 4)
+const moduleBuffers = new BufferPool(MODULE_BYTES, 1)
+
+/** Reads the module with which a file begins. @throws `ERR_MIGRATION_STATE_INVALID` */
+export async function readSharedModule(file: FileHandle, lengthBytes: number): Promise<Uint8Array> {
+  const bytes = new Uint8Array(lengthBytes <= MODULE_BYTES ? moduleBuffers.take() : new ArrayBuffer(lengthBytes), 0, lengthBytes)
+  if ((await readInto(file, 0, bytes)) < lengthBytes) throw invalidState('the image is too short')
+  const module = sharedModule(bytes)
+  moduleBuffers.giveBack(bytes.buffer)
+  return module
+}

@@ -27,6 +27,8 @@ export interface DeclaredWorkload {
   readonly nodeLabels?: Readonly<Record<string, string>> | undefined
   /** The method of its health check. A call of it that hangs must not hold up the upgrade that mends it. */
   readonly healthMethod?: string | undefined
+  /** Whether the cluster declares so many workloads that a class which nobody has called should not keep a thread. */
+  readonly isOneOfMany?: boolean | undefined
   /** Whether it is a container image. Only the loop changes its version, and may stop it for that. */
   readonly isImage?: boolean | undefined
   /** Present if it is made from a disk image: what the driver of machines gets at each start, as the field `inline`. */

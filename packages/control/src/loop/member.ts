@@ -15,6 +15,9 @@ import type { Parts } from './parts.js'
 import { releasedTo, settingsNamed } from './released-settings.js'
 import { specThatLeft, workloadsOf } from './spec-names.js'
 
+/** Up to so many workloads, each can keep its thread for a while after its start, which spares its first call the waking. */
+const FEW_WORKLOADS = 32
+
 const TICK_MS = 2000
 /** A use is written again when it differs by this factor, so that a steady load writes nothing. */
 const CHANGE_RATIO = 1.15
@@ -191,8 +194,8 @@ export function nodeRules(parts: Parts): NodeRules {
       const { spec } = contents.declared.get(workload) ?? {}
       if (spec === undefined) return undefined
       const { health, image, nodeLabels, replicas, stopped } = spec
-      const inline = withoutUndefined({ inline: inlineOptionsOf(spec) })
-      return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...inline, ...(image !== undefined && { isImage: true }) }
+      const optional = withoutUndefined({ inline: inlineOptionsOf(spec), isOneOfMany: contents.declared.size > FEW_WORKLOADS || undefined })
+      return { stopped, replicas, nodeLabels, healthMethod: health?.method, ...optional, ...(image !== undefined && { isImage: true }) }
     },
     isSplit: (program) =>
       [...contents.handOvers].some(([name, { awayAt, open }]) => programOfShard(name) === program && (awayAt ?? open) !== undefined),

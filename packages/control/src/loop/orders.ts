@@ -59,8 +59,7 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   let answer: unknown
   if (action === 'start' && spec.diskImage !== undefined) await startInline(parts, spec.diskImage, options)
   else if (action === 'start') await node.run(await runnableOf(order), options)
-  else if (action === 'upgrade')
-    answer = await call('upgrade', { module: Buffer.from(await order.module()).toString('base64'), isDeclared: true })
+  else if (action === 'upgrade') answer = await upgrade(call, back?.from ?? spec.program, await order.module())
   // A longer pause is better than staying on a node that is too full or about to stop.
   else if (action === 'move') await call('fleet-migrate', { to: order.node, exceedDowntime: !order.isOptional })
   else if (action === 'end') await call('end', { reason: order.why })
@@ -71,6 +70,20 @@ export async function carryOut(parts: Parts, order: Order, signal: AbortSignal):
   const { mistyped, objects, tried = objects } = answer.upgrade
   const isSample = tried < objects && (await hasUpgradedMethod(await order.module()))
   return { losses: lossesOf(answer.upgrade, isSample), mistyped: mistyped?.slice(0, NAMES_MAX) }
+}
+
+/** Sends the module only to an owner that lacks it. That the module was read shows that the workload's tenant has it. */
+async function upgrade(
+  call: (operation: string, args: object) => Promise<unknown>,
+  digest: string | undefined,
+  module: Uint8Array,
+): Promise<unknown> {
+  try {
+    if (digest !== undefined) return await call('upgrade', { digest, isDeclared: true })
+  } catch (error) {
+    if (!isDwcpError(error, 'ERR_CORE_NO_IMAGE')) throw error
+  }
+  return call('upgrade', { module: Buffer.from(module).toString('base64'), isDeclared: true })
 }
 
 /** @throws `ERR_CONTROL_PROGRAM`, `ERR_CONTROL_FAILED`, and the errors of a dry run. */

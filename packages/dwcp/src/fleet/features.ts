@@ -83,6 +83,8 @@ const FEATURES = [
   'exec',
   // It keeps the copy of a sleeping workload without heartbeats, and hears of calls that wait for one.
   'resting-replicas',
+  // It takes `digest` with `upgrade`, in place of the module.
+  'upgrades-by-digest',
 ] as const
 
 /** Something that a node understands from some version on. */

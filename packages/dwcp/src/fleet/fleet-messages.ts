@@ -143,8 +143,9 @@ type WorkloadRequest = Origin & { readonly workload: WorkloadId; readonly epoch?
         readonly image?: { readonly digest: string; readonly lengthBytes: number }
       }
     | { readonly kind: 'migrate'; readonly to: NodeId; readonly downtimeMs?: number; readonly exceedDowntime?: boolean }
-    /** These three go only to nodes that announce kinds. `module` is in base64. */
+    /** These go only to nodes that announce kinds. `module` is in base64. */
     | { readonly kind: 'upgrade'; readonly module: string; readonly isDeclared?: boolean }
+    | { readonly kind: 'upgrade'; readonly digest: string; readonly isDeclared?: boolean }
     | { readonly kind: 'revive' | 'revert' }
     | { readonly kind: 'end'; readonly reason?: string }
     /** These go only to nodes that know disks. */

@@ -4,7 +4,7 @@ import * as v from 'valibot'
 import { giveUpState } from '../durable/give-up-state.js'
 import { ReportSchema } from '../fleet/fleet-messages.js'
 import { isLaterShard } from '../kinds/programs/calls/shards.js'
-import { loadProgram } from '../kinds/programs/operations/program-file.js'
+import { loadProgram, loadStored, requireOwnCaller } from '../kinds/programs/operations/program-file.js'
 import { tryUpgrade } from '../kinds/programs/operations/upgrade-operations.js'
 import { withSettings } from '../kinds/programs/settings/module-settings.js'
 import { unknownScheme } from '../scheduling/migration-targets.js'
@@ -19,6 +19,7 @@ const Upgrade = v.object({
   ...Subject,
   program: v.optional(Text),
   module: v.optional(Base64),
+  digest: v.optional(Text),
   dryRun: Flag,
   isDeclared: Flag,
   env: v.optional(EnvValues),
@@ -81,7 +82,7 @@ export const OWNER_OPERATIONS: Operations = {
 
   upgrade: operation({
     summary:
-      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. The settings of `env` change together with it. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone.',
+      'Replaces the program of a durable workload by `program`, which is bundled or a file of this node, or by `module`. The settings of `env` change together with it. With `dryRun` it only tries that on a copy of the state. The loop sets `isDeclared`, with which a workload that runs the program already is left alone, and first names a module that the owner may have by its `digest`.',
     ...DEPLOY,
     args: Upgrade,
     newArguments: ['dryRun', 'env'],
@@ -89,16 +90,22 @@ export const OWNER_OPERATIONS: Operations = {
     result: UpgradedStatus,
     forwarding: {
       async request(args, context, owner) {
-        return {
+        const { digest, workload } = args
+        const { view } = context.fleet
+        const order = {
           kind: 'upgrade',
-          workload: args.workload,
-          module: args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64'),
-          ...(args.isDeclared && context.fleet.view.supports(owner, 'declared-upgrades') && { isDeclared: true }),
-        }
+          workload,
+          ...(args.isDeclared && view.supports(owner, 'declared-upgrades') && { isDeclared: true }),
+        } as const
+        if (digest === undefined)
+          return { ...order, module: args.module ?? Buffer.from((await loadProgram(args, context)).module).toString('base64') }
+        requireOwnCaller(context)
+        if (view.supports(owner, 'upgrades-by-digest')) return { ...order, digest }
+        throw new DwcpError('ERR_CORE_NO_IMAGE', `${owner} has an older version, which finds no module by its digest: send "module"`)
       },
     },
     async handle(args, context) {
-      const { module: built } = await loadProgram(args, context)
+      const built = args.digest === undefined ? (await loadProgram(args, context)).module : await loadStored(args.digest, context)
       const module = args.env && Object.keys(args.env).length > 0 ? withSettings(args.workload, built, args.env) : built
       if (args.dryRun) return { ...(await tryUpgrade(args.workload, module, context)), isDryRun: true }
       const status = await context.node.upgrade(args.workload, module, { isDeclared: args.isDeclared })

@@ -45,6 +45,20 @@ test('a request wakes a sleeper with the requests that it holds, and a copy, a n
   expect([await ask(second, 'x', 'hold'), await ask(second, 'z', 'count')]).toEqual([[1], [2]])
 })
 
+test('a class that is to sleep at once does so after its start and its upgrade, and stays awake once it is called', async () => {
+  const options = { sleepAfterMs: 3_600_000, sleepsAtOnce: (id: string) => id !== 'other' }
+  await using store = await openStore(undefined, options)
+  const other = await started(store.create({ id: 'other', module: holding({ source: '1' }), epoch: 1 }))
+  const workload = await run(store, holding({ source: '1' }))
+  await asleep(workload)
+  await workload.upgrade(holding({ source: '2' }))
+  await asleep(workload)
+  await ask(workload, 'x', 'count')
+  await store.remove('other').then(() => expect(other.durableStats().isAsleep).toBe(false))
+  await asleep(await started(store.create({ id: 'later', module: holding({ source: '1' }), epoch: 1 })))
+  expect(workload.durableStats().isAsleep).toBe(false)
+})
+
 test.runIf(IS_WHOLE)('a restart loads a sleeper that has work under way, or has run since it slept', async () => {
   await using store = await openStore(undefined, QUICK)
   const first = await run(store, holding({ source: '1' }))

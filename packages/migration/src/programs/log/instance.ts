@@ -20,6 +20,7 @@ export interface Runtime extends WasmRuntime, Pick<WasmDriverOptions, 'sleepNote
   readonly hash: Hash
   readonly sleepAfterMs: number
   readonly waitsForOpen?: boolean
+  readonly sleepsAtOnce?: (workload: string) => boolean
   /** Sleepers take turns here to be loaded. The published types cannot name its class, which is of a private package. */
   readonly wakes: {
     run<Result>(id: string, task: () => Promise<Result>, signal: AbortSignal): Promise<Result>
@@ -76,6 +77,8 @@ export class Instance {
   replayedRecords = 0
   /** Whether it knows which pages differ from the checkpoint on this node's disk. One that was moved to a keeper does not. */
   hasBase = true
+  /** Whether it is the first instance of a class that does not stay awake for a first call. */
+  sleepsAtOnce = false
 
   constructor(runtime: Runtime, options: InstanceOptions) {
     const { hash } = runtime

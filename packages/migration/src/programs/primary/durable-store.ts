@@ -37,6 +37,8 @@ export interface DurableStoreOptions extends WasmDriverOptions {
   readonly waitsForOpen?: boolean
   /** Where sleepers take turns to be loaded, among the other work of their node. @defaultValue a queue of the store's own */
   readonly wakes?: Runtime['wakes']
+  /** Says whether a new class sleeps without waiting for a first call, also after an upgrade. @defaultValue none does */
+  readonly sleepsAtOnce?: (workload: string) => boolean
 }
 
 const SLEEP_AFTER_MS = 60_000
@@ -151,6 +153,7 @@ class FileStore implements DurableStore {
       try {
         await instance.load({ seed, restoring: false, memoryBytes: 0 })
         await instance.thread.call('record', { failure: null, refused: [] })
+        instance.sleepsAtOnce = instance.currentWork !== undefined && this.#runtime.sleepsAtOnce?.(id) === true
         await disk.write(instance.checkpoint(epoch), this.#closed.signal)
         return [instance, []]
       } catch (error) {

@@ -32,6 +32,8 @@ interface SleepCycleParts {
 
 /** How long a program that only a timer or its node has woken stays awake after its last slice. */
 const REST_MS = 2_000
+/** The same for one that sleeps at once, and that nobody has called yet. It gives its node the time to hand it its settings. */
+const UNCALLED_REST_MS = 250
 
 /** Holds the present instance of a workload. It ends the worker of an idle program, and loads the program again when it is needed. */
 export class SleepCycle {
@@ -64,6 +66,11 @@ export class SleepCycle {
     return Math.min(REST_MS, this.#parts.runtime.sleepAfterMs)
   }
 
+  /** For how long the program must have had no slice. */
+  get #quietMs(): number {
+    return this.#calledMs === Number.NEGATIVE_INFINITY ? Math.min(UNCALLED_REST_MS, this.#restMs) : this.#restMs
+  }
+
   /** Call this for each instance that the workload adopts. The calls that wait for one go on. */
   set(next: Instance | Sleeper): void {
     this.current = next
@@ -82,7 +89,11 @@ export class SleepCycle {
       return current.start(this.#restMs / 2)
     }
     if (this.#parts.runtime.sleepAfterMs === 0) return
-    this.#checkIn(current, this.#restMs)
+    if (current.sleepsAtOnce) {
+      this.#calledMs ??= Number.NEGATIVE_INFINITY
+      this.#wokenMs = performance.now()
+    }
+    this.#checkIn(current, Math.min(this.#restMs, 2 * this.#quietMs))
     // A program that was idle on its former node need not stay awake here for the whole time.
     const onStats = ({ sinceMs }: { readonly sinceMs: number }): void => void (this.#calledMs ??= performance.now() - sinceMs)
     if (this.#calledMs === undefined) current.thread.call('idleness', undefined).then(onStats, () => undefined)
@@ -184,7 +195,7 @@ export class SleepCycle {
     const askedMs = performance.now()
     const { index } = disks()
     // The result of an effect may come at any time, so a program that waits for one is given as long as for a call.
-    const isIdle = waitMs >= runtime.sleepAfterMs && sinceMs >= (isBusy ? runtime.sleepAfterMs : this.#restMs)
+    const isIdle = waitMs >= runtime.sleepAfterMs && sinceMs >= (isBusy ? runtime.sleepAfterMs : this.#quietMs)
     const isStopped = instance.profile.stoppedBy !== undefined && instance.failure === null
     if (!isUnused() || !(isIdle || isStopped)) return
     const note = runtime.sleepNoteOf?.(disk.id)

@@ -45,7 +45,8 @@ export interface ProgramStoreParts extends DurableParts {
 export async function openProgramStore({ dataDirectory, logger, queue, rules, wasm }: ProgramStoreParts): Promise<DurableStore> {
   const directory = join(dataDirectory, 'durable')
   const wal = await openWal(join(directory, 'wal'), { shortRecords: true })
-  return openDurableStore(directory, { logger, limitsOf: rules.limitsOf, ...wasm, wal, wakes: queue, waitsForOpen: true })
+  const sleepsAtOnce = (id: WorkloadId): boolean => rules.declaredOf(id)?.isOneOfMany === true
+  return openDurableStore(directory, { logger, limitsOf: rules.limitsOf, sleepsAtOnce, ...wasm, wal, wakes: queue, waitsForOpen: true })
 }
 
 /** The copies of durable programs, and what only programs can be told: upgrades, reverts and hand-overs between clusters. */
@@ -77,6 +78,10 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
 
   find(id: WorkloadId): Promise<StoredWorkload | undefined> {
     return this.#store.find(id)
+  }
+
+  async findModule(sha256: string): Promise<Uint8Array | undefined> {
+    return this.#store.findModule?.(sha256)
   }
 
   disk(id: WorkloadId): StateDisk {

@@ -32,3 +32,17 @@ export async function loadProgram(
     throw new DwcpError('ERR_CORE_FILE', message, { cause })
   }
 }
+
+/** Finds a module that some copy on this node has, by `sha256:` and its hash. @throws `ERR_CORE_NO_IMAGE`, `ERR_CORE_DENIED` */
+export async function loadStored(digest: string, context: OperationContext): Promise<Uint8Array> {
+  requireOwnCaller(context)
+  const module = await (await context.runtime.durable.programs()).findModule(digest.replace(/^sha256:/, ''))
+  if (module !== undefined) return module
+  throw new DwcpError('ERR_CORE_NO_IMAGE', `${context.node.id} has no module with that digest: send "module"`)
+}
+
+/** To know a digest gives no right to its module, which may be another tenant's and hold its settings. @throws `ERR_CORE_DENIED` */
+export function requireOwnCaller({ role, tenant }: OperationContext): void {
+  if (role !== undefined || tenant !== undefined)
+    throw new DwcpError('ERR_CORE_DENIED', 'a caller from afar names no module by its digest: send "module"')
+}

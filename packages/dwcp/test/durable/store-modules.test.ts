@@ -14,7 +14,14 @@ const filesIn = (directory: string): number => new Set(pathsIn(directory).map((p
 const create = (store: DurableStore, id: string, module = FIRST): Promise<DurableWorkload> =>
   started(store.create({ id, module, epoch: 1 }))
 const verify = (store: DurableStore, id: string, depth: CopyCheck['depth']) =>
-  store.verify?.(id, { depth, isOrdered: true, canAsk: () => true, round: {}, pace: async () => undefined, signal: new AbortController().signal })
+  store.verify?.(id, {
+    depth,
+    isOrdered: true,
+    canAsk: () => true,
+    round: {},
+    pace: async () => undefined,
+    signal: new AbortController().signal,
+  })
 
 test('owners and replicas store a module once, also after a restart, and it goes with its last user', async () => {
   const directory = newDirectory()

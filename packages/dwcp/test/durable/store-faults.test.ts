@@ -93,7 +93,8 @@ test(`no answer is lost or repeated by a kill or a power cut at any step, nor by
 
 test(`workloads keep the modules that they share through a power cut at any step, and leave none behind (seed ${seed})`, async () => {
   const random = new SeededRandom(seed)
-  const [first, second] = [largeKv(1), largeKv(2)]
+  const first = largeKv(1)
+  const second = largeKv(2)
   const counter = new Counter()
   const life = watch(newDirectory(), [], () => ({ told: counter.told, program: undefined }))
   await using store = await openStore(life.directory)

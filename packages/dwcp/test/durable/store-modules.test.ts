@@ -7,7 +7,8 @@ import { expect, test } from 'vitest'
 import { FILE_FAULTS } from './file-faults.ts'
 import { Counter, largeKv, newDirectory, openStore, started } from './store-lab.ts'
 
-const [FIRST, SECOND] = [largeKv(1), largeKv(2)]
+const FIRST = largeKv(1)
+const SECOND = largeKv(2)
 const pathsIn = (directory: string): string[] =>
   readdirSync(directory).flatMap((name) => (name.endsWith('.module') ? [join(directory, name)] : []))
 const filesIn = (directory: string): number => new Set(pathsIn(directory).map((path) => statSync(path).ino)).size
@@ -39,7 +40,9 @@ test('owners and replicas store a module once, also after a restart, and it goes
   await new Counter().raise(await started(store.recover('c', 2)))
   expect(filesIn(directory)).toBe(2)
   await store.remove('c')
-  const found = await Promise.all([FIRST, SECOND].map((module) => store.findModule?.(createHash('sha256').update(module).digest('hex'))))
+  const found = await Promise.all(
+    [FIRST, SECOND].map(async (module) => store.findModule?.(createHash('sha256').update(module).digest('hex'))),
+  )
   expect([filesIn(directory), found[0], found[1]?.at(-1)]).toEqual([1, undefined, 2])
   await store.remove('a')
   expect(pathsIn(directory)).toEqual([])

@@ -114,7 +114,7 @@ export class WorkerThread {
     this.#worker = worker
     this.ended = new Promise((resolve) => (this.#end = resolve))
     worker.on('message', this.#onMessage).on('error', this.#onError).on('exit', this.#onExit)
-    worker.postMessage(this.#mailbox.buffer)
+    worker.postMessage(this.#mailbox.buffer, [])
     if (runtime.limitsOf?.(workload) !== undefined) this.#followLimit()
   }
 

@@ -28,7 +28,7 @@ function listen(port: MessagePort, hash: Hash): void {
     if (isSharedArrayBuffer(message)) {
       take = serve(port, new SharedMailbox(message), hash)
       // Best effort: the end of the thread frees them too.
-      if (isUsed) collection = setTimeout(() => returnMemory().catch(() => undefined), COLLECT_AFTER_MS)
+      if (isUsed) collection = setTimeout(() => void returnMemory().catch(() => undefined), COLLECT_AFTER_MS)
       isUsed = true
       return
     }

@@ -1,6 +1,6 @@
 // Calls to other hosts, deleted volumes, and the mounts of a version that is rolled back to, with nodes that are processes.
 import { once } from 'node:events'
-import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, writeFileSync } from 'node:fs'
+import { existsSync, mkdirSync, readdirSync, readFileSync, statSync, watch, writeFileSync } from 'node:fs'
 import { type AddressInfo, createServer } from 'node:net'
 import { networkInterfaces } from 'node:os'
 import { join } from 'node:path'
@@ -135,6 +135,19 @@ describe.skipIf(!canBoot)('the machine of an image', { timeout: 900_000 }, () =>
       expect(hasText(folderOn('a'), 'secret-42')).toBe(false)
     }
     await logged('a', 'has /new.')
+  })
+
+  test('gets the image of a start whose node has died while it emptied a volume', async () => {
+    const { child } = await start('today', 'a', nodeWords())
+    const words = (version: string) => ['start', '--image', imageOf(version, `echo ${version} runs`), '--id', 'app', '--disk', '256MiB']
+    await on('a', ...words('one'), '--volume', 'kept:/kept:64MiB', '--volume', 'old:/old:64MiB')
+    await logged('a', 'one runs')
+    await on('a', 'stop', 'app')
+    const watcher = watch(join(folderOn('a'), 'disk-3.qcow2'), () => child.kill('SIGKILL'))
+    await expect(on('a', ...words('two'), '--volume', 'old:delete').finally(() => watcher.close())).rejects.toThrow('hung up')
+    await start('today', 'a', nodeWords())
+    await logged('a', 'two runs')
+    expect((await statusOn('a'))?.image?.volumes).toMatchObject([{ name: 'kept' }])
   })
 
   test('is rolled back to the mounts of its former version, which a later start keeps', async () => {

@@ -31,7 +31,8 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
   })
 
   test.each(['qcow2', 'qcow2 -c', 'vmdk', 'vdi', 'vpc', 'vhdx'])('of %s is refused if its end is missing', async (form) => {
-    const [data, path] = [join(folder, 'data'), join(folder, 'converted')]
+    const data = join(folder, 'data')
+    const path = join(folder, 'converted')
     writeFileSync(data, randomBytes(8 << 20))
     execFileSync('qemu-img', ['convert', '-f', 'raw', '-O', ...form.split(' '), data, path])
     await receive(path)

@@ -24,6 +24,7 @@ const LIMITED_BY = {
     'cli/control/child.ts',
     'cli/guest/guest-shell.ts',
     'migration/machines/disks/image-map.ts',
+    'migration/machines/inline/whole-image.ts',
     'migration/machines/qmp.ts',
   ],
 }

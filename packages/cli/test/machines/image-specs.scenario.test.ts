@@ -66,7 +66,7 @@ test.runIf(canBoot && IS_WHOLE)(
 
     const refused = await apply('two', { env: { WORD: '-x' }, allow: ['example.test:443'] }, ...WAITING)
     expect(refused).toMatchObject({ status: 1, stderr: expect.stringContaining('--allow-fetch lacks') })
-    await expect.poll(seen, WAIT).toMatchObject({ epoch: 1, status: 'running' })
+    expect(await seen()).toMatchObject({ epoch: 1, status: 'running' })
 
     // The guest takes this one back by itself.
     expect(await apply('bad', {}, ...WAITING)).toMatchObject({ status: 1, stderr: expect.stringContaining('status 3') })

@@ -68,9 +68,8 @@ export async function upgradeImage(parts: Parts, order: ImageOrder): Promise<voi
   await parts.node.images.read(fileOf(version.image), async (image) => {
     const isSameMachine = running !== undefined && isDeepStrictEqual(machineOptionsOf(running.spec), machineOptionsOf(spec))
     if (isSameMachine && (await call('upgrade-image', inPlace).then(() => true, unlessForDisks))) return
-    // What this node would refuse must not cost a healthy machine its boot.
-    if (back === undefined) await parts.node.images.check(machineOptionsOf(spec), workload.name)
-    await call('stop', { isDeclared: true })
+    // A start that its node would refuse must not cost a healthy machine its boot.
+    await call('stop', { isDeclared: true, ...(back === undefined && withoutUndefined({ allow: spec.allow })) })
     await parts.node.ownership.current(workload.name)
     await run(parts, order, version, image)
   })

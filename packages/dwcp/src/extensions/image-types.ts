@@ -12,9 +12,6 @@ export interface ImageAccess {
   read<Result>(digest: string, use: (image: WorkloadImage) => Promise<Result>): Promise<Result>
   /** Deletes an image, unless it is being read. */
   remove(digest: string): Promise<void>
-  /**
-   * Checks the options of an image, such as `ports`, if this node runs machines. With an `id`, this node must also allow its calls.
-   * @throws `ERR_MACHINE_DEFINITION`, `ERR_MACHINE_HOST`
-   */
-  check(options: Readonly<Record<string, unknown>>, id?: string): Promise<void>
+  /** Checks the options of an image, such as `ports`, if this node runs machines. @throws `ERR_MACHINE_DEFINITION` */
+  check(options: Readonly<Record<string, unknown>>): Promise<void>
 }

@@ -3,8 +3,8 @@ import { sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type WorkloadId } from '@dwcp/interface'
 import type { StoppedBy } from '@dwcp/migration/durable'
 import * as v from 'valibot'
+import { isOffWithItsHost, stopInGroup } from '../kinds/machines/operations/absent-stop.js'
 import { startMachine } from '../kinds/machines/operations/off-operations.js'
-import { isOffWithItsHost, stopInGroup } from '../kinds/machines/wanted/absent-stop.js'
 import { SHUTDOWN_MS } from '../kinds/machines/wanted/wanted-machine.js'
 import { isLaterShard, laterShards } from '../kinds/programs/calls/shards.js'
 import { isDeclaredStopped, requireNotDeclaredStopped } from '../workloads/declared-stops.js'
@@ -28,12 +28,12 @@ const HasChanged = v.object({ outcome: v.picklist(['stopped', 'started']) })
 export const STOP_OPERATIONS: Operations = {
   stop: operation({
     summary:
-      'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options.',
+      'Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options. It is refused if the node forbids a host in `allow`.',
     ...DEPLOY,
     tenants: 'confined',
     needsOneWorkload: false,
-    args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, SHUTDOWN_MS) }),
-    newArguments: ['isDeclared'],
+    args: v.object({ ...Subject, timeoutMs: v.optional(Timeout, SHUTDOWN_MS), allow: v.optional(v.array(Text)) }),
+    newArguments: ['isDeclared', 'allow'],
     result: v.object({ ...Reached, outcome: v.picklist(['shut down', 'plug pulled', 'was off', 'stopped', 'was stopped']) }),
     forwarding: {
       feature: 'disks',
@@ -46,11 +46,12 @@ export const STOP_OPERATIONS: Operations = {
           : fleet.statuses.off().some(({ id, isStopped }) => id === workload && isStopped),
     },
     async handle(args, context) {
-      const { isDeclared, timeoutMs, workload } = args
+      const { allow, isDeclared, timeoutMs, workload } = args
       const { rules } = context.context
       const node = context.node.id
       if (isDeclared && !(await isDeclaredStopped(rules, workload, context.signal)) && !rules.declaredOf(workload)?.isImage)
         throw new DwcpError('ERR_CORE_OPERATION', `the spec of ${workload} does not say "stopped"`)
+      if (isDeclared && allow !== undefined) await context.programs.images.check({ allow }, workload)
       if (isOffWithItsHost(workload, context)) return stopInGroup(workload, context).then(() => ({ node, outcome: 'was off' as const }))
       if (!stopsInPlace(workload, context) && !countedBy(workload, context))
         return {

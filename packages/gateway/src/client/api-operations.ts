@@ -80,8 +80,8 @@ export interface ApiOperations {
   'exec.resize': { args: { session: string; rows: number; columns: number }; result: null }
   /** Ends a session. A command that still runs gets SIGHUP, and then SIGKILL. */
   'exec.close': { args: { session: string }; result: null }
-  /** Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options. */
-  'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
+  /** Stops a durable program with all its shards, and keeps its state and copies. Or asks a virtual machine to shut down, and pulls the plug after `timeoutMs`. Either stays so until it is started. `workload` may name a spec with `count`. An owner sets `isDeclared` to follow `stopped` of a spec, and the loop to give an image other options. It is refused if the node forbids a host in `allow`. */
+  'stop': { args: { workload: string; isDeclared?: boolean; timeoutMs?: number; allow?: ReadonlyArray<string> }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "shut down" | "plug pulled" | "was off" | "stopped" | "was stopped" } }
   /** Resumes a stopped program with its state, or starts a virtual machine that is off. It is refused while a spec says `stopped`. `workload` and `isDeclared` are as for `stop`. */
   'start': { args: { workload: string; isDeclared?: boolean }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "started" | "was running" } }
   /** Deletes the disks of a virtual machine that is off, with their old copies and its snapshots, or only the disks `on` one node. */

@@ -14,7 +14,7 @@ export const NEW_ARGUMENTS: Readonly<Record<string, readonly string[]>> = {
   'env.set': ['dryRun'],
   'secret.set': ['dryRun'],
   'secret.delete': ['dryRun'],
-  'stop': ['isDeclared'],
+  'stop': ['isDeclared', 'allow'],
   'start': ['isDeclared'],
   'delete-disks': ['dryRun'],
   'snapshot.restore': ['dryRun'],

@@ -105,6 +105,7 @@ export class KeptImages implements ImageAccess, Disposable {
     })
   }
 
+  /** With an `id`, this node must also allow the image's calls. */
   async check(options: Readonly<Record<string, unknown>>, id = ''): Promise<void> {
     await this.#parts.kinds.find(MACHINE_KIND)?.inspect?.({ ...options, id, isImage: options['inline'] === undefined })
   }

@@ -14,7 +14,7 @@ import { Snapshots } from './snapshots.js'
 import { groupError } from './state/group-errors.js'
 import type { StoredSnapshot } from './state/member-log.js'
 import { StateMachines } from './state/state-machines.js'
-import { PACED_TICK_MS, TICK_MS, tickBy } from './ticks.js'
+import { TICK_MS, tickBy } from './ticks.js'
 
 /** Runs the protocol of one epoch: it writes, sends and applies what its core returns, and reports the results back. */
 export class EpochDriver {
@@ -203,7 +203,7 @@ export class EpochDriver {
   }
 
   #startTicks(): void {
-    const tickMs = this.protocol.isPaced ? PACED_TICK_MS : TICK_MS
+    const tickMs = Math.max(TICK_MS, this.protocol.restMs ?? 0)
     if (tickMs === this.#tickMs || this.#failure) return
     this.#tickMs = tickMs
     this.#timer?.[Symbol.dispose]()
@@ -214,6 +214,7 @@ export class EpochDriver {
     if (this.#halted) return
     if (this.protocol.core.tick(nowMs)) scheduleTurn(this.#turn)
     this.protocol.tick(nowMs)
+    this.#startTicks()
   }
 
   /** Handles all input since the last turn at once, so that it shares one write and as few messages as possible. */
@@ -232,13 +233,15 @@ export class EpochDriver {
       this.#applier.apply(committed)
       this.#requests.appliedUpTo(this.#applier.appliedIndex)
       protocol.turned(this.#applier.isIdle)
+      // A member that rests must not be late to repeat its requests to a new leader.
+      if (protocol.restMs) protocol.tick(this.#host.clock.monotonicMs())
     } catch (error) {
       return this.#fail(error)
     }
+    if (this.#timer) this.#startTicks()
     const state = protocol.observed()
     if (state.every((value, at) => value === this.#lastState[at])) return
     this.#lastState = state
-    if (this.#timer) this.#startTicks()
     this.#changed.notify()
   }
 

@@ -51,6 +51,8 @@ export interface Protocol<Write extends CoreWrite = CoreWrite, Message = unknown
   readonly isNewcomer: boolean
   /** Whether this member is a learner of a large group, which gets the log in batches. */
   readonly isPaced?: boolean
+  /** How long it needs no tick but one after each turn. Without this, it is told the time as often as possible. */
+  readonly restMs?: number
   /** Whether a quorum is known to have the state with which this epoch begins. */
   readonly isBegun: boolean
   /** Whether the epoch goes on without the one before, whoever lags behind or lies. */

@@ -9,8 +9,6 @@ interface Ticker {
 }
 
 export const TICK_MS = 10
-/** A learner of a large group has no election to time, so it wakes rarely. */
-export const PACED_TICK_MS = 250
 
 const tickers = new WeakMap<Clock, Map<number, Ticker>>()
 

@@ -35,6 +35,12 @@ export class ElectionTimer {
     return this.#nowMs < this.#heardLeaderMs + this.#options.electionTimeoutMs
   }
 
+  /** How long nothing can become due here, for a member that is told the time rarely. It is 0 unless it has just heard its leader. */
+  get restMs(): number {
+    const { electionTimeoutMs } = this.#options
+    return this.#nowMs < this.#heardLeaderMs + electionTimeoutMs / 2 ? electionTimeoutMs / 4 : 0
+  }
+
   /** Whether a leader's read lease may still rest on this member. Until it ends, this member votes for nobody, whatever the term. */
   get isHeldByLease(): boolean {
     return this.#options.leaseDriftRatio !== undefined && this.hearsLeader

@@ -112,6 +112,11 @@ export class Raft {
     return this.#log.termAt(this.#state.commitIndex) === this.#state.term
   }
 
+  /** How long it needs no tick, unless it gets another input. */
+  get restMs(): number {
+    return this.role === 'follower' && this.leaderId !== undefined ? this.#timer.restMs : 0
+  }
+
   get isTransferring(): boolean {
     return this.#leader?.successor !== undefined
   }

@@ -51,7 +51,7 @@ export class RaftProtocol implements Protocol<Write, Message> {
       request: (from, bytes) => this.#router.receive(from, bytes),
       report: (from, report) => host.step(() => this.#disk.receive(from, report)),
       snapshot: (message) => host.step(() => raft.step(message)),
-      linkDown: (member) => raft.linkDown(member),
+      linkDown: (member) => host.step(() => raft.linkDown(member)),
       untrusted: (from) => this.#refuseUntrusted(from),
     })
     this.#router = new RequestRouter(raft, host, this.#clock, this.#messenger)
@@ -64,6 +64,11 @@ export class RaftProtocol implements Protocol<Write, Message> {
 
   get isPaced(): boolean {
     return isPaced(this.core.configuration, this.core.id)
+  }
+
+  /** A learner of a large group has no election to time. */
+  get restMs(): number {
+    return this.isPaced ? this.#host.electionTimeoutMs : this.core.restMs
   }
 
   get isBegun(): boolean {

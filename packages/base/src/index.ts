@@ -83,7 +83,7 @@ export { type ReadLimit, readFileLimited, readInto, readStartSync, readStreamLim
 export { seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'
 export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
-export { every, everyWhile, type Repetition, sleep, sleepUntilAborted } from './sleep.js'
+export { every, everyWhile, type Pause, type Repetition, sleep, sleepUntilAborted, Wakeups } from './sleep.js'
 export {
   faultOfName,
   foldName,

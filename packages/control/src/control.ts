@@ -16,6 +16,7 @@ import { Member, nodeRules } from './loop/member.js'
 import { type LoopState, loopState, peersNow } from './loop/observe.js'
 import type { Parts } from './loop/parts.js'
 import { Problems, type StoreUse } from './loop/problems.js'
+import { Rounds } from './loop/rounds.js'
 import { controlOperations } from './operations/operations.js'
 import { overviewOperation } from './operations/overview.js'
 import { Status } from './operations/read-status.js'
@@ -87,6 +88,7 @@ export class Control extends ControlClient implements AsyncDisposable {
     const store = new Store(kv === undefined ? open : async () => kv, clock, this.#closing.signal, options.tickClock)
     const contents = new Contents(store)
     const audit = new AuditLog(store, node.id, recordsKept)
+    const report = (error: unknown): void => this.#report(error)
     this.#parts = {
       node,
       store,
@@ -95,7 +97,8 @@ export class Control extends ControlClient implements AsyncDisposable {
       audit,
       ownCallers: new WeakSet<OperationCaller>(),
       logger: completeLogger(options.logger),
-      report: (error) => this.#report(error),
+      rounds: new Rounds(node, store, report),
+      report,
     }
     this.handOvers = new HandOvers(this.#parts)
     node.obey(nodeRules(this.#parts))
@@ -117,7 +120,8 @@ export class Control extends ControlClient implements AsyncDisposable {
     const stop = (): void => this.#stop()
     closeWithNode().then(stop, stop)
     this.#running = Promise.allSettled([
-      store.mirror(this.#parts.report),
+      store.mirror(report),
+      this.#parts.rounds.run(),
       this.#election.run(),
       this.#problems.run(),
       this.handOvers.run(),

@@ -9,7 +9,7 @@ const LEARNERS = Array.from({ length: 18 }, (_, at) => `l${at}`)
 const WORKER = { role: 'worker' }
 
 test.runIf(IS_WHOLE)(
-  'paced learners run, move and take over durable workloads, and five members stand for the loop',
+  'paced learners run, move and take over durable workloads, and only the leader stands for the loop',
   async () => {
     const members = new Members('a')
     const voter = await members.start('a')
@@ -21,7 +21,7 @@ test.runIf(IS_WHOLE)(
     await voter.control.apply([spec], { wait: true })
 
     const store = await voter.node.kv
-    await eventually(async () => expect((await store.range({ prefix: 'election/' })).entries).toHaveLength(5))
+    await eventually(async () => expect((await store.range({ prefix: 'election/' })).entries).toHaveLength(1))
 
     const grantNow = (): { owner?: string; keepers?: readonly string[] } => voter.node.ownership.known('w-0') ?? {}
     // Copies must not share the stream of the heartbeats.

@@ -13,7 +13,7 @@ import { decisions, Members, type TestMember } from './members.ts'
 const LONG = { timeout: 180_000 }
 const GRACE_MS = 660_000
 /** These keys are the same few, whatever was declared. */
-const LASTING = /^(election\/|dwcp\/control\/(audit\/|live\/(version|identity|collected|backups\/backup)$))/
+const LASTING = /^(election\/|dwcp\/control\/(audit\/|live\/(version|seat|identity|collected|backups\/backup)$))/
 
 const keysOf = async ({ control }: TestMember): Promise<readonly string[]> =>
   (await (await control.store).range({ from: '\0' })).entries.map(({ key }) => key).filter((key) => !LASTING.test(key))

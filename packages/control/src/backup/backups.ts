@@ -1,6 +1,6 @@
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, messageOf, SerialQueue, withoutUndefined } from '@dwcp/base'
 import { type AddedOperation, defineOperation, hasAuthority, type OperationCall } from '@dwcp/core'
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
@@ -246,7 +246,9 @@ export class Backups {
 
   /** Takes the backups that specs call for, until the control plane closes. A pause of the loop does not stop them. */
   async schedule(election: Election): Promise<void> {
-    const { node, report, store } = this.#parts
+    const { node, report, rounds, store } = this.#parts
+    const pause = rounds.pauses(TICK_MS)
+    const isOwn = (spec: BackupSpec): boolean => (spec.node === undefined ? election.leader !== undefined : spec.node === node.id)
     const caller = { who: 'loop', title: 'the loop', signal: store.closing, emit: () => undefined }
     const placeOf = (spec: BackupSpec): Place => this.#place(spec.to, { spec }, caller)
     using _reported = node.reportProblems(() => this.#turns.problems())
@@ -267,7 +269,7 @@ export class Backups {
         const pauseMs = last?.error === undefined && last !== undefined ? everyMs : Math.min(everyMs, RETRY_MS)
         // An outcome that could not be stored must not make this node write one backup after the other.
         const sinceMs = store.clock.nowMs() - Math.max(Date.parse(last?.time ?? '') || 0, attemptsMs.get(key) ?? 0)
-        if (Math.abs(sinceMs) < pauseMs || !(spec.node === undefined ? election.leader : spec.node === node.id)) continue
+        if (Math.abs(sinceMs) < pauseMs || !isOwn(spec)) continue
         if (running.has(key) || this.#turns.isTaken(placeOf(spec).name)) continue
         attemptsMs.set(key, store.clock.nowMs())
         const cancel = new AbortController()
@@ -281,7 +283,7 @@ export class Backups {
         swept = { bases: bases().join(), atMs: store.clock.nowMs() }
         await this.#cleaning.run(() => deleteUnusedBases(node.backups.directory, bases(), swept.atMs)).catch(report)
       }
-      await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
+      await pause(running.size > 0 || specs.some(isOwn))
     }
     await this.#turns.idle()
   }

@@ -154,11 +154,12 @@ export class HandOvers {
 
   /** Tidies until the control plane closes, also while the loop is paused. @internal */
   async run(): Promise<void> {
-    const { contents, report, store } = this.#parts
-    while (!store.closing.aborted) {
-      await sleepUntilAborted(store.tickClock, TIDY_MS, store.closing)
-      for (const [workload, { open }] of contents.handOvers) if (open !== undefined) await this.tidy(workload).catch(report)
-    }
+    const { contents, report, rounds } = this.#parts
+    await rounds.repeat(TIDY_MS, async () => {
+      const unsettled = [...contents.handOvers].filter(([, { open }]) => open !== undefined)
+      for (const [workload] of unsettled) await this.tidy(workload).catch(report)
+      return unsettled.length > 0
+    })
   }
 
   #requireAdmitted({ cluster }: Attempt, manifest: Incoming, memoryBytes?: number): void {

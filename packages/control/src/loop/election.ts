@@ -1,5 +1,5 @@
 import { setMaxListeners } from 'node:events'
-import { disposable, LinkedAbort, sleepUntilAborted, unlessLate } from '@dwcp/base'
+import { disposable, LinkedAbort, sleep, sleepUntilAborted, unlessLate } from '@dwcp/base'
 import type { Condition, TransactionStep } from '@dwcp/core/consensus'
 import { POOL_LABEL } from '@dwcp/interface'
 import type { AuditEntry } from '../store/audit-log.js'
@@ -7,6 +7,7 @@ import { LIVE, withRoom } from '../store/store.js'
 import { Leader } from './leader.js'
 import { hasLossNotes } from './lost-state.js'
 import type { Parts } from './parts.js'
+import { clearSeat, ELECTION, expectsSeat, isSeatHeld, LINE, type Place, takeSeat } from './seat.js'
 
 /** What a duty can use while this node leads. */
 export interface DutyContext {
@@ -21,12 +22,14 @@ export interface DutyContext {
 /** Work that one member of the group does at a time. */
 export type Duty = (context: DutyContext) => Promise<void>
 
-const ELECTION = 'dwcp/control'
+/** The group's leader takes the seat. Each other candidate has a short lease. */
+type Standing = 'seat' | 'lease'
+
 /** A successor leads this long after the leader has been killed. */
 const TTL_MS = 2000
 const RETRY_MS = 1000
 const RESIGN_MS = 500
-/** All voters stand for election, and learners only up to this many members. Each candidate keeps renewing a lease in the log. */
+/** Without a seat all voters stand for election, and learners only up to this many members. Each candidate keeps renewing a lease in the log. */
 const CANDIDATES_MAX = 5
 
 export const dutyKey = (name: string): string => `${LIVE}duties/${name}`
@@ -49,8 +52,7 @@ export class Election {
 
   /** The member that leads, as this member's copy of the store says. */
   async leaderName(signal?: AbortSignal): Promise<string | undefined> {
-    const line = { prefix: `election/${encodeURIComponent(ELECTION)}/` }
-    const { entries } = await this.#parts.store.use(signal, (kv, options) => kv.range(line, { ...options, stale: true }))
+    const { entries } = await this.#parts.store.use(signal, (kv, options) => kv.range({ prefix: LINE }, { ...options, stale: true }))
     const [first] = entries.toSorted((one, other) => one.createRevision - other.createRevision)
     return first && new TextDecoder().decode(first.value)
   }
@@ -59,22 +61,18 @@ export class Election {
     const { node, store } = this.#parts
     // A rented machine would take the leader's work with it whenever it is given back.
     if (node.fleet.nodes().some(({ isSelf, labels }) => isSelf && POOL_LABEL in labels)) return Promise.resolve()
-    let isCandidate = this.#isCandidate
-    const followMembers = async (): Promise<void> => {
-      for await (const _ of node.group.changes()) {
-        if (store.closing.aborted) return
-        if (isCandidate === this.#isCandidate) continue
-        isCandidate = !isCandidate
-        store.wake()
-      }
-    }
-    // This ends with the group, so nothing waits for it.
-    followMembers().catch(this.#parts.report)
     return this.#while(
-      () => isCandidate && this.hasWork,
+      () => this.#standing,
       store.closing,
-      (signal) => this.#campaign(signal),
+      (signal, standing) => this.#campaign(signal, standing),
     )
+  }
+
+  /** The others stand only while the group's leader does not, as when it runs no control plane. */
+  get #standing(): Standing | false {
+    if (!this.hasWork) return false
+    if (this.#parts.node.group.status().role === 'leader' && expectsSeat(this.#parts)) return 'seat'
+    return !isSeatHeld(this.#parts) && this.#isCandidate && 'lease'
   }
 
   get #isCandidate(): boolean {
@@ -84,22 +82,32 @@ export class Election {
     return incoming.includes(id) || incoming.length + place < CANDIDATES_MAX
   }
 
-  async #campaign(wanted: AbortSignal): Promise<void> {
-    const { audit, contents, node, store } = this.#parts
+  /** Resolves when this member is the first in the line. */
+  async #stand(signal: AbortSignal, standing: Standing): Promise<Place> {
+    const { node, store } = this.#parts
     const kv = await store.kv
-    const lock = await withRoom(kv, wanted, () => kv.elect(ELECTION, node.id, { ttlMs: TTL_MS, signal: wanted }))
+    if (standing === 'seat') return withRoom(kv, signal, () => takeSeat(kv, node.id, signal))
+    if (expectsSeat(this.#parts)) await sleep(store.clock, TTL_MS, signal)
+    await clearSeat(this.#parts, signal)
+    return withRoom(kv, signal, () => kv.elect(ELECTION, node.id, { ttlMs: TTL_MS, signal }))
+  }
+
+  async #campaign(wanted: AbortSignal, standing: Standing): Promise<void> {
+    const { audit, contents, rounds, store } = this.#parts
+    const kv = await store.kv
+    const lock = await this.#stand(wanted, standing)
     using term = new LinkedAbort(wanted, lock.signal)
     const { signal } = term
     setMaxListeners(0, signal)
     try {
       const { revision } = await kv.range(LIVE, { signal })
-      const { createRevision, key = '' } = (await kv.leader(ELECTION, { signal })) ?? {}
-      if (createRevision !== lock.token) return
-      // A restore or a user may delete the key while its lease goes on.
+      const { revision: token, key = '' } = (await kv.leader(ELECTION, { signal })) ?? {}
+      if (token !== lock.token) return
+      // A restore or a user may delete the key while its lease goes on, and the group's next leader overwrites a seat.
       const resign = (): void => term.abort()
-      const deletions = kv.watch(key, { from: revision + 1, signal })
-      deletions[Symbol.asyncIterator]().next().then(resign, resign)
-      const leads = { key, field: 'createRevision', is: '=', to: lock.token } as const
+      const changes = kv.watch(key, { from: revision + 1, signal })
+      changes[Symbol.asyncIterator]().next().then(resign, resign)
+      const leads = { key, field: 'revision', is: '=', to: lock.token } as const
       const perform = (name: string): Promise<void> =>
         this.#while(
           () => !contents.isPaused && store.get(`duties/${name}`) !== undefined,
@@ -117,6 +125,7 @@ export class Election {
       }
       void performAll()
       this.leader = new Leader(this.#parts, leads, signal, (action) => this.decisions.set(action, (this.decisions.get(action) ?? 0) + 1))
+      rounds.wake()
       await this.leader.run()
     } finally {
       term.abort()
@@ -126,18 +135,20 @@ export class Election {
     }
   }
 
-  /** Runs `work` while the mirror makes `isDue` true, and again after a pause whenever it ends. */
-  async #while(isDue: () => boolean, outer: AbortSignal, work: (signal: AbortSignal) => Promise<void>): Promise<void> {
-    const { report, store } = this.#parts
-    for await (const _ of store.changes(outer)) {
-      while (isDue() && !outer.aborted) {
+  /** Runs `work` while `whyDue` gives the same reason, and again after a pause whenever it ends. */
+  async #while<Why>(whyDue: () => Why | false, outer: AbortSignal, work: (signal: AbortSignal, why: Why) => Promise<void>): Promise<void> {
+    const { report, rounds, store } = this.#parts
+    for await (const _ of rounds.changes(outer)) {
+      while (!outer.aborted) {
+        const why = whyDue()
+        if (why === false) break
         using due = new LinkedAbort(outer)
         using _ended = disposable(() => due.abort())
         const watch = async (): Promise<void> => {
-          for await (const _change of store.changes(due.signal)) if (!isDue()) due.abort()
+          for await (const _change of rounds.changes(due.signal)) if (whyDue() !== why) due.abort()
         }
         void watch()
-        await work(due.signal).catch((error: unknown) => due.signal.aborted || report(error))
+        await work(due.signal, why).catch((error: unknown) => due.signal.aborted || report(error))
         await sleepUntilAborted(store.clock, RETRY_MS, due.signal)
       }
     }

@@ -36,16 +36,19 @@ export class HealthWatch {
   #marks = new Map<string, readonly Mark[]>()
   #markedMs = Number.NEGATIVE_INFINITY
   #isWatching = false
+  /** Whether a check or a note needs another look, even if all workloads sleep. */
+  #isBusy = false
 
   constructor(parts: Parts) {
     this.#parts = parts
   }
 
   async run(): Promise<void> {
-    const { contents, report, store } = this.#parts
+    const { contents, report, rounds, store } = this.#parts
+    const pause = rounds.pauses(TICK_MS)
     while (!store.closing.aborted) {
       if (this.#isWatching) await sleepUntilAborted(store.clock, QUICK_TICK_MS, store.closing)
-      else await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
+      else await pause(this.#isBusy || rounds.hasActiveWorkload)
       if (!contents.isPaused && !store.closing.aborted) await this.#tick().catch(report)
     }
   }
@@ -60,6 +63,7 @@ export class HealthWatch {
     let figures: ReadonlyMap<string, WorkloadFigures> | undefined
     const figuresNow = (): ReadonlyMap<string, WorkloadFigures> => (figures ??= new Map(node.figures().map((one) => [one.workload, one])))
     this.#isWatching = false
+    this.#isBusy = false
     for (const { workload: id } of here) {
       const workload = contents.declared.get(id)
       if (workload === undefined) continue
@@ -67,6 +71,7 @@ export class HealthWatch {
       const isChanging = settings !== undefined && changesSettings(contents.memo(leadOf(workload))?.release)
       const values = isChanging ? settingsNamed(this.#parts, workload, settings) : undefined
       const hasTaken = values && node.env.hasDeclared?.(id, values)
+      this.#isBusy ||= hasTaken === false
       // What it does with its former settings says nothing about the new ones.
       if (hasTaken === false) continue
       if (isChanging && settingsNoteOf(store, id) !== settings) notes.push([`settings/${id}`, settings])
@@ -84,6 +89,7 @@ export class HealthWatch {
     this.#checks = checks
     if (isMarkDue) this.#mark(figuresNow())
     const due = notes.filter(([, note]) => note !== undefined).slice(0, NOTES_MAX)
+    this.#isBusy ||= checks.size + due.length > 0
     if (due.length === 0) return
     // A note goes on from the one before it, which a former owner may just have written.
     const conditions = due.map(([key]) => isAtRevision(LIVE + key, store.get(key)?.revision))

@@ -20,17 +20,22 @@ export async function startInline(
   await node.images.read(fileOf(image), (diskImage) => node.run({ machine, diskImage }, options))
 }
 
-/** Returns a task that tells the machines of this node what their specs say, so that a difference shows as pending. */
-export function followInlineSpecs({ contents, logger, node, ownCallers, store }: Parts): () => Promise<void> {
+/**
+ * Returns a task that tells the machines of this node what their specs say, so that a difference shows as pending. The task returns
+ * whether one is still to be told.
+ */
+export function followInlineSpecs({ contents, logger, node, ownCallers, store }: Parts): () => Promise<boolean> {
   /** The revision and the epoch for which each machine was told. */
   let told = new Set<string>()
   return async () => {
     const former = told
     told = new Set()
+    let machines = 0
     for (const { epoch, workload } of node.ownership.allKnown(node.id)) {
       const declared = contents.declared.get(workload)
       const inline = declared && !declared.isDeleted && inlineOptionsOf(declared.spec)
       if (!inline || node.workloads(workload)[0]?.state !== 'running') continue
+      machines++
       const key = `${workload} ${declared.revision} ${epoch}`
       const caller = { signal: store.closing }
       ownCallers.add(caller)
@@ -43,5 +48,6 @@ export function followInlineSpecs({ contents, logger, node, ownCallers, store }:
       }
       told.add(key)
     }
+    return told.size < machines
   }
 }

@@ -40,13 +40,8 @@ export class Member {
   }
 
   async run(): Promise<void> {
-    const { contents, node, report, store } = this.#parts
-    const every = async (work: () => Promise<void>): Promise<void> => {
-      while (!store.closing.aborted) {
-        await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
-        if (!contents.isPaused && !store.closing.aborted) await work().catch(report)
-      }
-    }
+    const { contents, node, rounds, store } = this.#parts
+    const repeat = (work: () => Promise<unknown>): Promise<void> => rounds.repeat(TICK_MS, async () => !contents.isPaused && work())
     const obey = async (): Promise<void> => {
       for await (const _ of store.changes(store.closing)) {
         const { spec } = contents.spec('node', node.id) ?? {}
@@ -58,13 +53,13 @@ export class Member {
     }
     await Promise.all([
       obey(),
-      every(() => this.#reportUsage()),
-      every(() => this.#drainCopies()),
-      every(() => this.#drainDisks()),
-      every(() => this.#replaceVoter()),
-      every(() => this.#tendImages()),
-      every(() => this.#noteLosses()),
-      every(followInlineSpecs(this.#parts)),
+      repeat(() => this.#reportUsage().then(() => rounds.hasActiveWorkload)),
+      repeat(() => this.#drainCopies().then(() => this.#isDrained)),
+      repeat(() => this.#drainDisks().then(() => this.#isDrained)),
+      repeat(() => this.#replaceVoter()),
+      repeat(() => this.#tendImages()),
+      repeat(() => this.#noteLosses()),
+      repeat(followInlineSpecs(this.#parts)),
     ])
   }
 
@@ -97,11 +92,12 @@ export class Member {
   }
 
   /** A transfer that has failed is not repeated at each tick. */
-  async #tendImages(): Promise<void> {
+  #tendImages(): Promise<boolean> {
     const { report, store } = this.#parts
-    await tendImages(this.#parts).catch((error: unknown) => {
+    return tendImages(this.#parts).catch(async (error: unknown) => {
       report(error)
-      return sleepUntilAborted(store.clock, RETRY_MS, store.closing)
+      await sleepUntilAborted(store.clock, RETRY_MS, store.closing)
+      return true
     })
   }
 

@@ -4,6 +4,7 @@ import type { AuditLog } from '../store/audit-log.js'
 import type { Contents } from '../store/contents.js'
 import type { Store } from '../store/store.js'
 import type { StoreQuota } from '../store/store-quota.js'
+import type { Rounds } from './rounds.js'
 
 /** What the parts of the control plane on one node share. */
 export interface Parts {
@@ -12,6 +13,7 @@ export interface Parts {
   readonly contents: Contents
   readonly audit: AuditLog
   readonly quota: StoreQuota
+  readonly rounds: Rounds
   /** The callers that stand for the loop. Its orders are recorded as decisions, and not again as changes by a user. */
   readonly ownCallers: WeakSet<OperationCaller>
   readonly logger: Logger

@@ -1,4 +1,4 @@
-import { authorityFault, messageOf, sleepUntilAborted } from '@dwcp/base'
+import { authorityFault, messageOf } from '@dwcp/base'
 import type { ReportedProblem } from '@dwcp/core'
 import { Status, troubleInWords } from '../operations/read-status.js'
 import type { WorkloadState } from '../plan/plan-types.js'
@@ -72,12 +72,13 @@ export class Problems {
 
   /** Runs until the control plane closes. */
   async run(): Promise<void> {
-    const { node, report, store } = this.#parts
+    const { node, rounds } = this.#parts
     using _reported = node.reportProblems(() => this.#found)
-    while (!store.closing.aborted) {
-      await sleepUntilAborted(store.tickClock, TICK_MS, store.closing)
-      await this.#look().catch(report)
-    }
+    await rounds.repeat(TICK_MS, async () => {
+      await this.#look()
+      // A store fills and a backup becomes overdue without an event. The leaders report that for all members.
+      return this.#sinceMs.size > 0 || this.#election.leader !== undefined || node.group.status().role === 'leader'
+    })
   }
 
   async #look(): Promise<void> {

@@ -77,10 +77,13 @@ export async function takeImages(parts: Parts, specs: readonly Spec<string>[], s
   }
 }
 
-/** Deletes the images of this member that no spec needs, and fetches one that has too few copies if it is this member's turn. */
-export async function tendImages(parts: Parts): Promise<void> {
+/**
+ * Deletes the images of this member that no spec needs, and fetches one that has too few copies if it is this member's turn.
+ * @returns whether there is more to do, even if nothing changes.
+ */
+export async function tendImages(parts: Parts): Promise<boolean> {
   const { node, store } = parts
-  if (store.revision < 0) return
+  if (store.revision < 0) return false
   const kept = await node.images.list()
   const isSpare = ([file, atMs]: readonly [string, number], needed: ReadonlySet<string>): boolean =>
     !needed.has(PREFIX + file) && store.clock.nowMs() - atMs >= GRACE_MS
@@ -94,6 +97,7 @@ export async function tendImages(parts: Parts): Promise<void> {
   await noteImages(parts, store.closing)
   const due = [...needed].find((image) => !kept.has(fileOf(image)) && nextHoldersOf(parts, image).includes(node.id))
   if (due !== undefined) await obtainImage(parts, due, store.closing)
+  return due !== undefined || [...kept.keys()].some((file) => !needed.has(PREFIX + file))
 }
 
 async function noteImages({ node, store }: Parts, signal: AbortSignal): Promise<void> {

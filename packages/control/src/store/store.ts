@@ -112,11 +112,6 @@ export class Store {
     return this.#folders.get(folder)?.changeNumber ?? 0
   }
 
-  /** Makes the readers of {@link Store.changes} look again. */
-  wake(): void {
-    this.#changed.notify()
-  }
-
   /** The same for the values that fit a schema. One that this version cannot read is left out, and so is left alone. */
   valuesUnder<Value>(prefix: string, schema: v.GenericSchema<Value>): ReadonlyMap<string, Value> {
     return new Map(this.under(prefix).flatMap(([key, { value }]) => (v.is(schema, value) ? [[key, value] as const] : [])))

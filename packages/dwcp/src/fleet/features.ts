@@ -85,6 +85,8 @@ const FEATURES = [
   'resting-replicas',
   // It takes `digest` with `upgrade`, in place of the module.
   'upgrades-by-digest',
+  // Its control plane leaves the loop to the group's leader, and clears the seat of a former one.
+  'loop-seat',
 ] as const
 
 /** Something that a node understands from some version on. */

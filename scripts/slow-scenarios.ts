@@ -89,6 +89,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/sim/test/fleet/moves.scenario.test.ts',
   'packages/sim/test/fleet/recovery-guide.scenario.test.ts',
   'packages/sim/test/fleet/recovery.scenario.test.ts',
+  'packages/sim/test/fleet/rest.scenario.test.ts',
   'packages/sim/test/fleet/specs.scenario.test.ts',
   'scripts/spec-names.scenario.test.ts',
 ]

@@ -1,5 +1,5 @@
 import type { Clock } from '@dwcp/interface'
-import { onAbort } from './abort.js'
+import { onAbort, unlessAborted } from './abort.js'
 import { disposable } from './disposable.js'
 import { Notifier } from './notifier.js'
 
@@ -60,37 +60,30 @@ export function everyWhile(clock: Clock, intervalMs: number, task: () => boolean
   }
 }
 
-/** Waits until the next round of some work is due. With `isBusy` that is so even if nothing has changed. */
+/** Waits until the next round of some work is due, or the work is aborted. With `isBusy` it is due even if nothing has changed. */
 export type Pause = (isBusy: boolean) => Promise<void>
 
 /** Lets rounds of work rest until something changes that they look at. A resting one has no timer. */
 export class Wakeups {
   readonly #changed = new Notifier()
-  readonly #closing: AbortSignal
   #count = 0
-
-  /** @param closing - Ends all pauses. */
-  constructor(closing: AbortSignal) {
-    this.#closing = closing
-    onAbort(closing, () => this.wake())
-  }
 
   wake(): void {
     this.#count++
     this.#changed.notify()
   }
 
-  /** Resolves at the next change, and when it closes. */
+  /** Resolves at the next change. */
   next(): Promise<void> {
     return this.#changed.wait()
   }
 
   /** The pauses of one kind of work. Each waits for a change since the last one, and then `intervalMs`, so that changes share a round. */
-  pauses(clock: Clock, intervalMs: number): Pause {
+  pauses(clock: Clock, intervalMs: number, signal: AbortSignal): Pause {
     let seen = -1
     return async (isBusy) => {
-      if (!isBusy && seen === this.#count && !this.#closing.aborted) await this.next()
-      await sleepUntilAborted(clock, intervalMs, this.#closing)
+      if (!isBusy && seen === this.#count) await unlessAborted(signal, this.next()).catch(() => undefined)
+      await sleepUntilAborted(clock, intervalMs, signal)
       seen = this.#count
     }
   }

@@ -11,7 +11,7 @@ const STREAMS_AUTO = { near: 4, wideArea: 17 } as const
 const RTT_GROWTH_MIN = 1.5
 /** How often the wanted number of streams is determined again. */
 const ADJUST_MS = 1000
-/** A session of one or two streams that may rest, as those of gossip do, should not wake its node. Setting its mode ends this wait. */
+/** A session that may rest should not wake its node while there is nothing to measure. Setting its mode ends this wait, and so does an object. */
 const RESTING_ADJUST_MS = 10_000
 
 /** Decides how many streams a session should have: as the application says, or as many as deliver most. */
@@ -52,12 +52,20 @@ export class WantedStreams {
   follow(session: TcpSession, { clock, mayRest }: { readonly clock: Clock; readonly mayRest: boolean }, adjust: () => void): void {
     if (typeof this.#streams === 'number') return adjust()
     let delivered: (() => number | undefined) | undefined
+    let awaitsObject = false
     const step = (): void => {
       if (session.isOver) return
       delivered = countOf(this.#streams) === 'auto' ? (delivered ?? deliveryMeter(session, clock)) : undefined
       if (delivered) this.#observe(session, delivered())
       adjust()
-      const rests = mayRest && delivered === undefined && this.count <= 2
+      const rests = mayRest && (delivered === undefined ? this.count <= 2 : session.stats().objectsOpen === 0)
+      if (rests && delivered && !awaitsObject) {
+        awaitsObject = true
+        void session.hasObjects().then(() => {
+          awaitsObject = false
+          this.wake()
+        })
+      }
       const timer = clock.after(rests ? RESTING_ADJUST_MS : ADJUST_MS, step)
       const stepNow = (): void => {
         timer[Symbol.dispose]()

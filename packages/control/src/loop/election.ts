@@ -71,8 +71,11 @@ export class Election {
   /** The others stand only while the group's leader does not, as when it runs no control plane. */
   get #standing(): Standing | false {
     if (!this.hasWork) return false
-    if (this.#parts.node.group.status().role === 'leader' && expectsSeat(this.#parts)) return 'seat'
-    return !isSeatHeld(this.#parts) && this.#isCandidate && 'lease'
+    if (expectsSeat(this.#parts)) {
+      if (this.#parts.node.group.status().role === 'leader') return 'seat'
+      if (isSeatHeld(this.#parts)) return false
+    }
+    return this.#isCandidate && 'lease'
   }
 
   get #isCandidate(): boolean {

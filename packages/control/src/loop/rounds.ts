@@ -12,14 +12,13 @@ export class Rounds {
   readonly #node: DwcpNode
   readonly #store: Store
   readonly #report: (error: unknown) => void
-  readonly #wakeups: Wakeups
+  readonly #wakeups = new Wakeups()
   #workloadChangedMs = Number.NEGATIVE_INFINITY
 
   constructor(node: DwcpNode, store: Store, report: (error: unknown) => void) {
     this.#node = node
     this.#store = store
     this.#report = report
-    this.#wakeups = new Wakeups(store.closing)
   }
 
   /** Whether the figures of a workload on this node may change. Those of one that has slept for a while do not. */
@@ -71,7 +70,7 @@ export class Rounds {
   }
 
   pauses(intervalMs: number): Pause {
-    return this.#wakeups.pauses(this.#store.tickClock, intervalMs)
+    return this.#wakeups.pauses(this.#store.tickClock, intervalMs, this.#store.closing)
   }
 
   /** Runs `work` after each change, at most once in `intervalMs`. It runs again without a change if it fails or returns true. */

@@ -1,4 +1,4 @@
-import { LinkedAbort, messageOf, SerialQueue, sleep, sleepUntilAborted, unlessAborted, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, messageOf, SerialQueue, sleep, unlessAborted, withoutUndefined } from '@dwcp/base'
 import { type CopyCheck, type CopyVerdict, DwcpError, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import type { Keepers } from '@dwcp/migration/durable'
 import type { ReportedProblem } from '../workloads/health-types.js'
@@ -25,6 +25,8 @@ interface Known extends Pick<CopyVerdict, 'difference' | 'verifiedMs' | 'written
 
 /** The pauses between two rounds over all copies. */
 const PAUSE_MS = { files: 3_000, bytes: 15_000 } as const
+/** How long a sleeper's copy is left out of the rounds once it was found good. With the rests of a node, that is a minute for its files. */
+const SLEEPER_MS = { files: 45_000, bytes: 86_400_000 } as const
 const VERIFY_BYTES_PER_SECOND = 8 << 20
 /** What opening the files of a copy counts as, so that the rate also bounds the work for many small copies. */
 const COPY_BYTES = 256 << 10
@@ -51,6 +53,8 @@ export class CopyChecks {
   readonly #known = new Map<WorkloadId, Known>()
   /** The same for the disks of workloads that are off. Their drivers keep the faults. */
   readonly #atRest = new Map<WorkloadId, CopyVerdict>()
+  /** When a check has last found nothing wrong with each copy. */
+  readonly #goodMs = { files: new Map<WorkloadId, number>(), bytes: new Map<WorkloadId, number>() }
   /** Only one round reads bytes at a time. */
   readonly #reads = new SerialQueue()
   /** Ends the round that reads in the background. */
@@ -65,8 +69,8 @@ export class CopyChecks {
 
   start(): void {
     const { verifyBytesPerSecond = VERIFY_BYTES_PER_SECOND } = this.#parts
-    void this.#repeat(PAUSE_MS.files, () => this.#round(this.#names(), 'files', this.#life.closing))
-    if (verifyBytesPerSecond > 0) void this.#repeat(PAUSE_MS.bytes, () => this.#readInBackground(verifyBytesPerSecond))
+    void this.#repeat('files', () => this.#round(this.#due('files'), 'files', this.#life.closing))
+    if (verifyBytesPerSecond > 0) void this.#repeat('bytes', () => this.#readInBackground(verifyBytesPerSecond))
   }
 
   /** Reads all copies, or that of one workload, as fast as the disk allows. @returns what is wrong, also if it was mended at once */
@@ -132,10 +136,24 @@ export class CopyChecks {
     }
   }
 
-  async #repeat(pauseMs: number, round: () => Promise<unknown>): Promise<void> {
+  #isAsleep(id: WorkloadId): boolean {
+    const workload = this.#life.loaded.get(id)
+    return workload === undefined ? this.#parts.peers.isAsleep(id) : workload.sleep !== undefined
+  }
+
+  /** The copies that the background checks now. */
+  #due(depth: CopyCheck['depth']): readonly WorkloadId[] {
+    const goodMs = this.#goodMs[depth]
+    const sinceMs = this.#parts.clock.monotonicMs() - SLEEPER_MS[depth]
+    for (const id of goodMs.keys()) if (this.#life.stores.get(id)?.content === undefined) goodMs.delete(id)
+    return this.#names().filter((id) => !this.#isAsleep(id) || (goodMs.get(id) ?? sinceMs) <= sinceMs)
+  }
+
+  async #repeat(depth: CopyCheck['depth'], round: () => Promise<unknown>): Promise<void> {
     const { closing } = this.#life
+    const pause = this.#parts.activity.pauses(PAUSE_MS[depth], closing)
     while (!closing.aborted) {
-      await sleepUntilAborted(this.#parts.clock, pauseMs, closing)
+      await pause(this.#due(depth).length > 0)
       // A round rejects only when it is ended.
       await round().catch(() => undefined)
     }
@@ -145,7 +163,7 @@ export class CopyChecks {
     using ending = new LinkedAbort(this.#life.closing)
     this.#background = ending
     await this.#reads.run(() => {
-      const names = this.#names()
+      const names = this.#due('bytes')
       const next = names.findLastIndex((id) => id <= this.#lastRead) + 1
       return this.#round([...names.slice(next), ...names.slice(0, next)], 'bytes', ending.signal, bytesPerSecond)
     })
@@ -179,8 +197,9 @@ export class CopyChecks {
         return rest(restMsFor(bytes))
       }
       const canAsk = (node: string): boolean => peers.supports(node, 'copy-checks')
+      const found = findings.length
       try {
-        await rest(depth === 'files' ? LOOK_REST_MS : restMsFor(COPY_BYTES))
+        await rest(depth === 'bytes' ? restMsFor(COPY_BYTES) : this.#isAsleep(id) ? 0 : LOOK_REST_MS)
         for (let looks = 0; isOrdered && looks < RETIRING.looks && this.#isRetiring(id); looks++) await rest(RETIRING.lookMs)
         findings.push(...(await this.#check(id, { depth, isOrdered, round, pace, canAsk, signal: ending.signal })))
       } catch (error) {
@@ -188,6 +207,8 @@ export class CopyChecks {
         logger.debug({ workload: id, error }, 'a copy could not be checked')
         findings.push({ workload: id, node: self, outcome: 'not verified', reason: messageOf(error) })
       }
+      if (findings.length === found) this.#goodMs[depth].set(id, clock.monotonicMs())
+      else this.#goodMs[depth].delete(id)
       if (bytesPerSecond !== undefined) this.#lastRead = id
     }
     return findings

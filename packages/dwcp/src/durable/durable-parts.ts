@@ -12,6 +12,7 @@ import type {
   WorkloadId,
 } from '@dwcp/interface'
 import type { Journal } from '@dwcp/migration'
+import type { Activity } from '../activity.js'
 import type { Feature } from '../fleet/features.js'
 import type { Room } from '../fleet/room.js'
 import type { Kinds } from '../kinds/kinds.js'
@@ -37,6 +38,7 @@ export interface DurableParts {
     | { readonly group: Group; readonly ownership: GroupOwnership; readonly recovered: Promise<void>; readonly kv: Promise<Kv> }
     | undefined
   readonly groupNames: GroupNames | undefined
+  readonly activity: Activity
   readonly transport: MessageTransport
   /** Whether the link to a peer is fast enough for a pipe. */
   readonly usesPipe: (peer: NodeId) => boolean
@@ -60,6 +62,8 @@ export interface DurableParts {
     isGone(node: NodeId): boolean
     isHidden(node: NodeId): boolean
     isUntrusted(node: NodeId): boolean
+    /** Whether another node has published that it has the workload, and that this sleeps. */
+    isAsleep(workload: WorkloadId): boolean
     /** Throws unless the node may send workloads. */
     authorize(from: Principal): void
   }

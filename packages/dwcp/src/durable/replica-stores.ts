@@ -1,4 +1,3 @@
-import { sleepUntilAborted } from '@dwcp/base'
 import { DwcpError, type ReplicaStore, type StoredWorkload, type WorkloadId } from '@dwcp/interface'
 import type { StateDisk } from '@dwcp/migration/durable'
 import { kindInWords } from '../kinds/kind-names.js'
@@ -74,8 +73,9 @@ export class ReplicaStores implements AsyncDisposable {
 
   /** Keeps `problems` up to date, until the signal aborts. */
   async inspect(signal: AbortSignal): Promise<void> {
-    const { clock, ownership, self } = this.#parts
+    const { activity, ownership, self } = this.#parts
     const stores = [...this.#stores.values()].filter((store) => store.whyUnfit !== undefined)
+    const pause = activity.pauses(INSPECT_MS, signal)
     while (stores.length > 0 && !signal.aborted) {
       const problems: ReportedProblem[] = []
       for (const store of stores)
@@ -86,7 +86,7 @@ export class ReplicaStores implements AsyncDisposable {
             problems.push({ kind: 'copy', workload: id, message: `this replica may not be able to boot ${id}: ${why}` })
         }
       this.problems = problems
-      await sleepUntilAborted(clock, INSPECT_MS, signal)
+      await pause(stores.some((store) => store.list().length > 0))
     }
   }
 

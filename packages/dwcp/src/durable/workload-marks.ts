@@ -1,6 +1,6 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { Kv } from '@dwcp/acp'
-import { LinkedAbort, sleepUntilAborted } from '@dwcp/base'
+import { LinkedAbort } from '@dwcp/base'
 import { type DiskContent, DwcpError, type Grant, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
 import { asAdministrator, membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
@@ -124,9 +124,10 @@ export class WorkloadMarks {
 
   /** Stores the marks of the loaded workloads in the group from time to time, until `signal` aborts. */
   async follow(loaded: () => readonly PrimaryReplica[], signal: AbortSignal): Promise<void> {
+    const pause = this.#parts.activity.pauses(LOOK_MS, signal)
     while (!signal.aborted) {
       await this.#storeMarks(loaded(), STORE_MS, signal)
-      await sleepUntilAborted(this.#parts.clock, LOOK_MS, signal)
+      await pause(false)
     }
   }
 

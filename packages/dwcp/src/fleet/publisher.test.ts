@@ -1,5 +1,6 @@
 import { type Clock, silentLogger } from '@dwcp/interface'
 import { expect, test } from 'vitest'
+import { Broadcast } from '../broadcast.js'
 import { Publisher } from './publisher.js'
 
 /** A publisher of a node with so many other members. `advance` returns the times at which it has published meanwhile. */
@@ -14,7 +15,9 @@ function open(others = 0) {
     monotonicMs: () => node.nowMs,
     after: (delayMs, task) => ((timer = { atMs: node.nowMs + delayMs, task }), nothing),
   }
+  const activity = { isResting: false, stirs: new Broadcast<void>() }
   const parts = {
+    activity,
     clock,
     logger: silentLogger,
     network: { transport: { self: 'a' } },
@@ -48,7 +51,7 @@ function open(others = 0) {
     advance(node.nowMs + withinMs)
     return (written.get('workloads/w') as { workload: { status: string } } | undefined)?.workload.status
   }
-  return { node, publisher, advance, become }
+  return { activity, node, publisher, advance, become }
 }
 
 test('news waits for a short migration, and follows its end', () => {
@@ -75,6 +78,15 @@ test('urgent news waits for no migration, and no later change puts it off', () =
   publisher.publishNext()
   publisher.publishSoon()
   expect(advance(100)).toEqual([0])
+})
+
+test('a resting node compares its records twice a minute, and again soon when something stirs it', () => {
+  const { activity, advance } = open()
+  activity.isResting = true
+  expect(advance(40_000)).toEqual([2000, 32_000])
+  activity.isResting = false
+  activity.stirs.send()
+  expect(advance(45_000)).toEqual([42_000, 44_000])
 })
 
 test('up to 24 other members hear of everything at once', () => {

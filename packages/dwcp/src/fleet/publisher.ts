@@ -2,6 +2,7 @@ import { isDeepStrictEqual } from 'node:util'
 import { withoutUndefined } from '@dwcp/base'
 import type { Logger, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
+import { type Activity, REST_MS } from '../activity.js'
 import type { Network } from '../links/network.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { PublishedWorkload } from './fleet-types.js'
@@ -12,7 +13,7 @@ import { delayOfMetadata, delayOfRecord } from './news-delays.js'
 const COLLECT_MS = 200
 /** News waits this long for a migration. Most over fast links end by then, and don't share the processor with their own news. */
 const MIGRATION_WAIT_MS = 1_500
-/** Rates change without an event, so they are compared this often. */
+/** Rates change without an event, so they are compared this often, unless the node rests. */
 const COMPARE_MS = 2_000
 /** A rate is published again when it differs by this factor. */
 const RATE_CHANGE_RATIO = 1.25
@@ -21,6 +22,7 @@ const FORECAST_MS = 10_000
 const SMALL_FLEET = 24
 
 interface PublisherParts extends FleetViewParts {
+  readonly activity: Pick<Activity, 'isResting' | 'stirs'>
   readonly view: FleetView
   readonly logger: Logger
   /** Whether a workload is migrating from or to this node. */
@@ -42,6 +44,7 @@ export class Publisher implements Disposable {
   readonly #listeners: readonly Disposable[]
   #timer: Disposable | undefined
   #isCollecting = false
+  #isResting = false
   #hasWritten = false
   #isClosed = false
   /** Since when each due publication has found a migration in progress. */
@@ -56,6 +59,7 @@ export class Publisher implements Disposable {
       // Nothing is written before there is a member to read it.
       parts.membership.onChange(() => this.#hasWritten || this.publishSoon()),
     ]
+    parts.activity.stirs.follow(() => this.#isResting && this.#schedule(COMPARE_MS))
     this.publish()
   }
 
@@ -82,7 +86,7 @@ export class Publisher implements Disposable {
     if (this.#isClosed) return
     this.#isCollecting = false
     this.#schedule(COMPARE_MS)
-    const { logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
+    const { activity, logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
     const { self } = network.transport
     const metadata = ownMetadata()
     if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
@@ -101,6 +105,7 @@ export class Publisher implements Disposable {
     if (!this.#isDue('records', delaysMs) && delaysMs.length > 0) return
     try {
       if (membership.members().length > 0) this.#write()
+      if (this.#dueMs.metadata === Infinity && activity.isResting) this.#rest()
     } catch (error) {
       logger.warn({ error }, 'the workloads and links of this node could not be published; trying again')
     }
@@ -111,7 +116,14 @@ export class Publisher implements Disposable {
     for (const each of [this.#timer, ...this.#listeners]) each?.[Symbol.dispose]()
   }
 
+  #rest(): void {
+    if (this.#isCollecting) return
+    this.#schedule(REST_MS)
+    this.#isResting = true
+  }
+
   #schedule(delayMs: number, task = (): void => this.#publishWhenDue()): void {
+    this.#isResting = false
     this.#timer?.[Symbol.dispose]()
     if (!this.#isClosed) this.#timer = this.#parts.clock.after(delayMs, task)
   }

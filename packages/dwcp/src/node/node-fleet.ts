@@ -80,7 +80,7 @@ export function openFleet(
     readonly reach: Reach
   },
 ): FleetParts {
-  const { changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
+  const { activity, changes, clock, closing, domains, kinds, logger, network, options, room, survivors } = context
   const owned = new Owned()
   const { own } = owned
   const { greetings, peers, transport } = network
@@ -112,7 +112,16 @@ export function openFleet(
     },
   }
   const view = own(new FleetView(viewParts))
-  const publisher = own(new Publisher({ ...viewParts, view, logger, isMigrating: () => migrator.isBusy() }))
+  const publisher = own(new Publisher({ ...viewParts, activity, view, logger, isMigrating: () => migrator.isBusy() }))
+  activity.isWorking = () => migrator.isBusy() || table.names().some((id) => table.find(id)?.sleep === undefined)
+  own(sources.membership.onChange(() => activity.stir()))
+  // This node may have a baseline of a workload that has ended elsewhere.
+  own(sources.shared.onChange(({ key, value }) => value === undefined && key.startsWith('workloads/') && activity.stir()))
+  const stirIfConcerned = (workload: WorkloadId): void => {
+    const { ended, keepers } = ownership.known(workload) ?? {}
+    if (ended !== undefined || keepers?.includes(options.id)) activity.stir()
+  }
+  if (context.group) own(context.group.ownership.watchDurable(stirIfConcerned))
   changes.follow((change) => {
     const workload = change.kind === 'workload' ? change.workload : ''
     // Other nodes keep such a name in use while this one is gone, so they must hear at once when it comes or goes.

@@ -1,5 +1,7 @@
+import { isDeepStrictEqual } from 'node:util'
 import { checkFunction, credentialWarnings, disposable, messageOf } from '@dwcp/base'
 import type { Clock, Logger } from '@dwcp/interface'
+import type { Activity } from '../activity.js'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { Network } from '../links/network.js'
 import type { FindProblems } from '../workloads/health-types.js'
@@ -23,7 +25,7 @@ const PER_KIND_MAX = 16
 export function watchWarnings(
   options: NodeOptions,
   network: Network,
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
+  { activity, clock, logger }: { readonly activity: Activity; readonly clock: Clock; readonly logger: Logger },
 ): NodeWarnings {
   let whyOutside: (() => string | undefined) | undefined
   const sources = new Set<{ readonly find: FindProblems }>()
@@ -46,6 +48,7 @@ export function watchWarnings(
     for (const warning of warnings) if (!logged.some((one) => isSame(one, warning))) logger.warn({ kind: warning.kind }, warning.message)
     for (const kind of new Set(logged.map((one) => one.kind)))
       if (!warnings.some((one) => one.kind === kind)) logger.info({ kind }, `the ${kind} is healthy again`)
+    if (!isDeepStrictEqual(warnings, logged)) activity.stir()
     logged = warnings
     timer?.[Symbol.dispose]()
     timer = clock.after(LOOK_MS, look)

@@ -22,6 +22,7 @@ import {
   type MigrationProgress,
   type Migrator,
 } from '@dwcp/migration/host'
+import type { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
 import type { FlaggedComponent } from '../flags/flags.js'
 import type { NodeFlags } from '../flags/node-flags.js'
@@ -63,6 +64,7 @@ export interface NodeContext {
   readonly rules: Rulebook
   readonly survivors: Survivors
   readonly warnings: NodeWarnings
+  readonly activity: Activity
   readonly diskWatch: DiskWatch
   readonly recoveries: RecoveryNotes
   readonly changes: Broadcast<NodeChange>
@@ -137,6 +139,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
       verifyBytesPerSecond: options.verifyBytesPerSecond,
       group,
       groupNames: options.group,
+      activity: context.activity,
       probeDisks: () => context.diskWatch.syncNow(),
       transport,
       usesPipe,
@@ -151,7 +154,7 @@ export async function openRuntime(context: NodeContext, journal: Journal, hooks:
   own(context.warnings.add(() => durable.current?.checks.problems() ?? []))
   await durable.openIfStored()
   const crashRecovery = group ? undefined : own(await recoverFromCrash({ ...common, survivors: survivors.names }))
-  own(deleteEndedBaselines(baselines, () => ownership.allKnown(), { clock, logger }))
+  void deleteEndedBaselines(baselines, () => ownership.allKnown(), context)
   const relay = await openRelayFor(context, codec)
   const sources = new WeakMap<object, NodeId>()
   const phases: Runtime['phases'] = new Broadcast()

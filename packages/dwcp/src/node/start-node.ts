@@ -5,6 +5,7 @@ import { completeLogger, disposable, Owned, SharedAbort, untilRoom, withoutUndef
 import { type Address, DwcpError, type NodeId, systemClock, type WorkloadId } from '@dwcp/interface'
 import { openJournal } from '@dwcp/migration/host'
 import { createReputation } from '@dwcp/security/reputation'
+import { Activity } from '../activity.js'
 import { Broadcast } from '../broadcast.js'
 import { requireOwnershipRecords } from '../durable/stored-cluster.js'
 import { type FlaggedComponent, usesV3 } from '../flags/flags.js'
@@ -173,19 +174,23 @@ async function openParts(
   const contacts = (): readonly Address[] => [...network.seeds, ...peers.nodes().flatMap((peer) => peers.lookup(peer))]
   if (options.membership !== undefined)
     certificates = own(await keepMembership({ directory: options.membership, transport, addresses: contacts, postQuantum, clock, logger }))
-  const warnings = own(watchWarnings(options, network, { clock, logger }))
+  const activity = new Activity(clock, closing)
+  for (const source of [changes, network.failedDials]) source.follow(() => activity.stir())
+  activity.follow(transport.peers({ signal: closing }))
+  const warnings = own(watchWarnings(options, network, { activity, clock, logger }))
   own(warnings.add(() => diskWatch.problems()))
   // Only the host's clock tells how long this process waits for a core.
   own(watchStarvation(systemClock, (find) => warnings.add(find)))
   const place = { dataDirectory, membership: options.membership, tls, transport, survivors: survivors.names, clock, logger }
   const staysWithRaft = options.group?.protocol === 'auto' && isV1('consensus')
   const group = options.group && own(await openNodeGroup({ ...options.group, ...(staysWithRaft && { protocol: 'raft' }) }, place))
+  if (group) activity.follow(group.group.changes())
   const formerContacts = chooseFormerContacts(addresses.formerNodes)
   addresses.saveFrom(peers, [...(group ? membersOf(group.group) : nodesIn(journal)), ...formerContacts], transport.address)
   if (group) own(recoveries.exchange(group.group, transport))
   if (group) own(shareMemberAddresses(group.group, network, { clock, logger }))
 
-  const shares = { flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
+  const shares = { activity, flags, isV1, counter: new NodeCounter(id, clock), changes, closing, own, clock, logger }
   const context = { options, network, domains, group, kinds, rights, room, rules, survivors, warnings, diskWatch, recoveries, ...shares }
   const gossip = { signer: nodeSigner(options), region: room.labels['region'] ?? '', reputation, clock, logger }
   const isCatchingUp = (peer: NodeId): boolean => certificates?.isCatchingUp?.(peer) === true
@@ -249,6 +254,7 @@ async function openParts(
     isGone: (peer) => !fleet.view.isMember(peer),
     isHidden: (peer) => fleet.view.metadata(peer)?.isHidden === true,
     isUntrusted: (peer) => domains.isUntrusted(peer),
+    isAsleep: (workload) => fleet.view.holders(workload).some(({ durable }) => durable?.isAsleep),
     authorize: (from) => context.rights.require(from, 'deploy'),
   })
   network.links.watchSessions(transport)

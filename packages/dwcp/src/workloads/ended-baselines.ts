@@ -1,24 +1,22 @@
-import { disposable } from '@dwcp/base'
 import type { PageCodec } from '@dwcp/hde'
-import type { Clock, Grant, Logger } from '@dwcp/interface'
+import type { Grant, Logger } from '@dwcp/interface'
+import type { Activity } from '../activity.js'
 
 const LOOK_MS = 2000
 
 /** Deletes this node's baselines of each workload that it knows to have ended, since they hold that workload's data. */
-export function deleteEndedBaselines(
+export async function deleteEndedBaselines(
   codec: Pick<PageCodec, 'forget'>,
   grants: () => readonly Grant[],
-  { clock, logger }: { readonly clock: Clock; readonly logger: Logger },
-): Disposable {
+  { activity, closing, logger }: { readonly activity: Activity; readonly closing: AbortSignal; readonly logger: Logger },
+): Promise<void> {
   let done = new Map<string, number>()
-  const look = (): void => {
-    timer = clock.after(LOOK_MS, look)
+  const pause = activity.pauses(LOOK_MS, closing)
+  for (await pause(true); !closing.aborted; await pause(false)) {
     const ended = grants().filter((grant) => grant.ended !== undefined)
     const due = ended.flatMap(({ epoch, workload }) => (done.get(workload) === epoch ? [] : [workload]))
-    if (due.length === 0) return
+    if (due.length === 0) continue
     done = new Map(ended.map(({ epoch, workload }) => [workload, epoch]))
     codec.forget(due).catch((error: unknown) => logger.warn({ error }, 'the baselines of ended workloads could not be deleted'))
   }
-  let timer = clock.after(LOOK_MS, look)
-  return disposable(() => timer[Symbol.dispose]())
 }

@@ -98,8 +98,10 @@ test.for([
     await FILE_FAULTS[place.fault](...(await placeOf(place.id, place.node)))
   }
   const named = (some: typeof places) => some.map(({ id, node }) => `${id} on ${node}`).sort()
-  // Nobody asks for these.
-  await expect.poll(() => [...found].sort(), SOON).toEqual(named(places.filter(({ fault }) => fault !== 'changed')))
+  // Nobody asks for these. The files of a sleeper are checked only each minute.
+  await expect
+    .poll(() => [...found].sort(), { ...SOON, timeout: 2 * SOON.timeout })
+    .toEqual(named(places.filter(({ fault }) => fault !== 'changed')))
   const bad = named(places.filter(({ fault }) => fault === 'changed')).map((one) => `${one}: bad`)
   expect(await findings(nodes[2] as DwcpNode)).toEqual(expect.arrayContaining(bad))
   expect([...found].sort()).toEqual(named(places))

@@ -18,6 +18,7 @@ export interface NodeView {
   readonly fleet: { setDraining(isDraining: boolean): void }
   readonly ownership: DurableOwnership
   readonly group: {
+    reconfigure(changes: { readonly addLearners: readonly string[] }): Promise<void>
     status(): {
       readonly role: string
       readonly leader?: string

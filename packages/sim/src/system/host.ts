@@ -21,6 +21,8 @@ export class Host {
   readonly address: string
   readonly random: SeededRandom
   readonly disk: Disk
+  /** How many timers have fired here, and what was sent to it. */
+  readonly counts: Record<'timers' | 'packets' | 'bytes', number> = { timers: 0, packets: 0, bytes: 0 }
   readonly processes: Map<number, HostedProcess> = new Map()
   isOn = true
   /** While it is set, no process runs. The kernel still takes connections and packets. */

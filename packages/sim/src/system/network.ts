@@ -62,6 +62,8 @@ export class Network {
   /** Draws how long a packet takes that leaves after `afterMs`, and behind those that were sent before it. */
   transitMs(from: Host, to: Host, lengthBytes: number, afterMs = 0): number {
     if (from === to) return afterMs + LOOPBACK_MS
+    to.counts.packets += Math.sign(lengthBytes)
+    to.counts.bytes += lengthBytes
     const { random } = from
     let delayMs = LINK.leastMs + random.unit() * LINK.jitterMs + (random.chance(LINK.lateRatio) ? random.unit() * LINK.lateMs : 0)
     let rate = LINK.bytesPerSecond

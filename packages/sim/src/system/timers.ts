@@ -33,6 +33,7 @@ export class Timer {
     const run = ++this.#run
     const fire = (): void => {
       if (run !== this.#run) return
+      if (this.#delayMs !== undefined) thread.host.counts.timers++
       if (this.#repeats) this.refresh()
       else this.#handle.set(false)
       this.#callback?.()

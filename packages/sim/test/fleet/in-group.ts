@@ -7,15 +7,15 @@ import { Story } from '../../src/fleet/story.ts'
 import { Simulation } from '../../src/system/simulation.ts'
 import { RUN_MS, today } from './products.ts'
 
-/** No test needs so much virtual time. */
+/** Few tests need so much virtual time. */
 const LIMIT_MS = 200_000
 
 type Play = (fleet: Fleet, a: NodeHost, b: NodeHost, c: NodeHost, d: NodeHost, e: NodeHost) => Promise<void>
 
-type Options = Partial<FleetOptions> & { readonly hasMachines?: boolean }
+type Options = Partial<FleetOptions> & { readonly hasMachines?: boolean; readonly limitMs?: number }
 
 /** Defines a test on a healthy group of n0, n1 and n2, or of more nodes. */
-export function inGroup(name: string, play: Play, { hasMachines = false, nodes = 3, ...options }: Options = {}): void {
+export function inGroup(name: string, play: Play, { hasMachines = false, limitMs = LIMIT_MS, nodes = 3, ...options }: Options = {}): void {
   test(`in a group of ${options.members ?? nodes}, ${name}`, { timeout: RUN_MS }, async () => {
     const simulation = new Simulation(1)
     const story = new Story(simulation, undefined)
@@ -23,7 +23,7 @@ export function inGroup(name: string, play: Play, { hasMachines = false, nodes =
     const steps = hasMachines ? [{ do: 'start', as: { kind: 'machine' as const } }] : []
     const fleet = new Fleet(simulation, story, { fleet: { nodes, ...options }, steps }, { today: await today() })
     const failure = await simulation.run(async () => {
-      simulation.later(LIMIT_MS, () => simulation.fail('an end', 'a command does not end'))
+      simulation.later(limitMs, () => simulation.fail('an end', 'a command does not end'))
       await fleet.form()
       await simulation.sleep(8000)
       await play(fleet, ...(fleet.nodes as [NodeHost, NodeHost, NodeHost, NodeHost, NodeHost]))

@@ -82,6 +82,7 @@ export class LazyDurable implements AsyncDisposable {
         isGone: (node) => this.#fleet?.isGone(node) ?? true,
         isHidden: (node) => this.#fleet?.isHidden(node) ?? true,
         isUntrusted: (node) => this.#fleet?.isUntrusted(node) ?? true,
+        isAsleep: (workload) => this.#fleet?.isAsleep(workload) ?? false,
         authorize: (from) => {
           if (this.#fleet === undefined) throw new DwcpError('ERR_CORE_DENIED', `${this.#parts.self} is starting`)
           this.#fleet.authorize(from)

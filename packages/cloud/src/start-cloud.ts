@@ -48,6 +48,9 @@ const ROUND_MS = 500
 const ADMIT_MS = 50
 const CHANGE_MS = 10_000
 
+/** What a round asks for in the place of the usual pause: a shorter one, or no further round before the store changes. */
+type Rest = number | 'until a change' | undefined
+
 /**
  * Carries out the `pool` specs of a group, and adds the operation `cost`. Start it on each member, after `startControl`, and dispose of it
  * before that is closed.
@@ -68,20 +71,24 @@ export function startCloud(node: DwcpNode, control: Control, options: CloudOptio
   const { signal } = closing
   const added = node.operations.add(costOperations(control, clock))
   const renter = renting && openRenter(node, control, renting, { clock, logger, signal })
-  /** `work` may ask for a shorter pause. */
-  const repeat = async (work: () => Promise<number | undefined | void>): Promise<void> => {
+  const repeat = async (work: () => Promise<Rest | void>): Promise<void> => {
     let reported = ''
+    const changes = control.changes(signal)[Symbol.asyncIterator]()
+    await changes.next()
     while (!signal.aborted) {
-      const pauseMs = await unlessAborted(signal, work()).catch((error: unknown) => {
+      const rest = await unlessAborted(signal, work()).catch((error: unknown) => {
         if (!signal.aborted && reported !== messageOf(error)) logger.warn({ error }, 'the pools have met an error; trying again')
         reported = messageOf(error)
       })
-      await sleepUntilAborted(tickClock, pauseMs ?? ROUND_MS, signal)
+      await sleepUntilAborted(tickClock, typeof rest === 'number' ? rest : ROUND_MS, signal)
+      if (rest === 'until a change') await changes.next()
     }
   }
-  const resign = async (): Promise<void> => {
+  const resign = async (): Promise<Rest> => {
     const state = control.state()
-    if (state.notes('renter').get('') === node.id) await state.write([], { renter: undefined })
+    if (state.notes('renter').get('') !== node.id) return 'until a change'
+    await state.write([], { renter: undefined })
+    return undefined
   }
   const running = Promise.all([repeat(() => renter?.round() ?? resign()), repeat(() => changeMembers(node, control, clock, signal))])
   return {
@@ -101,13 +108,14 @@ async function isInUse(node: DwcpNode, name: string): Promise<boolean> {
 }
 
 /** Only the leader of the group can do this. It also takes the vote from a machine that was given one by hand. */
-async function changeMembers(node: DwcpNode, control: Control, clock: Clock, closing: AbortSignal): Promise<number | undefined> {
+async function changeMembers(node: DwcpNode, control: Control, clock: Clock, closing: AbortSignal): Promise<Rest> {
   const { members, protocol, role } = node.group.status()
   const state = control.state()
+  const orders = [...ordersIn(state)]
+  if (orders.length === 0) return 'until a change'
   if (role !== 'leader' || protocol === 'pbft' || state.isPaused) return undefined
   using late = new LinkedAbort(closing).abortAfter(clock, CHANGE_MS, () => new Error('the group has not changed its members in time'))
   const { signal } = late
-  const orders = [...ordersIn(state)]
   for (const [name, order] of orders) {
     const isLearner = members.learners.includes(name)
     const hasCome = order.state === 'ordered' && !isLearner && node.fleet.nodes().some((one) => one.id === name && one.state === 'alive')

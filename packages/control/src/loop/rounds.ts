@@ -76,9 +76,8 @@ export class Rounds {
   /** Runs `work` after each change, at most once in `intervalMs`. It runs again without a change if it fails or returns true. */
   async repeat(intervalMs: number, work: () => Promise<unknown>): Promise<void> {
     const pause = this.pauses(intervalMs)
-    for (let isBusy = true; ; ) {
-      await pause(isBusy)
-      if (this.#store.closing.aborted) return
+    let isBusy = true
+    for (await pause(isBusy); !this.#store.closing.aborted; await pause(isBusy)) {
       try {
         isBusy = (await work()) === true
       } catch (error) {

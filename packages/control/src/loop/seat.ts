@@ -56,6 +56,7 @@ export async function clearSeat({ store }: Parts, signal: AbortSignal): Promise<
 
 /** It also ends if the seat is gone. */
 async function untilFirst(kv: Kv, signal: AbortSignal): Promise<void> {
+  // This runs once for each change of the line, until no older key is left.
   for (;;) {
     const { entries, revision } = await kv.range({ prefix: LINE }, { keysOnly: true, signal })
     const own = entries.find(({ key }) => key === SEAT)?.createRevision ?? 0

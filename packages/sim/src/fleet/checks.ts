@@ -11,6 +11,8 @@ const LIMITS = {
   healthyMs: 120_000,
   /** How long a fleet that has become healthy must stay so at the end of a run, without an election or a failover. */
   calmMs: 15_000,
+  /** From the end of a split until a fleet is healthy without the hosts that are off. */
+  healedMs: 180_000,
   /** Until a workload with a replica answers although one host stays faulty. */
   failoverMs: 60_000,
   /** Until `dwcp fleet --check` fails for a workload that does not answer. */
@@ -19,11 +21,14 @@ const LIMITS = {
 
 /** When the members are asked about a workload that is silent, as shares of `statusMs`. */
 const STATUS_SAMPLES = [0.3, 0.5, 0.75, 1]
+/** How many silent callers are followed at a time. */
+const WATCHED_MAX = 8
 
 /** The checks that a schedule can name as a step. */
 export const CHECKS: Readonly<Record<string, (scene: Scene) => Promise<void>>> = {
   settle: ({ run }) => settle(run),
   'expect answers': ({ run }) => expectAnswers(run),
+  'expect calm': ({ run }) => expectCalm(run),
   'expect a problem': ({ run, step: { says = '' } }) => expectProblem(run, says),
   /** After a restart or a failover, the workload runs again while most others still wait. */
   async 'expect it early'({ fleet, run, workload }) {
@@ -61,13 +66,39 @@ export async function settle(run: Run): Promise<void> {
   }
   for (const { ledger } of run.workloads.values()) ledger.endLoss()
   const sinceMs = simulation.nowMs
-  const unchecked = new Set(fleet.members)
+  const unchecked = new Set(fleet.witnesses)
   await fleet.until(
     'all is healthy',
     LIMITS.healthyMs,
-    async () => whyUnhealthy(run) ?? whySilent(run, sinceMs) ?? whyNoStore(run, unchecked),
+    async () => whyUnhealthy(run, fleet.nodes) ?? whySilent(run, sinceMs) ?? whyNoStore(run, unchecked),
   )
-  await fleet.until('no member reports a problem', LIMITS.statusMs, () => firstOf(fleet.members, problemOf))
+  await fleet.until('no member reports a problem', LIMITS.statusMs, () => firstOf(fleet.witnesses, problemOf))
+}
+
+/** Demands that the hosts which are on heal by themselves, miss only those that are off, and then have no election and no failover. */
+async function expectCalm(run: Run): Promise<void> {
+  const { fleet, workloads } = run
+  const { simulation } = fleet
+  const sinceMs = simulation.nowMs
+  const on = fleet.nodes.filter(({ host }) => host.isOn)
+  const off = new Set(fleet.nodes.flatMap(({ host, name }) => (host.isOn ? [] : [name])))
+  const witnesses = fleet.witnesses.filter(({ host }) => host.isOn)
+  const problemOn = async (member: NodeHost): Promise<string | undefined> => {
+    const { problems } = await member.call(({ operations }) => operations.call('fleet'))
+    return problems.find(({ kind, node = '' }) => !(kind === 'member' && off.has(node)))?.message
+  }
+  let last = { state: '', sinceMs }
+  const whyRestless = (): string | undefined => {
+    const views = fleet.views()
+    const terms = witnesses.map((member) => member.peek(({ group }) => group.status().term))
+    const state = [...terms, ...[...workloads.values()].map((workload) => workload.owners(views)[0]?.epoch)].join()
+    if (state !== last.state) last = { state, sinceMs: simulation.nowMs }
+    return simulation.nowMs - last.sinceMs < LIMITS.calmMs ? 'there are still elections, moves or failovers' : undefined
+  }
+  await fleet.until('the fleet is calm', LIMITS.healedMs, async () => {
+    const restless = whyRestless()
+    return whyUnhealthy(run, on) ?? whySilent(run, sinceMs) ?? restless ?? firstOf(witnesses, problemOn)
+  })
 }
 
 /** Demands that a healthy fleet stays as it is, and that `--check` passes. */
@@ -97,7 +128,7 @@ export async function watchStatus({ callers, fleet }: Run): Promise<never> {
   const watched = new Set<Caller>()
   const watch = async (caller: Caller, sinceMs: number): Promise<void> => {
     const isSilent = (): boolean => caller.waitsSinceMs === sinceMs && caller.workload.isServing
-    let content = fleet.members
+    let content = fleet.witnesses
     for (const share of STATUS_SAMPLES) {
       await simulation.sleep(Math.max(0, sinceMs + share * LIMITS.statusMs - simulation.nowMs))
       if (!isSilent()) return
@@ -113,6 +144,7 @@ export async function watchStatus({ callers, fleet }: Run): Promise<never> {
     await simulation.sleep(5000)
     for (const caller of callers) {
       if (caller.waitsSinceMs === undefined || simulation.nowMs - caller.waitsSinceMs < 5000 || watched.has(caller)) continue
+      if (watched.size >= WATCHED_MAX) break
       watched.add(caller)
       void watch(caller, caller.waitsSinceMs).then(() => watched.delete(caller))
     }
@@ -136,24 +168,30 @@ export async function watchCopies({ fleet: { simulation }, workloads }: Run): Pr
 }
 
 /** Judges by what the nodes do, and not by the problems that they report. */
-function whyUnhealthy(run: Run): string | undefined {
+function whyUnhealthy(run: Run, nodes: readonly NodeHost[]): string | undefined {
   const { fleet, workloads } = run
-  const down = fleet.nodes.find(({ isUp }) => !isUp)
+  const memberCount = fleet.members.length
+  const off = fleet.nodes.filter((node) => !nodes.includes(node)).map(({ name }) => name)
+  const down = nodes.find(({ isUp }) => !isUp)
   if (down) return `${down.name} has not started`
-  for (const member of fleet.members) {
+  for (const member of nodes.filter(({ isMember }) => isMember)) {
     const { members, newcomers = [] } = member.peek(({ group }) => group.status()) ?? {}
-    const isWhole = members?.outgoing.length === 0 && members.incoming.length >= Math.min(3, fleet.members.length)
-    if (!isWhole || newcomers.length > 0)
+    const isWhole =
+      members?.outgoing.length === 0 && members.incoming.length >= Math.min(3, fleet.options.voters ?? memberCount, memberCount)
+    // A new leader counts each learner as new that has not answered it.
+    if (!isWhole || newcomers.some((name) => !off.includes(name)))
       return `${member.name} knows of members that cannot vote yet: ${JSON.stringify({ members, newcomers })}`
   }
   const unsettled = [...workloads.values()].map((one) => (one.canFailOver ? undefined : whyNotAtRest(run, one))).find(Boolean)
   if (unsettled) return unsettled
+  const views = fleet.views()
   for (const workload of [...workloads.values()].filter(({ canFailOver }) => canFailOver)) {
-    const owners = workload.owners()
+    const owners = workload.owners(views)
     const [{ durable, on, status } = { durable: undefined, on: undefined, status: undefined }] = owners
-    const copies = Math.min(fleet.members.length, 1 + (workload.options.replicas ?? 1))
+    const copies = Math.min(memberCount, 1 + (workload.options.replicas ?? 1))
     if (owners.length !== 1) return `${owners.length} nodes run ${workload.id}: ${JSON.stringify(workload.views())}`
-    if (durable?.keepers.length !== copies) return `${workload.id} is ${status} on ${on?.name}: ${JSON.stringify(durable)}`
+    if (durable?.keepers.length !== copies || durable.keepers.some((name) => off.includes(name)))
+      return `${workload.id} is ${status} on ${on?.name}: ${JSON.stringify(durable)}`
     const guests = fleet.nodes.filter((node) => node.hypervisor.guests.has(workload.id))
     if (guests.length > 1) return `${guests.length} hosts run the guest of ${workload.id}`
   }

@@ -2,7 +2,7 @@ import type { Product } from '../bundle/load-product.js'
 import type { SeededRandom } from '../seeded-random.js'
 import { Network } from '../system/network.js'
 import type { Simulation } from '../system/simulation.js'
-import { type HostParts, NodeHost, type Outcome } from './node-host.js'
+import { type HostParts, NodeHost, type Outcome, type WorkloadView } from './node-host.js'
 import type { FleetOptions, Schedule } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -12,8 +12,14 @@ export interface Products {
   readonly released?: Product | undefined
 }
 
+/** What the nodes say of each workload, by its name. */
+export type Views = ReadonlyMap<string, readonly (WorkloadView & { readonly on: NodeHost })[]>
+
 const IDENTITY = '--identity identity'
 const POLL_MS = 500
+const WITNESSES_MAX = 8
+/** How many learners are started and added at a time. */
+const LEARNERS_AT_ONCE = 25
 /** Two applications, so that a partition can lie between them. */
 const APPLICATIONS = ['app1', 'app2']
 
@@ -53,6 +59,13 @@ export class Fleet {
     return this.nodes.filter(({ isMember }) => isMember)
   }
 
+  /** The members that the checks ask. In a large fleet they are a sample of those that are on, since each answer lists the whole fleet. */
+  get witnesses(): readonly NodeHost[] {
+    const { members } = this
+    const stride = Math.ceil(members.length / WITNESSES_MAX)
+    return stride <= 1 ? members : members.filter(({ host }) => host.isOn).filter((_, index) => index % stride === 0)
+  }
+
   /** The oldest host, which holds the authority and the backups. */
   get first(): NodeHost {
     return this.nodes[0] ?? this.named('n0')
@@ -64,6 +77,14 @@ export class Fleet {
     return found
   }
 
+  /** Reads every node once. */
+  views(): Views {
+    const views = new Map<string, (WorkloadView & { readonly on: NodeHost })[]>()
+    for (const on of this.nodes)
+      for (const view of on.peek((node) => node.workloads()) ?? []) views.set(view.id, [...(views.get(view.id) ?? []), { ...view, on }])
+    return views
+  }
+
   /** A member on which a command can be typed now, if there is one. */
   anyMember(): NodeHost {
     return this.random.pick(this.members.filter(({ isUp }) => isUp)) ?? this.random.pick(this.members) ?? this.first
@@ -72,12 +93,17 @@ export class Fleet {
   /** Starts all nodes. */
   async form(): Promise<void> {
     const { first, members, nodes } = this
+    const voters = members.slice(0, this.options.voters)
+    const learners = members.slice(voters.length)
     if (!this.options.identities) {
-      const peers = members.map(({ address, name }) => `--peer ${name}=${address}`)
-      const group = `--group ${members.map(({ name }) => name).join()} ${peers.join(' ')}`
-      for (const node of nodes) this.#start(node, node.isMember ? group : node === first ? '' : `--join ${first.address}`)
+      const peers = voters.map(({ address, name }) => `--peer ${name}=${address}`).join(' ')
+      const group = `--group ${voters.map(({ name }) => name).join()} ${peers}`
+      for (const node of nodes)
+        if (!learners.includes(node)) this.#start(node, node.isMember ? group : node === first ? '' : `--join ${first.address}`)
+      while (learners.length > 0) await this.#addLearners(learners.splice(0, LEARNERS_AT_ONCE), peers)
       return
     }
+    if (learners.length > 0) throw this.simulation.fail('schedule', 'a fleet with learners has no identities')
     await this.must(first, `trust init --cluster lab --group --node-id ${first.name} ${IDENTITY}`)
     this.#start(first, '')
     await this.until('the first node has started', 30_000, () => !first.isUp && 'it has not')
@@ -140,6 +166,15 @@ export class Fleet {
       await simulation.sleep(POLL_MS)
     }
     this.story.tell(`${what} after ${((simulation.nowMs - startMs) / 1000).toFixed(1)} s`)
+  }
+
+  async #addLearners(learners: readonly NodeHost[], peers: string): Promise<void> {
+    for (const learner of learners) this.#start(learner, `--group - ${peers}`)
+    await this.until(`${learners.length} more nodes have started`, 60_000, () => [this.first, ...learners].find(({ isUp }) => !isUp)?.name)
+    await this.until('they are members', 120_000, async () => {
+      const { code, text } = await this.first.dwcp(`cluster add --learner ${learners.map(({ name }) => name).join(' ')}`)
+      return code === 0 ? undefined : text
+    })
   }
 
   async #enrol(node: NodeHost, flags: string): Promise<void> {

@@ -5,6 +5,7 @@ import { resolve } from 'node:path'
 import { inspect, parseArgs } from 'node:util'
 import { editsOf, loadProduct } from '../bundle/load-product.js'
 import { drawSchedule, PLANS } from './draw-schedule.js'
+import { largeFleet } from './large-fleet.js'
 import { readSchedule } from './read-schedule.js'
 import { type RunReport, runSchedule, STEP_NAMES } from './run-schedule.js'
 import { printSchedule, type Schedule } from './schedule.js'
@@ -24,6 +25,8 @@ Runs whole nodes in virtual time. Without SEED it draws one. A failure prints it
   --seconds COUNT   begin no further seed after so many seconds
   --plan NAME       draw only this plan: ${Object.keys(PLANS).join(', ')}
   --schedule FILE   run this schedule; the seeds then change only the noise
+  --nodes COUNT     run the trial of a large fleet, which loses a tenth of its hosts and is split for a minute
+  --classes COUNT   how many durable classes it has; by default two for each node
   --print           print the schedule, and run nothing
   --shrink          leave out steps for as long as it fails in the same way, and print the rest
   --story           print the story, also if it passes
@@ -46,7 +49,7 @@ function refuse(error: unknown): never {
 const text = { type: 'string' } as const
 const flag = { type: 'boolean' } as const
 const OPTIONS = {
-  ...{ seeds: text, seconds: text, plan: text, schedule: text, checkout: text, patch: text, released: text },
+  ...{ seeds: text, seconds: text, plan: text, schedule: text, nodes: text, classes: text, checkout: text, patch: text, released: text },
   ...{ print: flag, shrink: flag, story: flag, trace: flag, help: flag },
 }
 const { positionals, values } = await Promise.resolve()
@@ -67,7 +70,7 @@ function countOf(name: string, given: string | undefined, fallback: number, leas
 }
 
 function commandOf(seed: number): string {
-  const words = (['plan', 'schedule', 'checkout', 'patch', 'released'] as const).flatMap((name) =>
+  const words = (['plan', 'schedule', 'nodes', 'classes', 'checkout', 'patch', 'released'] as const).flatMap((name) =>
     values[name] === undefined ? [] : [`--${name} ${/^[\w./-]+$/.test(values[name]) ? values[name] : JSON.stringify(values[name])}`],
   )
   return ['npm run simulate --', seed, ...words].join(' ')
@@ -76,11 +79,15 @@ function commandOf(seed: number): string {
 async function simulate(): Promise<number> {
   if (values.help) return (print(HELP), 0)
   if (positionals.length > 1) throw new RangeError(`give one seed, not ${positionals.join(' ')}. Options must follow "npm run simulate --"`)
-  if (values.plan !== undefined && values.schedule !== undefined) throw new RangeError('give --plan or --schedule, not both')
+  const [one, other] = (['plan', 'schedule', 'nodes'] as const).filter((name) => values[name] !== undefined)
+  if (other !== undefined) throw new RangeError(`give --${one} or --${other}, not both`)
+  if (values.classes !== undefined && values.nodes === undefined) throw new RangeError('--classes needs --nodes')
   const first = countOf('SEED', positionals[0], randomInt(2 ** 24), 0)
   const seeds = countOf('--seeds', values.seeds, values.seconds === undefined ? 1 : Number.POSITIVE_INFINITY)
   const endMs = performance.now() + 1000 * countOf('--seconds', values.seconds, Number.POSITIVE_INFINITY)
-  const given = values.schedule === undefined ? undefined : readSchedule(values.schedule, readFileSync(pathOf(values.schedule), 'utf8'))
+  const nodes = countOf('--nodes', values.nodes, 0, 3)
+  const large = nodes > 0 ? largeFleet(nodes, countOf('--classes', values.classes, 2 * nodes)) : undefined
+  const given = values.schedule === undefined ? large : readSchedule(values.schedule, readFileSync(pathOf(values.schedule), 'utf8'))
   const scheduleOf = (seed: number): Schedule => given ?? drawSchedule(seed, { plan: values.plan, isMixed: values.released !== undefined })
   if (scheduleOf(first).fleet.released?.length && values.released === undefined && !values.print)
     throw new RangeError('the schedule has nodes of an earlier release: give its checkout with --released')
@@ -134,7 +141,7 @@ async function simulate(): Promise<number> {
 function summaryOf(seed: number, { about = '' }: Schedule, report: RunReport, seconds: number): string {
   const { answers, digest, events, failure, virtualMs } = report
   const figures = `${Math.round(virtualMs / 1000)} s, ${events} events, ${answers} answers, ${seconds.toFixed(1)} processor s, trace ${digest}`
-  return `${values.schedule === undefined ? about : `seed ${seed}`} (${figures}): ${failure ? `FAILED: ${failure.message.split('\n')[0]}` : 'passed'}`
+  return `${(values.schedule ?? values.nodes) === undefined ? about : `seed ${seed}`} (${figures}): ${failure ? `FAILED: ${failure.message.split('\n')[0]}` : 'passed'}`
 }
 
 // Whoever has closed the pipe, as `head` does, wants no more.

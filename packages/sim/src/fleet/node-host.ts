@@ -39,7 +39,7 @@ interface Migrator {
 
 /** The result of the operation `fleet`. */
 export interface FleetView {
-  readonly problems: readonly { readonly message: string }[]
+  readonly problems: readonly { readonly kind: string; readonly message: string; readonly node?: string }[]
   readonly down?: readonly { readonly id: string; readonly status: string }[]
 }
 

@@ -39,6 +39,7 @@ const SCHEDULE: v.GenericSchema<Schedule> = fields({
   fleet: fields({
     nodes: countFrom(1),
     members: v.exactOptional(countFrom(0)),
+    voters: v.exactOptional(countFrom(1)),
     released: v.exactOptional(v.pipe(v.array(v.pipe(v.string(), v.regex(NODE))), v.readonly())),
     identities: flag,
     flags: text,
@@ -60,6 +61,7 @@ const SCHEDULE: v.GenericSchema<Schedule> = fields({
         says: pattern,
         inBackground: flag,
         isClumsy: flag,
+        count: v.exactOptional(countFrom(1)),
         as: v.exactOptional(
           fields({
             kind: oneOf(['program', 'class', 'sleeping objects', 'machine']),
@@ -102,8 +104,9 @@ export function readSchedule(file: string, content: string): Schedule {
 /** Names the steps that could not mean what they say. */
 export function mistakesOf({ steps }: Schedule): readonly string[] {
   const started = new Set<string>()
-  const mistakeOf = ({ do: name, on, to, workload }: Step): string | undefined => {
+  const mistakeOf = ({ count = 1, do: name, on, to, workload }: Step): string | undefined => {
     if (name === 'start') return void started.add(workload ?? 'w')
+    if (name === 'start many') return void Array.from({ length: count }, () => started.add(`w${started.size}`))
     if (on === to && NODE.test(on ?? '')) return `"on" and "to" are both ${on}`
     if (workload !== undefined && !started.has(workload)) return `no step before it starts ${workload}`
     const needsWorkload = name === 'expect answers' || [on, to].some((role) => role === 'owner' || role === 'replica')

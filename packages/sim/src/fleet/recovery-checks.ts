@@ -13,7 +13,7 @@ export async function watchFounding(run: Run): Promise<never> {
   // It ends with the run.
   for (let hasGrown = false; ; ) {
     await fleet.simulation.sleep(100)
-    for (const member of fleet.members) {
+    for (const member of fleet.witnesses) {
       const status = member.peek(({ group }) => group.status())
       if (status?.role !== 'leader' || run.isRecovering) continue
       if (status.members.incoming.length > 1) hasGrown = true

@@ -13,6 +13,8 @@ export interface FleetOptions {
   readonly nodes: number
   /** How many of them form the group. The others only join the fleet. With 0, which needs plaintext, there is no group. @defaultValue all */
   readonly members?: number
+  /** How many of the members vote. The others are added as learners, which needs plaintext. @defaultValue all */
+  readonly voters?: number
   /** The nodes that begin with the last release. */
   readonly released?: readonly string[]
   /** Whether nodes and applications have identities and a trust store. @defaultValue plaintext */
@@ -57,7 +59,9 @@ export interface Step {
   readonly inBackground?: boolean
   /** Lets the operator interrupt and repeat the commands of a recovery, and type them on any member. */
   readonly isClumsy?: boolean
-  /** For `start`. */
+  /** For `start many`: how many workloads it declares. */
+  readonly count?: number
+  /** For `start` and `start many`. */
   readonly as?: WorkloadOptions
 }
 

@@ -1,5 +1,5 @@
 import type { Product } from '../bundle/load-product.js'
-import type { Fleet } from './fleet.js'
+import type { Fleet, Views } from './fleet.js'
 import { Ledger } from './ledger.js'
 import { MACHINE_KIND } from './machine-driver.js'
 import type { NodeHost, WorkloadView } from './node-host.js'
@@ -67,17 +67,14 @@ export class Workload {
     return this.history.findLast(({ atMs }) => atMs <= ms)?.count ?? 0
   }
 
-  /** What each node says of it. */
+  /** What each node that lists it says of it. */
   views(): Readonly<Record<string, WorkloadView | undefined>> {
-    const viewOn = (on: NodeHost): WorkloadView | undefined => on.peek((node) => node.workloads().find(({ id }) => id === this.id))
-    return Object.fromEntries(this.#fleet.nodes.map((on) => [on.name, viewOn(on)]))
+    return Object.fromEntries((this.#fleet.views().get(this.id) ?? []).map(({ on, ...view }) => [on.name, view]))
   }
 
   /** The nodes that say that they run it, the one with the newest epoch first. */
-  owners(): readonly (WorkloadView & { readonly on: NodeHost })[] {
-    const owners = Object.entries(this.views()).flatMap(([name, view]) =>
-      view?.state === 'running' && (view.durable || !this.isDurable) ? [{ ...view, on: this.#fleet.named(name) }] : [],
-    )
+  owners(views: Views = this.#fleet.views()): readonly (WorkloadView & { readonly on: NodeHost })[] {
+    const owners = (views.get(this.id) ?? []).filter(({ durable, state }) => state === 'running' && (durable || !this.isDurable))
     return owners.toSorted((one, other) => other.epoch - one.epoch)
   }
 
@@ -94,9 +91,9 @@ export class Workload {
   async start(on: NodeHost): Promise<boolean> {
     const { durable, isDeclared, kind, logBytes, replicas = 1 } = this.options
     if (isDeclared) return this.apply(on)
-    if (!this.isDurable) return (await on.dwcp(`start ${this.#program(on)} --id ${this.id}`)).code === 0
+    if (!this.isDurable) return (await on.dwcp(`start ${this.putModule(on)} --id ${this.id}`)).code === 0
     if (kind !== 'machine' && logBytes === undefined && durable === undefined)
-      return (await on.dwcp(`start ${this.#program(on)} --id ${this.id} --durable --replicas ${replicas}`)).code === 0
+      return (await on.dwcp(`start ${this.putModule(on)} --id ${this.id} --durable --replicas ${replicas}`)).code === 0
     // No command sets `logBytes`, or starts a kind of an application's own.
     const what = kind === 'machine' ? { kind: MACHINE_KIND } : this.#module()
     this.#fleet.story.tell(`node.run of ${this.id}`, on.name)
@@ -109,19 +106,23 @@ export class Workload {
 
   /** Declares it with its present version. */
   async apply(on: NodeHost, flags = ''): Promise<boolean> {
-    const health = this.isClass && this.version === BAD_VERSION ? { health: { method: 'isHealthy' } } : {}
-    const spec = { kind: 'workload', name: this.id, program: `./${this.#program(on)}`, replicas: this.options.replicas ?? 1, ...health }
-    on.put(`${this.id}.json`, JSON.stringify(spec))
+    on.put(`${this.id}.json`, JSON.stringify(this.spec(this.putModule(on))))
     return (await on.dwcp(`apply ${this.id}.json --timeout 30s${flags}`)).code === 0
+  }
+
+  /** Its spec, with the module in this file. */
+  spec(file: string): object {
+    const health = this.isClass && this.version === BAD_VERSION ? { health: { method: 'isHealthy' } } : {}
+    return { kind: 'workload', name: this.id, program: `./${file}`, replicas: this.options.replicas ?? 1, ...health }
   }
 
   /** Gives it its present version. */
   async upgrade(on: NodeHost): Promise<boolean> {
-    return this.options.isDeclared ? this.apply(on, ' --retry') : (await on.dwcp(`upgrade ${this.id} ${this.#program(on)}`)).code === 0
+    return this.options.isDeclared ? this.apply(on, ' --retry') : (await on.dwcp(`upgrade ${this.id} ${this.putModule(on)}`)).code === 0
   }
 
   /** Puts its module on a host, and returns the file's name. */
-  #program(on: NodeHost): string {
+  putModule(on: NodeHost): string {
     const file = `${this.id}-${this.version}.wasm`
     on.put(file, this.#module())
     return file

@@ -4,6 +4,7 @@ import { readdirSync, readFileSync } from 'node:fs'
 import { expect, test } from 'vitest'
 import { loadProduct } from '../../src/bundle/load-product.ts'
 import { drawSchedule, PLANS } from '../../src/fleet/draw-schedule.ts'
+import { largeFleet } from '../../src/fleet/large-fleet.ts'
 import { readSchedule } from '../../src/fleet/read-schedule.ts'
 import type { Schedule } from '../../src/fleet/schedule.ts'
 import { IS_WHOLE } from '../../src/index.ts'
@@ -30,6 +31,15 @@ const due = kept.filter(({ isLong }) => IS_WHOLE || !isLong)
 test.each(due.map((schedule) => [schedule.about, schedule] as const))('%s', { timeout: RUN_MS }, async (_, schedule) => {
   for (let seed = 1; seed <= (IS_WHOLE ? 5 : 1); seed++) await passes(schedule, { seed })
 })
+
+test.runIf(IS_WHOLE)(
+  'a large group that loses a tenth of its hosts and is split loses nothing, and is soon calm',
+  { timeout: RUN_MS },
+  async () => {
+    // It has just enough learners for the rules of a large group.
+    expect((await passes(largeFleet(22, 6))).answers).toBeGreaterThan(0)
+  },
+)
 
 const SHORT: Schedule = {
   fleet: { nodes: 3, identities: true },

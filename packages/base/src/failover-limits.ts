@@ -10,12 +10,12 @@ export const DEFERRAL_MS_MAX = 30_000
 /** The transport gives a stream up when nothing has arrived on it for this long. */
 export const STREAM_SILENCE_MS: number = 2 * HANG_MS
 export const STREAM_PING_MS: number = STREAM_SILENCE_MS / 4
-/** How often membership probes a neighbour, and for how many of these intervals a confirmed suspect may refute in a small fleet. */
+/** How often membership probes a neighbour, and for how many of these intervals a confirmed suspect may refute in a small fleet. @alias */
 export const PROBE_INTERVAL_MS: number = LATE_MS
 export const SUSPICION_INTERVALS = 2
 /** A node that membership has just declared gone has been silent for about this long, or longer. */
 export const GONE_AFTER_MS: number = (1 + SUSPICION_INTERVALS) * PROBE_INTERVAL_MS
-/** A voter that hears no leader for one to two times this long starts an election. */
+/** A voter that hears no leader for one to two times this long starts an election. @alias */
 export const ELECTION_TIMEOUT_MS: number = LATE_MS
 /** How long QEMU may take for a command, while it still answers others. */
 export const QEMU_COMMAND_MS: number = 3 * HANG_MS
@@ -26,11 +26,11 @@ export const HEARTBEAT_MS: number = LATE_MS / 4
 export const FAILOVER_AFTER_MS: number = 3 * LATE_MS
 /** After its connection has ended, an owner that lives has this long to send another heartbeat. Machines wait for silence instead. */
 export const DISCONNECTED_MS: number = HEARTBEAT_MS + 50
-/** Each replica tries to take over this much later than the one before it. */
+/** Each replica tries to take over this much later than the one before it. @alias */
 export const STAGGER_MS: number = LATE_MS
-/** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. */
+/** A busy owner looks dead. A node that was replaced while it ran the workload does not take it back for silence within this time. @alias */
 export const FAILBACK_COOLDOWN_MS: number = HANG_MS
-/** A replica that answers heartbeats, but makes no progress with an append or a checkpoint for this long, has a disk that hangs. */
+/** A replica that answers heartbeats, but makes no progress with an append or a checkpoint for this long, has a disk that hangs. @alias */
 export const APPEND_TIMEOUT_MS: number = HANG_MS
 export const CHECKPOINT_TIMEOUT_MS: number = 6 * HANG_MS
 /** For how long an owner's disk may be full, or its group silent, before that counts. An election takes up to this long. */

@@ -1,5 +1,11 @@
-import type { Stopwatch } from '@dwcp/base'
 import type { Clock } from '@dwcp/interface'
+
+/** A stopwatch of `@dwcp/base`, which published declarations cannot name. */
+export interface Silence {
+  readonly elapsedMs: number
+  reset(): void
+  hasReached(limitMs: number): boolean
+}
 
 export interface StreamProgress {
   readonly receivedBytes: number
@@ -11,7 +17,7 @@ export interface StreamProgress {
 /** Measures how long the peer has been silent on a stream, and the round trip of pings. */
 export class Liveness {
   /** How long the peer has been silent, without the time in which the stream rested. */
-  readonly silence: Stopwatch
+  readonly silence: Silence
   readonly #clock: Clock
   #lastAliveMs: number
   #last: Pick<StreamProgress, 'receivedBytes' | 'deliveredSegments'> = { receivedBytes: 0, deliveredSegments: 0 }
@@ -27,7 +33,7 @@ export class Liveness {
   /** How many pings in a row neither the peer nor its kernel has answered. */
   missedPings = 0
 
-  constructor(clock: Clock, silence: Stopwatch) {
+  constructor(clock: Clock, silence: Silence) {
     this.silence = silence
     this.#clock = clock
     this.#lastAliveMs = clock.monotonicMs()

@@ -1,4 +1,4 @@
-import { asError, Deferred, messageOf, type Stopwatch } from '@dwcp/base'
+import { asError, Deferred, messageOf } from '@dwcp/base'
 import { type Clock, isDwcpError } from '@dwcp/interface'
 import { getCongestionControl, type TcpInfo, tcpInfo } from '@dwcp/native-rdma/socket'
 import type { FrameStream, ReceivedStreamFrame } from '@dwcp/native-rdma/stream'
@@ -7,7 +7,7 @@ import { amstError } from '../errors.js'
 import type { AmstLimits } from '../limits.js'
 import { EMPTY, FRAME, type Frame, type ReceivedFrame } from '../protocol/frame.js'
 import { CongestionControl, SEND_QUEUE_BYTES } from './congestion-control.js'
-import { Liveness } from './liveness.js'
+import { Liveness, type Silence } from './liveness.js'
 import { NAT_MISSED_PINGS, NAT_REST_MS } from './nat.js'
 import type { SessionMode } from './path-mode.js'
 import type { PathSample } from './path-rate.js'
@@ -30,7 +30,7 @@ export interface StreamEnvironment {
   readonly serial: number
   readonly clock: Clock
   /** The stream resets it with each sign of life. */
-  readonly silence: Stopwatch
+  readonly silence: Silence
   readonly limits: AmstLimits
   readonly mode: SessionMode
   readonly isRelayed: boolean

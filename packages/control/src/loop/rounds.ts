@@ -1,4 +1,4 @@
-import { every, type Pause, unlessAborted, Wakeups } from '@dwcp/base'
+import { every, unlessAborted, Wakeups } from '@dwcp/base'
 import type { DwcpNode } from '@dwcp/core'
 import type { Store } from '../store/store.js'
 
@@ -69,7 +69,7 @@ export class Rounds {
     }
   }
 
-  pauses(intervalMs: number): Pause {
+  pauses(intervalMs: number): (isBusy: boolean) => Promise<void> {
     return this.#wakeups.pauses(this.#store.tickClock, intervalMs, this.#store.closing)
   }
 

@@ -164,8 +164,8 @@ export class FleetDisks {
   async findOff(workload: WorkloadId): Promise<NodeDisks | undefined> {
     const survey = await this.survey(workload)
     const home = chooseNewest(this.#factsOf({ workload }, survey), this.#self)
-    // Only a start has other ways than to wait for that node.
-    if (home !== undefined && 'why' in home && home.why === 'silent')
+    // Without a whole copy, the advice for a start would be to give up data.
+    if (home !== undefined && 'why' in home && home.why === 'silent' && usableOf(survey).length === 0)
       throw disksError(
         workload,
         `the newest disks of ${workload} are on ${home.node}, which does not answer: start that node first`,

@@ -41,7 +41,10 @@ export async function loadStored(digest: string, context: OperationContext): Pro
   throw new DwcpError('ERR_CORE_NO_IMAGE', `${context.node.id} has no module with that digest: send "module"`)
 }
 
-/** To know a digest gives no right to its module, which may be another tenant's and hold its settings. @throws `ERR_CORE_DENIED` */
+/**
+ * A caller who knows a digest has no right to its module, which may be another tenant's and hold its settings.
+ * @throws `ERR_CORE_DENIED`
+ */
 export function requireOwnCaller({ role, tenant }: OperationContext): void {
   if (role !== undefined || tenant !== undefined)
     throw new DwcpError('ERR_CORE_DENIED', 'a caller from afar names no module by its digest: send "module"')

@@ -225,10 +225,16 @@ describe.runIf(host.problem === undefined)('a virtual machine', { timeout: 120_0
       await moveChecked(from, to)
     }
 
+    const lineageOf = (site: Site) => join(site.directory, 'lineage.json')
+    const identityOf = async (site: Site) => JSON.parse(await readFile(lineageOf(site), 'utf8')).identity
     await b.node.end('vm')
-    await writeFile(markOf(a), leaving)
-    await rm(join(b.directory, 'lineage.json'))
+    // A node that runs may be rewriting the machine's note, which would bring the file back.
+    await b.node.close()
+    await rm(lineageOf(b))
+    await b.restart()
     await b.run()
+    expect(await identityOf(b)).not.toBe(await identityOf(a))
+    await writeFile(markOf(a), leaving)
     await expect(b.node.migrate('vm', a.node.address)).rejects.toThrow(/has disks of its own/)
   })
 

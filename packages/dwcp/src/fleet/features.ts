@@ -87,6 +87,10 @@ const FEATURES = [
   'upgrades-by-digest',
   // Its control plane leaves the loop to the group's leader, and clears the seat of a former one.
   'loop-seat',
+  // It takes statuses directly, and asks the leader of a large group for those that gossip holds back.
+  'direct-news',
+  // It takes a checkpoint that names its module by a digest.
+  'named-modules',
 ] as const
 
 /** Something that a node understands from some version on. */

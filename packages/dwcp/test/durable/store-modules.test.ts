@@ -48,6 +48,26 @@ test('owners and replicas store a module once, also after a restart, and it goes
   expect(pathsIn(directory)).toEqual([])
 })
 
+test('a replica is sent a module only if it lacks it, or its file is damaged', async () => {
+  const directory = newDirectory()
+  await using replica = await openStore(directory)
+  await using owner = await openStore()
+  const isSent = async (id: string): Promise<boolean> => {
+    const disk = replica.disk(id)
+    const frames: Uint8Array[] = []
+    async function* noted(bytes: AsyncIterable<Uint8Array>) {
+      for await (const piece of bytes) yield (frames.push(piece), piece)
+    }
+    const remote = { ...disk, findsModules: true, checkpoint: (bytes: AsyncIterable<Uint8Array>) => disk.checkpoint(noted(bytes)) }
+    await (await create(owner, id)).addDisk('replica', remote, { content: undefined })
+    return Buffer.concat(frames).includes(Buffer.from(FIRST))
+  }
+  expect([await isSent('a'), await isSent('b')]).toEqual([true, false])
+  await FILE_FAULTS.changed(pathsIn(directory)[0] ?? '', 100_000)
+  expect([await isSent('c'), await isSent('d')]).toEqual([true, false])
+  await new Counter().raise(await started(replica.recover('b', 2)))
+})
+
 test.each([
   ['changed', 'bytes'],
   ['cut', 'files'],

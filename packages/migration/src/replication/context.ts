@@ -14,6 +14,8 @@ export interface KeepersOptions {
   readonly candidates: (workload: WorkloadId) => readonly NodeId[]
   /** Whether the link to a node is fast enough for whole copies to go through lanes. @defaultValue none is */
   readonly usesPipe?: (node: NodeId) => boolean
+  /** Whether a node takes a checkpoint that only names its module. @defaultValue none does */
+  readonly findsModules?: (node: NodeId) => boolean
   /** Makes the owners replace each copy on this node, also the one that stays behind when a workload moves away. */
   readonly keepsNoCopies?: boolean
   /** Whether a node may neither keep nor take over a workload. A copy that it has is moved. @defaultValue each may */

@@ -20,6 +20,8 @@ export interface StateDisk {
    * @throws the same as `append`.
    */
   checkpoint(bytes: AsyncIterable<Uint8Array>, signal?: AbortSignal, receive?: ReceiveRun): Promise<void>
+  /** Whether a checkpoint may name its module. One whose module the disk lacks is refused with `ERR_MIGRATION_STATE_INVALID`. */
+  readonly findsModules?: boolean
   /** Opens a pipe for the pages of one checkpoint. Without one, the bytes of that checkpoint must announce no run. */
   openPipe?(): Promise<PeerPipe | undefined>
 }

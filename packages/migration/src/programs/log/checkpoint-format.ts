@@ -51,13 +51,15 @@ export interface ImageLayout {
  */
 export type CheckpointPart =
   | { readonly kind: 'module'; readonly module: Uint8Array }
+  /** Stands for a module on the way to a replica. */
+  | { readonly kind: 'module-name'; readonly sha256: string }
   | { readonly kind: 'base'; readonly digest: string }
   | { readonly kind: 'pages'; readonly pages: Uint32Array; readonly bytes: Uint8Array }
   | PipedPart
   | { readonly kind: 'state'; readonly state: CheckpointState }
   | { readonly kind: 'image'; readonly image: ImageLayout }
 
-const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5, piped: 7 } as const
+const KINDS = { module: 1, base: 2, pages: 3, state: 4, image: 5, piped: 7, 'module-name': 8 } as const
 /** The state of a stopped program has a kind of its own, so that former versions, which would run the program, cannot read it. */
 const STOPPED_STATE_KIND = 6
 /** A part begins with the CRC-32 of its other bytes. */
@@ -90,6 +92,8 @@ function writeFields(head: ByteWriter, part: CheckpointPart): Uint8Array | undef
   switch (part.kind) {
     case 'module':
       return part.module
+    case 'module-name':
+      return void head.text16(part.sha256)
     case 'base':
       return void head.text16(part.digest)
     case 'image':
@@ -122,6 +126,8 @@ export function decodePart(frame: Uint8Array, maxMemoryBytes: number = MAX_MEMOR
   switch (kind) {
     case KINDS.module:
       return { kind: 'module', module: sharedModule(reader.rest()) }
+    case KINDS['module-name']:
+      return { kind: 'module-name', sha256: reader.text16() }
     case KINDS.base:
       return { kind: 'base', digest: reader.text16() }
     case KINDS.image: {

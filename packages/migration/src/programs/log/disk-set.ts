@@ -1,10 +1,12 @@
 import { Notifier, sleep, unlessAborted } from '@dwcp/base'
 import type { AddDiskOptions, DiskContent, LogRecord } from '@dwcp/interface'
-import { systemClock } from '@dwcp/interface'
+import { isDwcpError, systemClock } from '@dwcp/interface'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import { wasmError } from '../errors.js'
+import { SHARED_MODULE_BYTES } from '../module/module-files.js'
+import { sha256Of } from '../module/shared-modules.js'
 import { confirming, RECORD_KINDS } from '../worker/record-format.js'
 import { type CheckpointPart, encodeParts } from './checkpoint-format.js'
 import { DiskFeed } from './disk-feed.js'
@@ -207,19 +209,23 @@ export class DiskSet {
 
   async #sendCheckpoint(replica: OtherDisk): Promise<void> {
     const { signal } = replica.feed
-    const send = async (isWhole: boolean, pipe?: PeerPipe): Promise<void> => {
-      const bytes = encodeParts(
-        this.#local.read(isWhole, () => pipe !== undefined),
-        pipe,
-      )
+    // Beside a memory that is worth a pipe, the module does not count.
+    const send = async (isWhole: boolean, pipe?: PeerPipe, mayName = !pipe && replica.disk.findsModules): Promise<void> => {
+      let hasNamed = false
+      const parts = this.#local.read(isWhole, () => pipe !== undefined)
+      const bytes = encodeParts(mayName ? namingModule(parts, () => (hasNamed = true)) : parts, pipe)
       try {
         signal.throwIfAborted()
-        await unlessAborted(signal, replica.disk.checkpoint(bytes, signal))
+        return await unlessAborted(signal, replica.disk.checkpoint(bytes, signal))
+      } catch (error) {
+        const code = isDwcpError(error) && (error.details['peerCode'] ?? error.code)
+        if (!hasNamed || code !== 'ERR_MIGRATION_STATE_INVALID') throw error
       } finally {
         // This comes first, since the bytes may be waiting for a run.
         pipe?.[Symbol.dispose]()
         await bytes.return(undefined)
       }
+      return send(isWhole, undefined, false)
     }
     const { base, state } = this.#local
     const sendWhole = async (): Promise<void> => {
@@ -260,5 +266,13 @@ export class DiskSet {
       }
       await sleep(systemClock, FULL_RETRY_MS, this.#feed.signal)
     }
+  }
+}
+
+async function* namingModule(parts: AsyncIterable<CheckpointPart>, onNamed: () => void): AsyncGenerator<CheckpointPart> {
+  for await (const part of parts) {
+    const isShared = part.kind === 'module' && part.module.length >= SHARED_MODULE_BYTES
+    if (isShared) onNamed()
+    yield isShared ? { kind: 'module-name', sha256: sha256Of(part.module) } : part
   }
 }

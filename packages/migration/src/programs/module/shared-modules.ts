@@ -32,9 +32,10 @@ export function sharedModule(bytes: Uint8Array): Uint8Array {
 export function programDigest(module: Uint8Array): string {
   const abi = abiOf(module)
   const { source } = moduleTraits(module)
-  const hash = (derivedOf(module).sha256 ??= createHash('sha256').update(module).digest('hex'))
-  return `sha-256:${hash}${abi === '1' ? '' : `;abi=${abi}`}${source ? `;source=${source}` : ''}`
+  return `sha-256:${sha256Of(module)}${abi === '1' ? '' : `;abi=${abi}`}${source ? `;source=${source}` : ''}`
 }
+
+export const sha256Of = (module: Uint8Array): string => (derivedOf(module).sha256 ??= createHash('sha256').update(module).digest('hex'))
 
 /** The module in memory that threads can share. No program can reach that. */
 export function forThreads(bytes: Uint8Array): Uint8Array {

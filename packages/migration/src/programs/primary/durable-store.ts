@@ -11,9 +11,9 @@ import type { StateDisk } from '../../replication/state-disk.js'
 import { endSpares } from '../driver/spare-threads.js'
 import { checkRun } from '../driver/wasm-driver.js'
 import type { WasmDriverOptions } from '../driver/wasm-options.js'
-import { wasmError } from '../errors.js'
+import { invalidState, wasmError } from '../errors.js'
 import { summaryOf } from '../log/checkpoint-copies.js'
-import { decodeParts } from '../log/checkpoint-format.js'
+import { type CheckpointPart, decodeParts } from '../log/checkpoint-format.js'
 import { DiskHealth, damaged, reasonOf } from '../log/disk-health.js'
 import { DiskTarget } from '../log/disk-target.js'
 import type { CheckpointSummary, DurableStore, DurableTarget, DurableWorkload } from '../log/durable-types.js'
@@ -137,7 +137,7 @@ class FileStore implements DurableStore {
         const borrowed = this.#borrow(id)
         using linked = new LinkedAbort(signal, borrowed.signal)
         const parts = decodeParts(untilAborted(bytes, linked.signal), this.#runtime.limits, receive)
-        await borrowed.disk.write(new MemoryDigest(this.#runtime.hash).verify(parts), linked.signal)
+        await borrowed.disk.write(new MemoryDigest(this.#runtime.hash).verify(this.#withModules(parts)), linked.signal)
       },
     }
   }
@@ -275,6 +275,14 @@ class FileStore implements DurableStore {
     }
     await Promise.all([...this.#entries.values()].map(close))
     await Promise.all([this.#wal.close(), endSpares()])
+  }
+
+  async *#withModules(parts: AsyncIterable<CheckpointPart>): AsyncGenerator<CheckpointPart> {
+    for await (const part of parts) {
+      const module = part.kind === 'module-name' ? await this.#modules.find(part.sha256) : undefined
+      if (part.kind === 'module-name' && module === undefined) throw invalidState('this disk lacks the module that a checkpoint names')
+      yield module === undefined ? part : { kind: 'module', module }
+    }
   }
 
   /** Each disk has its records in memory, so a damaged log costs no copy. @returns the damage that it has mended */

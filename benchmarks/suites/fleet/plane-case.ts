@@ -38,9 +38,11 @@ const TIMES = [
   'after the split: all have their replicas',
 ] as const
 const MOST_GAINED = 'after the kill: most copies that one node has gained'
+const NEW_OWNERS = 'before the kill: changes of owner'
 const METRICS: readonly Metric[] = [
   ...TIMES.map((name) => ({ name, unit: 's' })),
   ...Object.values(COSTS).flatMap(([cost, unit]) => ['leader', 'learner'].map((role) => ({ name: `${cost} at rest: ${role}`, unit }))),
+  { name: NEW_OWNERS, unit: 'changes' },
   { name: MOST_GAINED, unit: 'copies' },
 ].map((metric) => ({ ...metric, better: 'lower', exact: false }))
 const CALLER = 'caller'
@@ -165,6 +167,11 @@ class PlaneRun {
     await this.#apply(program, this.#size.classes)
     this.#keepTime('the release is rolled out', beganMs)
     await this.#askCaller('sweep', { isReleased: true })
+    // No node has failed so far, so each is a needless failover, or a move of the loop.
+    this.#keep(
+      NEW_OWNERS,
+      (await this.#grants()).reduce((sum, { epoch }) => sum + epoch - 1, 0),
+    )
   }
 
   async kill(): Promise<void> {

@@ -33,6 +33,8 @@ const CHANNEL = 'fleet-calls'
 const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
   ['find', 3_000],
   ['program', 3_000],
+  ['news', 3_000],
+  ['news-since', 3_000],
   ['expect', 5_000],
   ['effects', 5_000],
   ['flags', 3_000],
@@ -55,6 +57,8 @@ const QUESTION_SILENCE_MS: ReadonlyMap<unknown, number> = new Map([
 const ORDER_SILENCE_MS = 30_000
 /** How long a peer may be silent that the fleet calls gone. One that has just come back answers within this time. */
 const GONE_SILENCE_MS = 3_000
+/** A peer that says that it is at work is asked only once in this time, so that slow work attracts no more. */
+const WORKING_POLL_MS = 1_000
 const MESSAGE_LIFE_MS = 3_000
 /** Requests that may be larger than a message. */
 const WITH_MODULE: readonly string[] = ['run', 'upgrade']
@@ -126,9 +130,11 @@ export class FleetCalls implements Disposable {
     const onProgress = ending.abortIfStalled(clock, silenceMs, () => unanswered())
     const result = new Deferred<unknown>()
     let isMissing = true
+    let pollMs = RETRY_MS
     let heardMs = clock.monotonicMs()
     this.#waiting.set(keyOf(to, id), (reply) => {
       heardMs = clock.monotonicMs()
+      pollMs = reply.kind === 'working' ? WORKING_POLL_MS : RETRY_MS
       if (reply.kind === 'answer') result.resolve(reply.value)
       else if (reply.kind === 'refusal')
         ending.abort(new DwcpError(reply.code, reply.message, { retryable: reply.retryable, details: { node: to } }))
@@ -143,7 +149,7 @@ export class FleetCalls implements Disposable {
         else if (!WITH_MODULE.includes(request.kind)) this.#post(to, { kind: 'ask', id, request })
         else await this.#sendModule(to, { kind: 'ask', id, request }, ending.signal, onProgress)
         isMissing = false
-        await sleep(clock, RETRY_MS, ending.signal)
+        await sleep(clock, pollMs, ending.signal)
       }
     }
     repeat().catch((error: unknown) => ending.abort(error))

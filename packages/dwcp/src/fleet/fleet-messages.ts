@@ -76,6 +76,13 @@ export type FleetRecord =
   | { readonly members: readonly NodeId[] }
   | { readonly traits: Readonly<Record<string, HostTraits>> }
 
+/** The record of a workload that its node has told directly. `number` orders it among that node's other records and its writes. */
+export interface EarlyRecord {
+  readonly node: NodeId
+  readonly number: number
+  readonly record: FleetRecord
+}
+
 /** A durable workload that a node owns and has not loaded, so that it has no record of its own. */
 export interface Unloaded {
   readonly id: WorkloadId
@@ -112,6 +119,8 @@ export type FleetRequest =
   | { readonly kind: 'secret-key'; readonly id: string; readonly shallFetch: boolean; readonly workload?: never }
   /** Asks a member to send an image that it keeps for a spec. */
   | { readonly kind: 'image'; readonly digest: string; readonly workload?: never }
+  | { readonly kind: 'news'; readonly number: number; readonly records: readonly FleetRecord[]; readonly workload?: never }
+  | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
   | ({ readonly kind: 'reconfigure'; readonly workload?: never } & Readonly<Record<'add' | 'learn' | 'remove', readonly NodeId[]>>)
@@ -303,6 +312,12 @@ export const RecordSchema: v.GenericSchema<unknown, FleetRecord> = v.union([
   v.object({ members: v.array(Name) }),
   v.object({ traits: v.record(Name, v.record(Name, v.string())) }),
 ])
+
+/** How many records are told in one message. */
+export const NEWS_PAGE = 128
+export const NewsPageSchema: v.GenericSchema<unknown, readonly (EarlyRecord & { readonly position: number })[]> = v.array(
+  v.object({ node: Name, number: Epoch, record: RecordSchema, position: Epoch }),
+)
 
 export const ProgramSchema: v.GenericSchema<ProgramAnswer> = v.object({
   epoch: Epoch,

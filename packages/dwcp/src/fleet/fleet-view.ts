@@ -10,6 +10,7 @@ import type { PeerDomains } from '../links/peer-domains.js'
 import type { DiskFault } from '../workloads/health-types.js'
 import { deriveStatus, type WorkloadStatusName } from '../workloads/workload-status.js'
 import type { NodeDisks } from './disk-records.js'
+import type { EarlyRecords } from './early-records.js'
 import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
@@ -46,13 +47,13 @@ export class FleetView implements Disposable {
   /** Grows with each change. */
   version = 0
 
-  constructor(parts: FleetViewParts) {
+  constructor(parts: FleetViewParts, records: Pick<EarlyRecords, 'entries' | 'onChange'>) {
     this.#parts = parts
     this.#self = parts.network.transport.self
-    for (const entry of parts.shared.entries()) this.#store(entry)
+    for (const entry of records.entries()) this.#store(entry)
     for (const { id } of parts.membership.members()) this.#noteFault(id)
     this.#listeners = [
-      parts.shared.onChange((entry) => this.#store(entry)),
+      records.onChange((entry) => this.#store(entry)),
       parts.membership.onChange(({ id }) => {
         this.#noteFault(id)
         this.report('nodes', id)

@@ -29,6 +29,7 @@ function open(others = 0) {
     },
     membership: { members: () => Array(others), update: () => node.updates++, onChange: () => nothing },
     view: { report() {} },
+    direct: { noteWrite() {} },
     ownMetadata: () => ({ free: { cpuMilli: 0, memoryBytes: node.freeBytes } }),
     ownRecords: () => (node.publishedMs.push(node.nowMs), records),
     isMigrating: () => node.isMigrating,

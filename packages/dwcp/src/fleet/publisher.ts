@@ -4,10 +4,12 @@ import type { Logger, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import { type Activity, REST_MS } from '../activity.js'
 import type { Network } from '../links/network.js'
+import type { DirectNews, Giver } from './direct-news.js'
+import { WRITTEN_KEY } from './early-records.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { PublishedWorkload } from './fleet-types.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
-import { delayOfMetadata, delayOfRecord } from './news-delays.js'
+import { delayOfMetadata, delayOfRecord, ROUTINE_MS, SMALL_FLEET } from './news-delays.js'
 
 /** How long changes are collected. */
 const COLLECT_MS = 200
@@ -18,12 +20,11 @@ const COMPARE_MS = 2_000
 /** A rate is published again when it differs by this factor. */
 const RATE_CHANGE_RATIO = 1.25
 const FORECAST_MS = 10_000
-/** With up to so many other members, no news is held back. */
-const SMALL_FLEET = 24
 
 interface PublisherParts extends FleetViewParts {
   readonly activity: Pick<Activity, 'isResting' | 'stirs'>
   readonly view: FleetView
+  readonly direct: DirectNews
   readonly logger: Logger
   /** Whether a workload is migrating from or to this node. */
   readonly isMigrating: () => boolean
@@ -81,12 +82,17 @@ export class Publisher implements Disposable {
     this.#schedule(0, () => this.publish())
   }
 
+  /** Publishes the result of an order. In a large group only its giver and the leader hear of it at once. */
+  publishFor(giver: Giver): void {
+    this.publish(this.#parts.direct.isOn, giver)
+  }
+
   /** @param mayDelay - Whether a large fleet may hear later of records that are no bad news. */
-  publish(mayDelay = false): void {
+  publish(mayDelay = false, giver?: Giver): void {
     if (this.#isClosed) return
     this.#isCollecting = false
     this.#schedule(COMPARE_MS)
-    const { activity, logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
+    const { activity, direct, logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
     const { self } = network.transport
     const metadata = ownMetadata()
     if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
@@ -98,11 +104,16 @@ export class Publisher implements Disposable {
     this.#records = new Map([...ownRecords()].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
     for (const key of new Set([...former.keys(), ...this.#records.keys()]))
       if (former.get(key) !== this.#records.get(key)) view.report(key, self)
-    const delaysMs = [...new Set([...this.#written.keys(), ...this.#records.keys()])]
+    const changes = [...new Set([...this.#written.keys(), ...this.#records.keys()])]
       .map((key) => [this.#written.get(key), this.#records.get(key)] as const)
-      .flatMap(([told, next]) => (isDeepStrictEqual(told, next) ? [] : [mayDelay ? delayOfRecord(told, next) : 0]))
+      .filter(([told, next]) => !isDeepStrictEqual(told, next))
+    const isDirect = mayDelay && (changes.length > 0 || direct.isAhead) && direct.isOn
+    const delaysMs = changes.map(([told, next]) => (mayDelay ? delayOfRecord(told, next, isDirect) : 0))
+    // Whoever was told of a change must also learn that it was undone.
+    if (isDirect && direct.isAhead) delaysMs.push(ROUTINE_MS)
     // Without a change, the write still corrects what a former process has left.
-    if (!this.#isDue('records', delaysMs) && delaysMs.length > 0) return
+    if (!this.#isDue('records', delaysMs) && delaysMs.length > 0)
+      return isDirect ? direct.tell(this.#records, this.#written, giver) : undefined
     try {
       if (membership.members().length > 0) this.#write()
       if (this.#dueMs.metadata === Infinity && activity.isResting) this.#rest()
@@ -146,16 +157,17 @@ export class Publisher implements Disposable {
   }
 
   #write(): void {
-    const { network, shared } = this.#parts
+    const { direct, network, shared } = this.#parts
     this.#hasWritten = true
     for (const key of this.#stored) {
-      if (this.#records.has(key)) continue
+      if (this.#records.has(key) || key === WRITTEN_KEY) continue
       shared.delete(key)
       this.#stored.delete(key)
     }
     for (const [key, record] of this.#records)
       if (!isDeepStrictEqual(shared.get(network.transport.self, key), record)) shared.set(key, record)
     this.#written = this.#records
+    direct.noteWrite(this.#records)
   }
 }
 

@@ -1,6 +1,7 @@
 import type { NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { nameTaken } from '../workloads/free-name.js'
+import type { DirectNews } from './direct-news.js'
 import type { FleetCalls } from './fleet-calls.js'
 import { Epoch } from './fleet-messages.js'
 import type { FleetView } from './fleet-view.js'
@@ -16,6 +17,7 @@ interface NameParts {
   readonly self: NodeId
   readonly view: FleetView
   readonly calls: FleetCalls
+  readonly news: Pick<DirectNews, 'refresh'>
   /** The epoch of a workload that runs here, or 0 if it is arriving. */
   readonly epochHere: (workload: WorkloadId) => number | undefined
 }
@@ -83,7 +85,8 @@ export class WorkloadNames {
   }
 
   async #search(workload: WorkloadId, isStarting: boolean): Promise<Holder | undefined> {
-    const { calls, view } = this.#parts
+    const { calls, news, view } = this.#parts
+    await news.refresh()
     const listed = view.holders(workload)
     const ask = async (node: NodeId): Promise<Holder | undefined> => {
       try {

@@ -6,6 +6,8 @@ import type { DoorStatus, NodeId, Principal, WorkloadId } from '@dwcp/interface'
 import { v1Mask } from '../flags/flags.js'
 import { Checkpoints } from '../fleet/checkpoints.js'
 import { dialFormerContacts, type JoinAnswer, keepDialling, keepJoined, whyNotJoined } from '../fleet/contacts.js'
+import { DirectNews } from '../fleet/direct-news.js'
+import { EarlyRecords } from '../fleet/early-records.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
@@ -41,6 +43,8 @@ export interface FleetParts extends AsyncDisposable {
   readonly view: FleetView
   readonly statuses: FleetStatuses
   readonly publisher: Publisher
+  readonly news: DirectNews
+  readonly early: EarlyRecords
   readonly scheduler: Scheduler
   readonly starter: Starter
   readonly mover: Mover
@@ -111,8 +115,14 @@ export function openFleet(
       return group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
   }
-  const view = own(new FleetView(viewParts))
-  const publisher = own(new Publisher({ ...viewParts, activity, view, logger, isMigrating: () => migrator.isBusy() }))
+  const early = new EarlyRecords(sources.shared, clock)
+  const view = own(new FleetView(viewParts, early))
+  const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
+  const maxModuleBytes = kinds.require().maxImageBytes ?? 0
+  const isGone = (node: NodeId): boolean => !network.isConnected(node) && view.named(node).some(({ state }) => state === 'gone')
+  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
+  const news = new DirectNews({ ...viewParts, self: options.id, group, view, early, calls })
+  const publisher = own(new Publisher({ ...viewParts, activity, view, direct: news, logger, isMigrating: () => migrator.isBusy() }))
   activity.isWorking = () => migrator.isBusy() || table.names().some((id) => table.find(id)?.sleep === undefined)
   own(sources.membership.onChange(() => activity.stir()))
   // This node may have a baseline of a workload that has ended elsewhere.
@@ -152,18 +162,13 @@ export function openFleet(
     void handOverLead({ group, whyNotLead: () => whyNotLead(options.id), canLead, clock, logger, signal: closing })
   }
 
-  const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
-  const maxModuleBytes = kinds.require().maxImageBytes ?? 0
-  const isGone = (node: NodeId): boolean =>
-    !network.isConnected(node) && view.nodes().some((one) => one.id === node && one.state === 'gone')
-  const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
   const directory = join(options.dataDirectory, 'images')
   const launches = own(new Launches({ transport, kinds, directory, authorize, closing, clock }))
   const epochHere = (workload: WorkloadId): number | undefined => {
     if (table.has(workload)) return ownership.known(workload)?.epoch ?? 0
     return migrator.arrival(workload) === undefined ? undefined : 0
   }
-  const names = new WorkloadNames({ self: options.id, view, calls, epochHere })
+  const names = new WorkloadNames({ self: options.id, view, calls, news, epochHere })
   room.keepWhile((workload) => names.isStarting(workload))
   const disks = new FleetDisks({ ...context, ...runtime, local, view, calls })
   const statuses = new FleetStatuses({
@@ -203,6 +208,8 @@ export function openFleet(
     view,
     statuses,
     publisher,
+    news,
+    early,
     scheduler,
     starter,
     mover,

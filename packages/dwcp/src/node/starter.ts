@@ -97,7 +97,7 @@ export class Starter {
     const { launches, publisher, room } = this.#parts
     room.takeExpected(request.workload, from)
     const { epoch } = await launches.receive(request, async (launch) => this.#runHere(await this.#inspectOrRefuse(launch), true, signal))
-    publisher.publish()
+    publisher.publishFor({ node: from, workload: request.workload })
     return epoch
   }
 

@@ -78,6 +78,7 @@ export class Dispatcher implements NodeOperations {
     const origin = withoutUndefined({ ...parseArguments(Origin, caller), onBehalfOf: caller.principal })
     return this.#run({ name, entry, args, caller }, async (parsed, context) => {
       const carryOut = async (): Promise<unknown> => {
+        if (entry.right !== 'request') await context.fleet.news.refresh()
         if (entry.needsOneWorkload && v.is(Subject, parsed)) await requireOneWorkload(parsed.workload, context)
         return forwardOrHandle(entry, parsed, { ...context, origin })
       }

@@ -2,7 +2,16 @@ import { withoutUndefined } from '@dwcp/base'
 import * as v from 'valibot'
 import { OrdersSchema } from '../flags/flag-orders.js'
 import { EchoSchema } from '../fleet/flag-exchange.js'
-import { Epoch, ImageSchema, NeedsSchema, ProgramSchema, RunSchema } from '../fleet/fleet-messages.js'
+import {
+  Epoch,
+  ImageSchema,
+  NEWS_PAGE,
+  NeedsSchema,
+  NewsPageSchema,
+  ProgramSchema,
+  RecordSchema,
+  RunSchema,
+} from '../fleet/fleet-messages.js'
 import { noRoom } from '../fleet/room.js'
 import { EffectUsesSchema, whyEffectsFail } from '../kinds/programs/calls/effect-uses.js'
 import { Name } from '../links/message-parser.js'
@@ -31,6 +40,24 @@ export const PEER_OPERATIONS: Operations = {
       if (grant === undefined || (isDurable && !grant.active)) return undefined
       return { epoch: grant.epoch, isDurable, ...withoutUndefined({ program: isDurable ? durable.current?.program(workload) : undefined }) }
     },
+  }),
+
+  news: operation({
+    summary: "Takes the records of the caller's workloads ahead of gossip.",
+    right: 'view',
+    args: v.object({ number: Epoch, records: v.pipe(v.array(RecordSchema), v.maxLength(NEWS_PAGE)) }),
+    result: v.void(),
+    async handle({ number, records }, context) {
+      for (const record of records) context.fleet.early.take({ node: peerOf(context), number, record })
+    },
+  }),
+
+  'news-since': operation({
+    summary: 'Gives the next of the records that this node has taken ahead of gossip.',
+    right: 'view',
+    args: v.object({ position: Epoch }),
+    result: NewsPageSchema,
+    handle: async ({ position }, { fleet }) => fleet.early.since(position).slice(0, NEWS_PAGE),
   }),
 
   expect: operation({

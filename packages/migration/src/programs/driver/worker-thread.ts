@@ -17,6 +17,7 @@ import { heldEngines, holdEngine } from './held-engines.js'
 import { returnMemorySoon } from './memory-return.js'
 import { keepSpare, takeSpare } from './spare-threads.js'
 import type { WasmRuntime } from './wasm-options.js'
+import { watchWorker } from './watch-worker.js'
 
 /** How the run of a workload on this node ended. */
 export type WorkloadEnd =
@@ -204,6 +205,12 @@ export class WorkerThread {
     this.#die(wasmError('ERR_WORKLOAD_CRASHED', `the worker of "${this.#workload}" hangs`))
   }
 
+  /** @param limit - The name of the option that has the value `limitMs`. */
+  endAsSilent(limitMs: number, limit: string): void {
+    const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limitMs} ms (${limit})`)
+    void this.terminate({ kind: 'failed', error })
+  }
+
   async #clear(): Promise<void> {
     if (this.#clearing === undefined) this.#post(CLEAR)
     this.#clearing ??= new Deferred()
@@ -244,19 +251,12 @@ export class WorkerThread {
   /** Tells the worker its share of a core. It cannot pause within a slice, so one that never answers would take a whole core. */
   #followLimit(): void {
     const { limitsOf, maxSilentMs = Number.POSITIVE_INFINITY } = this.#runtime
-    const tickMs = Math.min(LIMIT_POLL_MS, maxSilentMs)
-    let silentMs = 0
-    const onReply = (): void => void (silentMs = 0)
-    const tell = (): void => {
-      if (silentMs === 0) this.call('share', (limitsOf?.(this.#workload)?.cpuMilli ?? 1000) / 1000).then(onReply, onReply)
-      silentMs += tickMs
-      if (silentMs <= maxSilentMs + tickMs) return
-      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${maxSilentMs} ms (stopTimeoutMs)`)
-      void this.terminate({ kind: 'failed', error })
-    }
-    tell()
-    const timer = setInterval(tell, tickMs).unref()
-    void this.#gone.promise.then(() => clearInterval(timer))
+    const ask = (): Promise<unknown> => this.call('share', (limitsOf?.(this.#workload)?.cpuMilli ?? 1000) / 1000)
+    // The watch notices a worker that does not answer.
+    ask().catch(() => undefined)
+    const onSilent = (limitMs: number): void => this.endAsSilent(limitMs, 'stopTimeoutMs')
+    const watch = watchWorker({ tickMs: Math.min(LIMIT_POLL_MS, maxSilentMs), ask, limitMs: () => maxSilentMs, onSilent })
+    void this.#gone.promise.then(() => watch[Symbol.dispose]())
   }
 
   readonly #postRequests = (): void => {

@@ -4,8 +4,8 @@ import type { Hash } from '@dwcp/native-rdma/hash'
 import { batchesOf } from '../../engine/pages/page-lists.js'
 import type { WasmDriverOptions, WasmRuntime } from '../driver/wasm-options.js'
 import { WorkerWasmWorkload } from '../driver/wasm-workload.js'
+import { watchWorker } from '../driver/watch-worker.js'
 import { type ProgramSetup, WorkerThread } from '../driver/worker-thread.js'
-import { wasmError } from '../errors.js'
 import { batchBuffers } from '../module/buffers.js'
 import { moduleTraits, outlineOf } from '../module/class-module.js'
 import { programDigest } from '../module/shared-modules.js'
@@ -58,7 +58,7 @@ export class Instance {
   readonly #runtime: Runtime
   #options: InstanceOptions
   readonly #digest: MemoryDigest
-  #watch: NodeJS.Timeout | undefined
+  #watch: Disposable | undefined
   outline: Uint8Array
   /** The limit for how long the worker may be silent. */
   limit: 'stopTimeoutMs' | 'upgradeTimeoutMs' = 'stopTimeoutMs'
@@ -116,21 +116,15 @@ export class Instance {
     return this.thread.load(this.module, limits, { ...setup, currentWork: this.currentWork?.buffer })
   }
 
-  /**
-   * Ends the worker if it does not respond within its `limit`. This counts ticks and reads no clock, so that a process which was
-   * suspended does not blame its programs.
-   */
+  /** Ends the worker if it does not respond within its `limit`. */
   watch(): void {
     const { limits } = this.#runtime
-    const tickMs = Math.min(limits.stopTimeoutMs, limits.upgradeTimeoutMs) / WATCH_TICKS
-    let silentTicks = 0
-    const onReply = (): void => void (silentTicks = 0)
-    this.#watch ??= setInterval(() => {
-      if (silentTicks++ === 0) this.thread.call('ping', this.#runtime.hasOlderPeers?.() === true).then(onReply, onReply)
-      if (silentTicks <= Math.round(limits[this.limit] / tickMs)) return
-      const error = wasmError('ERR_WORKLOAD_TRAPPED', `the program has not returned within ${limits[this.limit]} ms (${this.limit})`)
-      void this.thread.terminate({ kind: 'failed', error })
-    }, tickMs).unref()
+    this.#watch ??= watchWorker({
+      tickMs: Math.min(limits.stopTimeoutMs, limits.upgradeTimeoutMs) / WATCH_TICKS,
+      ask: () => this.thread.call('ping', this.#runtime.hasOlderPeers?.() === true),
+      limitMs: () => limits[this.limit],
+      onSilent: (limitMs) => this.thread.endAsSilent(limitMs, this.limit),
+    })
   }
 
   /** Copies a checkpoint out of the worker. It is whole unless it has a `base`. Pages are valid until the next part is asked for. */
@@ -163,12 +157,12 @@ export class Instance {
 
   /** Closes it after a move. The worker stays while its memory is copied for a baseline. */
   release(lost: Grant): Promise<void> {
-    clearInterval(this.#watch)
+    this.#watch?.[Symbol.dispose]()
     return this.workload.release(lost)
   }
 
   close(): Promise<void> {
-    clearInterval(this.#watch)
+    this.#watch?.[Symbol.dispose]()
     return this.workload.close()
   }
 }

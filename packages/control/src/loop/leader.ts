@@ -20,8 +20,8 @@ const RESTING_TICK_MS = 10_000
 const SETTLED: readonly WorkloadState[] = ['running', 'finished', 'paused', 'handed over', 'failed']
 /** Changes come in bursts, for which one plan is made. */
 const COLLECT_MS = 10
-/** The loop rests so many times as long as a plan has taken, up to `TICK_MS`. Its node is a voter, and the group needs it too. */
-const REST_RATIO = 3
+/** The loop rests so many times as long as a plan has taken, up to `mostMs`. Its node is a voter, and the group needs it too. */
+const REST = { ratio: 7, mostMs: 1_000 }
 const MODULES_MAX = 16
 const ORDERS: readonly Action['action'][] = ['start', 'upgrade', 'revive', 'move', 'end']
 
@@ -88,7 +88,7 @@ export class Leader {
       }
       if (!isSettled) this.#tickMs = TICK_MS
       using _tick = store.tickClock.after(isSettled ? tickMs : TICK_MS, () => this.#wake.notify())
-      const restMs = Math.min(REST_RATIO * this.#planMs, TICK_MS)
+      const restMs = Math.min(REST.ratio * this.#planMs, REST.mostMs)
       await sleepUntilAborted(store.clock, Math.max(COLLECT_MS, restMs, Math.min(store.clock.monotonicMs() - startMs, 50)), signal)
       await unlessAborted(signal, woken).catch(() => undefined)
     }

@@ -24,7 +24,8 @@ export class Rounds {
   /** Whether the figures of a workload on this node may change. Those of one that has slept for a while do not. */
   get hasActiveWorkload(): boolean {
     const node = this.#node
-    const isAwake = (name: string): boolean => node.workloads(name).some(({ durable, state }) => state === 'running' && !durable?.isAsleep)
+    const isAwake = (name: string): boolean =>
+      node.workload(name)?.sleep === undefined && node.workloads(name).some(({ state }) => state === 'running')
     if (this.#store.clock.monotonicMs() - this.#workloadChangedMs < SETTLE_MS) return true
     return node.ownership.allKnown(node.id).some(({ ended, workload }) => ended === undefined && isAwake(workload))
   }

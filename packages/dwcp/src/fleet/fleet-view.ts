@@ -27,7 +27,8 @@ export interface FleetViewParts {
   readonly shared: OwnedMap<unknown>
   /** What this node would publish now. */
   readonly ownMetadata: () => NodeMetadata
-  readonly ownRecords: () => FleetRecords
+  /** It may leave out those that are not in the list `only`. */
+  readonly ownRecords: (only?: string) => FleetRecords
   readonly clock: Clock
 }
 
@@ -36,7 +37,8 @@ export class FleetView implements Disposable {
   readonly changes: Broadcast<FleetChange> = new Broadcast()
   readonly #parts: FleetViewParts
   readonly #self: NodeId
-  readonly #records = new Map<NodeId, Map<string, FleetRecord>>()
+  /** The records of the other nodes, by their lists. So a question about the nodes does not go through all workloads and links. */
+  readonly #lists = new Map<string, Map<NodeId, Map<string, FleetRecord>>>()
   /** The nodes that have a record of each workload's key, so that a question about one workload does not go through all nodes. */
   readonly #publishers = new Map<string, Set<NodeId>>()
   /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
@@ -58,16 +60,15 @@ export class FleetView implements Disposable {
         this.#noteFault(id)
         this.report('nodes', id)
         // The records of a node count only while it is not gone.
-        if (this.#records.has(id)) for (const kind of ['workloads', 'links']) this.report(kind, id)
+        if ([...this.#lists.values()].some((list) => list.has(id))) for (const kind of ['workloads', 'links']) this.report(kind, id)
       }),
     ]
   }
 
   nodes(): readonly FleetMember[] {
-    const { domains, membership, network, ownMetadata, reputation } = this.#parts
+    const { domains, membership, network, ownMetadata, ownRecords, reputation } = this.#parts
     const nodes = new Map(membership.members().map((member) => [member.id, this.#describe(member)]))
-    const records = this.#liveRecords()
-    for (const [, record] of records) {
+    for (const [, record] of this.#liveRecords('nodes')) {
       if (!('peer' in record)) continue
       const { id, state } = record.peer
       const known = nodes.get(id)
@@ -84,7 +85,7 @@ export class FleetView implements Disposable {
       isSelf: true,
       gossips: true,
       ...profileOf(ownMetadata()),
-      ...traitsIn(records.find(([node, record]) => node === this.#self && 'traits' in record)?.[1]),
+      ...traitsIn(ownRecords('traits').get('traits')),
       reputation: 1,
     })
     return [...nodes.values()].map((node) => ({ ...node, ...withoutUndefined({ domain: domains.of(node.id) }) })).sort(byId)
@@ -104,7 +105,7 @@ export class FleetView implements Disposable {
   }
 
   workloads(): readonly PublishedWorkload[] {
-    const all = this.#liveRecords().flatMap(([node, record]) => workloadIn(record, node))
+    const all = this.#liveRecords('workloads').flatMap(([node, record]) => workloadIn(record, node))
     // The target of a migration may be heard before its source.
     const left = new Map(all.map(({ id, from, epoch }) => [JSON.stringify([id, from]), epoch]))
     const listed = all.filter(({ id, node, epoch }) => (left.get(JSON.stringify([id, node])) ?? -1) < epoch)
@@ -123,14 +124,14 @@ export class FleetView implements Disposable {
 
   /** The disks that other nodes have published, whether these are gone or not. */
   disks(): readonly NodeDisks[] {
-    return [...this.#records].flatMap(([node, records]) =>
-      [...records.values()].flatMap((one) => ('disks' in one ? [{ ...one.disks, node }] : [])),
-    )
+    return this.#ofOthers('disks').flatMap(([node, one]) => ('disks' in one ? [{ ...one.disks, node }] : []))
   }
 
   /** What the nodes that are not gone say is wrong with them. */
   warnings(): readonly (Warning & { readonly node: NodeId })[] {
-    const told = this.#liveRecords().flatMap(([node, one]) => ('warnings' in one ? one.warnings.map((each) => ({ ...each, node })) : []))
+    const told = this.#liveRecords('warnings').flatMap(([node, one]) =>
+      'warnings' in one ? one.warnings.map((each) => ({ ...each, node })) : [],
+    )
     const untold = [...this.#faults]
       .filter(([node]) => this.isMember(node) && !told.some((one) => one.node === node && one.kind === 'disk'))
       .map(([node, fault]) => ({ kind: 'disk', node, message: `${diskInWords(fault)}; "dwcp ps" there says more` }))
@@ -139,7 +140,7 @@ export class FleetView implements Disposable {
 
   /** What another node says of a workload that it owns and has not loaded. An older one only warns of those that it cannot load. */
   unloadedOn(node: NodeId, workload: WorkloadId): WorkloadStatusName | undefined {
-    const record = this.#records.get(node)?.get('warnings')
+    const record = this.#record(node, 'warnings')
     if (record === undefined || !('warnings' in record)) return undefined
     if (record.unloaded) return record.unloaded.find(({ id }) => id === workload)?.status
     return record.warnings.some((one) => one.kind === 'workload' && one.workload === workload) ? 'failed' : undefined
@@ -147,21 +148,23 @@ export class FleetView implements Disposable {
 
   /** The members of the group that another node leads. Undefined unless it is alive and leads one. */
   membersLedBy(node: NodeId): readonly NodeId[] | undefined {
-    const record = this.#records.get(node)?.get('members')
+    const record = this.#record(node, 'members')
     return record && 'members' in record && this.isAlive(node) ? record.members : undefined
   }
 
   links(): readonly FleetLinkStatus[] {
-    return this.#liveRecords().flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
+    return this.#liveRecords('links').flatMap(([from, record]) => ('link' in record ? [{ from, ...record.link }] : []))
   }
 
   relayed(): readonly RelayedLink[] {
-    const all = this.#liveRecords().flatMap(([from, one]) => ('relayed' in one ? one.relayed.map((link) => ({ from, ...link })) : []))
+    const all = this.#liveRecords('links-relayed').flatMap(([from, one]) =>
+      'relayed' in one ? one.relayed.map((link) => ({ from, ...link })) : [],
+    )
     return oncePerPair(all.filter(({ to }) => to === this.#self || this.isMember(to)))
   }
 
   unreachable(): readonly UnreachablePair[] {
-    const all = this.#liveRecords().flatMap(([from, one]) =>
+    const all = this.#liveRecords('links-unreachable').flatMap(([from, one]) =>
       'unreachable' in one ? one.unreachable.map((pair) => ({ from, ...pair })) : [],
     )
     // A node that does not answer is a problem of its own. Of its own sessions this node knows more than the records do.
@@ -173,7 +176,7 @@ export class FleetView implements Disposable {
   /** What other nodes have published under the name of a workload, whether these are gone or not. */
   publishedAs(workload: WorkloadId): readonly PublishedWorkload[] {
     const key = `workloads/${workload}`
-    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => workloadIn(this.#records.get(node)?.get(key), node)))
+    return this.#corrected([...(this.#publishers.get(key) ?? [])].flatMap((node) => workloadIn(this.#record(node, key), node)))
   }
 
   /** What the other nodes that are not gone have published under the name of a workload. */
@@ -248,12 +251,13 @@ export class FleetView implements Disposable {
 
   #store({ owner, key, value }: { readonly owner: NodeId; readonly key: string; readonly value?: unknown }): void {
     if (owner === this.#self) return
-    const records = this.#records.get(owner) ?? new Map<string, FleetRecord>()
+    const list = this.#lists.get(listOf(key)) ?? new Map<NodeId, Map<string, FleetRecord>>()
+    const records = list.get(owner) ?? new Map<string, FleetRecord>()
     const result = v.safeParse(RecordSchema, value)
     if (result.success) records.set(key, this.#keepLosses(owner, result.output))
     else records.delete(key)
-    if (records.size > 0) this.#records.set(owner, records)
-    else this.#records.delete(owner)
+    if (records.size > 0) this.#lists.set(listOf(key), list.set(owner, records))
+    else list.delete(owner)
     if (key.startsWith('workloads/')) {
       const publishers = this.#publishers.get(key) ?? new Set()
       if (result.success) this.#publishers.set(key, publishers.add(owner))
@@ -293,21 +297,30 @@ export class FleetView implements Disposable {
   /** A node that is stopped right after a migration may never tell that the workload has left. */
   #forgetSource(key: string, node: NodeId): void {
     if (!this.#publishers.has(key)) return
-    const arrived = (node === this.#self ? this.#parts.ownRecords() : this.#records.get(node))?.get(key)
+    const arrived = node === this.#self ? this.#parts.ownRecords('workloads').get(key) : this.#record(node, key)
     if (arrived === undefined || !('workload' in arrived)) return
-    const source = this.#records.get(arrived.workload.from ?? '')
+    const source = this.#lists.get('workloads')?.get(arrived.workload.from ?? '')
     const left = source?.get(key)
     if (left !== undefined && 'workload' in left && left.workload.epoch < arrived.workload.epoch) source?.delete(key)
   }
 
   /** The workloads that other nodes have published, whether these are gone or not. */
   #published(): readonly PublishedWorkload[] {
-    return [...this.#records].flatMap(([node, records]) => [...records.values()].flatMap((record) => workloadIn(record, node)))
+    return this.#ofOthers('workloads').flatMap(([node, record]) => workloadIn(record, node))
   }
 
-  #liveRecords(): readonly (readonly [NodeId, FleetRecord])[] {
-    const live = [[this.#self, this.#parts.ownRecords()] as const, ...[...this.#records].filter(([node]) => this.isMember(node))]
-    return live.flatMap(([node, records]) => [...records.values()].map((record) => [node, record] as const))
+  #record(node: NodeId, key: string): FleetRecord | undefined {
+    return this.#lists.get(listOf(key))?.get(node)?.get(key)
+  }
+
+  #ofOthers(list: string, isWanted = (_node: NodeId): boolean => true): readonly (readonly [NodeId, FleetRecord])[] {
+    const nodes = [...(this.#lists.get(list) ?? [])].filter(([node]) => isWanted(node))
+    return nodes.flatMap(([node, records]) => [...records.values()].map((record) => [node, record] as const))
+  }
+
+  #liveRecords(list: string): readonly (readonly [NodeId, FleetRecord])[] {
+    const own = [...this.#parts.ownRecords(list).values()].map((record) => [this.#self, record] as const)
+    return [...own, ...this.#ofOthers(list, (node) => this.isMember(node))]
   }
 
   #describe({ id, address, state, metadata }: Member): FleetMember {
@@ -319,11 +332,13 @@ export class FleetView implements Disposable {
       isSelf: false,
       gossips: true,
       ...profileOf(parseMetadata(metadata)),
-      ...traitsIn(this.#records.get(id)?.get('traits')),
+      ...traitsIn(this.#record(id, 'traits')),
       reputation: reputation.score(id),
     }
   }
 }
+
+const listOf = (key: string): string => key.split('/', 1)[0] ?? ''
 
 const workloadIn = (record: FleetRecord | undefined, node: NodeId): readonly PublishedWorkload[] =>
   record && 'workload' in record ? [{ ...record.workload, node }] : []

@@ -7,7 +7,6 @@ import type { Network } from '../links/network.js'
 import type { DirectNews, Giver } from './direct-news.js'
 import { WRITTEN_KEY } from './early-records.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
-import type { PublishedWorkload } from './fleet-types.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
 import { delayOfMetadata, delayOfRecord, ROUTINE_MS, SMALL_FLEET } from './news-delays.js'
 
@@ -171,18 +170,13 @@ export class Publisher implements Disposable {
   }
 }
 
-/** The records of a node: its workloads, its warnings, its measured links, and its peers without gossip. */
-export function recordsOf(
-  workloads: readonly Omit<PublishedWorkload, 'node'>[],
-  trouble: Extract<FleetRecord, { warnings: unknown }>,
-  network: Network,
-): FleetRecords {
+/** The records of a node's measured links, and of its peers without gossip. */
+export function linkRecords(network: Network, hasLinks: boolean): FleetRecords {
   const { advisor, greetings, links, peers } = network
-  const records = new Map<string, FleetRecord>(workloads.map((workload) => [`workloads/${workload.id}`, { workload }]))
-  if (trouble.warnings.length > 0 || trouble.unloaded) records.set('warnings', trouble)
+  const records = new Map<string, FleetRecord>()
   for (const [id, fleet] of greetings.fleets) {
     const [address] = peers.lookup(id)
-    const [link] = links.isUsed(id) ? links.status(id) : []
+    const [link] = hasLinks && links.isUsed(id) ? links.status(id) : []
     if (fleet === undefined && address)
       records.set(`nodes/${id}`, { peer: { id, address, state: network.isConnected(id) ? 'alive' : 'gone' } })
     if (!link?.up || (fleet ?? network.fleet) !== network.fleet) continue

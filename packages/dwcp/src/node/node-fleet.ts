@@ -11,12 +11,12 @@ import { EarlyRecords } from '../fleet/early-records.js'
 import { FEATURE_LEVEL } from '../fleet/features.js'
 import { FlagExchange } from '../fleet/flag-exchange.js'
 import { FleetCalls } from '../fleet/fleet-calls.js'
-import { type NodeMetadata, REASON_LENGTH_MAX, type Unloaded, type Warning } from '../fleet/fleet-messages.js'
+import { type FleetRecord, type NodeMetadata, REASON_LENGTH_MAX, type Unloaded, type Warning } from '../fleet/fleet-messages.js'
 import { FleetStatuses } from '../fleet/fleet-statuses.js'
 import type { FleetMember, PublishedWorkload } from '../fleet/fleet-types.js'
 import { type FleetRecords, FleetView, type FleetViewParts } from '../fleet/fleet-view.js'
 import { Launches } from '../fleet/launches.js'
-import { Publisher, recordsOf } from '../fleet/publisher.js'
+import { linkRecords, Publisher } from '../fleet/publisher.js'
 import type { Reach } from '../fleet/reach.js'
 import { watchRefusals } from '../fleet/refusals.js'
 import { StateRestores } from '../fleet/state-restores.js'
@@ -101,18 +101,17 @@ export function openFleet(
     domains,
     clock,
     ownMetadata: () => metadataOf(context),
-    ownRecords(): FleetRecords {
-      const records = new Map([
-        ...recordsOf(
-          workloadsHere(context, runtime),
-          { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) },
-          network,
-        ),
-        ...reach.records(),
-      ])
-      for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
+    ownRecords(only = ''): FleetRecords {
+      const has = (...lists: readonly string[]): boolean => only === '' || lists.includes(only)
+      const records = new Map<string, FleetRecord>()
+      if (has('workloads')) for (const workload of workloadsHere(context, runtime)) records.set(`workloads/${workload.id}`, { workload })
+      const trouble = has('warnings') && { warnings: warningsHere(context, state, notJoined()), ...unloadedHere(options.id, runtime) }
+      if (trouble && (trouble.warnings.length > 0 || trouble.unloaded)) records.set('warnings', trouble)
+      if (has('links', 'nodes')) for (const entry of linkRecords(network, has('links'))) records.set(...entry)
+      if (has('links-relayed', 'links-unreachable')) for (const entry of reach.records()) records.set(...entry)
+      if (has('disks')) for (const disks of local.records()) records.set(`disks/${disks.id}`, { disks })
       if (traits !== undefined) records.set('traits', { traits })
-      return group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
+      return has('members') && group?.status().role === 'leader' ? records.set('members', { members: membersOf(group) }) : records
     },
   }
   const early = new EarlyRecords(sources.shared, clock)

@@ -41,6 +41,8 @@ export class Publisher implements Disposable {
   readonly #dueMs = { metadata: Infinity, records: Infinity }
   /** The keys of this node's entries in the shared state, including those of its former processes. */
   readonly #stored = new Set<string>()
+  /** The keys whose entries have changed since they were last compared. Reading an entry decodes it. */
+  readonly #touched = new Set<string>()
   readonly #listeners: readonly Disposable[]
   #timer: Disposable | undefined
   #isCollecting = false
@@ -55,7 +57,10 @@ export class Publisher implements Disposable {
     const { self } = parts.network.transport
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
     this.#listeners = [
-      parts.shared.onChange(({ owner, key, value }) => owner === self && value !== undefined && this.#stored.add(key)),
+      parts.shared.onChange(({ owner, key, value }) => {
+        if (owner === self) this.#touched.add(key)
+        if (owner === self && value !== undefined) this.#stored.add(key)
+      }),
       // Nothing is written before there is a member to read it.
       parts.membership.onChange(() => this.#hasWritten || this.publishSoon()),
     ]
@@ -163,8 +168,9 @@ export class Publisher implements Disposable {
       shared.delete(key)
       this.#stored.delete(key)
     }
-    for (const [key, record] of this.#records)
-      if (!isDeepStrictEqual(shared.get(network.transport.self, key), record)) shared.set(key, record)
+    const due = [...this.#records].filter(([key, record]) => this.#written.get(key) !== record || this.#touched.has(key))
+    for (const [key, record] of due) if (!isDeepStrictEqual(shared.get(network.transport.self, key), record)) shared.set(key, record)
+    this.#touched.clear()
     this.#written = this.#records
     direct.noteWrite(this.#records)
   }

@@ -166,12 +166,12 @@ class PlaneRun {
     const beganMs = performance.now()
     await this.#apply(program, this.#size.classes)
     this.#keepTime('the release is rolled out', beganMs)
-    await this.#askCaller('sweep', { isReleased: true })
     // No node has failed so far, so each is a needless failover, or a move of the loop.
     this.#keep(
       NEW_OWNERS,
       (await this.#grants()).reduce((sum, { epoch }) => sum + epoch - 1, 0),
     )
+    await this.#askCaller('sweep', { isReleased: true })
   }
 
   async kill(): Promise<void> {

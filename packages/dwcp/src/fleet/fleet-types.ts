@@ -186,7 +186,7 @@ export interface StopOptions extends FleetOrderOptions {
   readonly timeoutMs?: number
 }
 
-/** What a node knows of its fleet. News of other nodes arrives by gossip, so it may be a moment old. */
+/** What a node knows of its fleet. News of other nodes arrives by gossip, so it may be a moment old, and in a large group 30 s. */
 export interface NodeFleet {
   /** Fleets of different names never merge. */
   readonly name: string

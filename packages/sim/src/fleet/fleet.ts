@@ -2,7 +2,7 @@ import type { Product } from '../bundle/load-product.js'
 import type { SeededRandom } from '../seeded-random.js'
 import { Network } from '../system/network.js'
 import type { Simulation } from '../system/simulation.js'
-import { type HostParts, NodeHost, type Outcome, type WorkloadView } from './node-host.js'
+import { type HostParts, NodeHost, type NodeView, type Outcome, type WorkloadView } from './node-host.js'
 import type { FleetOptions, Schedule } from './schedule.js'
 import type { Story } from './story.js'
 
@@ -77,11 +77,15 @@ export class Fleet {
     return found
   }
 
-  /** Reads every node once. */
+  /** Reads every node once. In a large fleet each is asked only for its own workloads, since all members list all. */
   views(): Views {
     const views = new Map<string, (WorkloadView & { readonly on: NodeHost })[]>()
+    const read = (node: NodeView, name: string): readonly WorkloadView[] =>
+      this.nodes.length <= 2 * WITNESSES_MAX
+        ? node.workloads()
+        : node.ownership.allKnown(name).flatMap((one) => node.workloads(one.workload))
     for (const on of this.nodes)
-      for (const view of on.peek((node) => node.workloads()) ?? []) views.set(view.id, [...(views.get(view.id) ?? []), { ...view, on }])
+      for (const view of on.peek((node) => read(node, on.name)) ?? []) views.set(view.id, [...(views.get(view.id) ?? []), { ...view, on }])
     return views
   }
 

@@ -6,6 +6,8 @@ import { Workload } from './workload.js'
 
 const SPLIT_MS = 60_000
 const START_MS = 600_000
+/** News that was held back has arrived after this time, and so has that of a workload's falling asleep. */
+const NEWS_MS = 90_000
 
 /** Durable classes, most of them asleep, on a fleet that loses a tenth of its hosts and is then split for a minute. */
 export function largeFleet(nodes: number, classes: number): Schedule {
@@ -37,6 +39,23 @@ export async function startMany({ fleet, on, run, step: { as = { kind: 'class' }
     return waiting.length > 0 && `${waiting.length} lack a copy, such as ${waiting[0]?.id}`
   })
   for (const workload of workloads) workload.isServing = true
+}
+
+/** Tells what the median member receives for the start of a class on other nodes, beyond what it receives at rest. */
+export async function measureStarts(scene: Scene): Promise<void> {
+  const { fleet, step } = scene
+  const { members, simulation } = fleet
+  const receivedDuring = async (work: () => Promise<void>): Promise<Record<'bytes' | 'packets', number>> => {
+    const before = members.map(({ host }) => ({ ...host.counts }))
+    await Promise.all([work(), simulation.sleep(NEWS_MS)])
+    const medianOf = (name: 'bytes' | 'packets'): number =>
+      members.map(({ host }, at) => host.counts[name] - (before[at]?.[name] ?? 0)).sort((a, b) => a - b)[members.length >> 1] ?? 0
+    return { bytes: medianOf('bytes'), packets: medianOf('packets') }
+  }
+  const atRest = await receivedDuring(async () => undefined)
+  const withStarts = await receivedDuring(() => startMany(scene))
+  const each = (name: 'bytes' | 'packets'): string => `${((withStarts[name] - atRest[name]) / (step.count ?? 1)).toFixed(1)} ${name}`
+  fleet.story.tell(`for each start, the median member has received ${each('bytes')} in ${each('packets')}`)
 }
 
 /** Cuts the power of the leader and of other hosts until the next `settle`. The group keeps its majority, and each workload a copy. */

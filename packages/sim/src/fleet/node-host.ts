@@ -11,12 +11,12 @@ import type { Story } from './story.js'
 
 /** What the simulator reads of a `DwcpNode`. It cannot import that type, since core's tests depend on this package. */
 export interface NodeView {
-  workloads(): readonly WorkloadView[]
+  workloads(only?: string): readonly WorkloadView[]
   run(what: object, options: object): Promise<unknown>
   migrate(workload: string, to: string, options: object): Promise<unknown>
   request(workload: string, payload: Uint8Array, options: object): Promise<{ readonly payload: Uint8Array }>
   readonly fleet: { setDraining(isDraining: boolean): void }
-  readonly ownership: DurableOwnership
+  readonly ownership: DurableOwnership & { allKnown(owner: string): readonly { readonly workload: string }[] }
   readonly group: {
     reconfigure(changes: { readonly addLearners: readonly string[] }): Promise<void>
     status(): {

@@ -1,7 +1,7 @@
 // What an operator does, by the commands of `dwcp`. A new entry here is all that schedules need to draw it.
 import { FAULTS } from './faults.js'
 import type { Fleet } from './fleet.js'
-import { loseTenth, startMany } from './large-fleet.js'
+import { loseTenth, measureStarts, startMany } from './large-fleet.js'
 import { beginMove } from './moves.js'
 import type { NodeHost } from './node-host.js'
 import { followAdvice, mistype, order, orderAfterDryRun } from './operator.js'
@@ -85,6 +85,7 @@ export const OPERATIONS: Readonly<Record<string, Operation>> = {
     },
   },
   'start many': { perform: startMany },
+  'measure starts': { perform: measureStarts },
   'lose a tenth': { perform: loseTenth },
   /** Unlike `settle`, it leaves the fleet to itself. */
   'end the faults': { perform: async ({ run }) => [...run.faults.values()].forEach((end) => end()) },

@@ -36,8 +36,8 @@ test.runIf(IS_WHOLE)(
   'a large group that loses a tenth of its hosts and is split loses nothing, and is soon calm',
   { timeout: RUN_MS },
   async () => {
-    // It has just enough learners for the rules of a large group.
-    expect((await passes(largeFleet(22, 6))).answers).toBeGreaterThan(0)
+    // It has just enough nodes for the rules of a large group and of a large fleet.
+    expect((await passes(largeFleet(27, 6))).answers).toBeGreaterThan(0)
   },
 )
 

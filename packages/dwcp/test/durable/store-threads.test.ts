@@ -1,5 +1,6 @@
 // A thread serves one workload after the other, and they may belong to different tenants.
 
+import { Worker } from 'node:worker_threads'
 import { kv } from '@dwcp/migration'
 import { inspectCheckpoint } from '@dwcp/migration/durable'
 import { expect, onTestFinished, test, vi } from 'vitest'
@@ -62,6 +63,25 @@ test('a program that never rests does not run on beside the next one, whose limi
   const stats = await next.stats()
   expect([slices.length, threads.started]).toEqual([stats.slices, 1])
   expect(stats.maxMemoryBytes).toBeLessThanOrEqual(1 << 20)
+})
+
+test('a thread is kept although its process stands still while it is cleared', async () => {
+  const threads = countThreads()
+  await using store = await openStore()
+  await run(store)
+  const post = Worker.prototype.postMessage
+  const spy = vi.spyOn(Worker.prototype, 'postMessage').mockImplementation(function (this: Worker, message, transfer) {
+    if (typeof message !== 'string') return post.call(this, message, transfer)
+    // Timers fire before messages are read.
+    setImmediate(() => {
+      post.call(this, message)
+      Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 700)
+    })
+  })
+  onTestFinished(() => spy.mockRestore())
+  await store.remove('w')
+  await run(store)
+  expect([spy.mock.calls.some(([message]) => typeof message === 'string'), threads.started]).toEqual([true, 1])
 })
 
 test('a thread ends with a program that has trapped, or that is closed in a slice without end', async () => {

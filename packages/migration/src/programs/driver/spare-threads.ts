@@ -2,8 +2,8 @@
 import type { Worker } from 'node:worker_threads'
 import { returnMemorySoon } from './memory-return.js'
 
-/** So many threads wait for long. The others only serve the burst that has freed them. */
-const KEPT = { threads: 4, ms: 10_000, othersMs: 1_000 } as const
+/** So many threads wait for long, as for the next wave of a release, in which each upgrade takes two. The others only serve their burst. */
+const KEPT = { threads: 16, ms: 20_000, othersMs: 1_000 } as const
 
 interface Spare {
   /** The file that it runs. */

@@ -1,7 +1,7 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { isUint8Array } from 'node:util/types'
 import { Worker } from 'node:worker_threads'
-import { afterPromises, ByteWriter, Deferred, messageOf, onAbort, unlessLate } from '@dwcp/base'
+import { afterPromises, ByteWriter, Deferred, messageOf, OwnTime, onAbort, unlessLate } from '@dwcp/base'
 import { type DwcpError, systemClock } from '@dwcp/interface'
 import { endingError, type WasmErrorCode, type WorkloadErrorCode, wasmError } from '../errors.js'
 import { forThreads } from '../module/shared-modules.js'
@@ -214,7 +214,10 @@ export class WorkerThread {
   async #clear(): Promise<void> {
     if (this.#clearing === undefined) this.#post(CLEAR)
     this.#clearing ??= new Deferred()
-    await unlessLate(systemClock, CLEAR_MS, this.#clearing.promise)
+    // A busy process would otherwise end the threads whose answers it has yet to read, and be busier still with starting new ones.
+    const time = new OwnTime(systemClock)
+    const waited = time.stopwatch()
+    while (!(await unlessLate(time, CLEAR_MS / 5, this.#clearing.promise)) && waited.elapsedMs < CLEAR_MS);
     this.#reusableAs = undefined
   }
 

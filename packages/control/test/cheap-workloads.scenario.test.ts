@@ -42,3 +42,17 @@ test('among many declared workloads, a class that nobody calls sleeps at once', 
   await eventually(() => expect(node.workload('last')?.sleep).toBeDefined())
   expect(node.workload('first')?.sleep).toBeUndefined()
 })
+
+test('of a large start that is slow, only the orders under way are problems, and not the workloads that wait for their turn', async () => {
+  const members = new Members('a')
+  const { control, node } = await members.start('a')
+  const run = vi.spyOn(node, 'run').mockReturnValue(new Promise(() => undefined))
+  await control.apply([{ kind: 'workload', name: 'w', count: 12, program: counter(1) }])
+  await eventually(() => expect(run).toHaveBeenCalledTimes(4))
+  const ordered = run.mock.calls.map(([, options]) => options?.id)
+  await eventually(() => {
+    members.skip(2000)
+    expect(node.fleet.reportedProblems?.().map(({ workload }) => workload)).toEqual(ordered)
+  })
+  expect((await control.explain('w-11')).why).toBe('it waits for its turn')
+})

@@ -30,7 +30,7 @@ type Mark = WorkloadFigures['release']
 /** Runs the health checks of the declared workloads on this node, and counts their calls after an upgrade. The leader judges both. */
 export class HealthWatch {
   readonly #parts: Parts
-  /** What the status of a workload calls each module, by its outline. The module of one that sleeps would be read from the disk each time. */
+  /** What the status of a workload would call each module that is not durable, by its outline. */
   readonly #names = new WeakMap<Uint8Array, string>()
   #checks = new Map<string, HealthCheck>()
   #marks = new Map<string, readonly Mark[]>()
@@ -181,6 +181,9 @@ export class HealthWatch {
     const workload = this.#parts.node.workload(name)
     const outline = workload?.outline ?? workload?.module
     if (outline === undefined) return undefined
+    // A durable one knows its digest, for which a sleeper's module would have to be read and hashed.
+    const known: unknown = Object(workload).program
+    if (typeof known === 'string') return programOf(this.#parts, name, known)
     const named = this.#names.get(outline) ?? nameOf(workload?.module ?? outline)
     this.#names.set(outline, named)
     return programOf(this.#parts, name, named)

@@ -54,7 +54,7 @@ export class Leader {
   }
 
   get history(): Omit<History, 'memos'> {
-    return { busy: this.#busy, since: this.#since }
+    return { busy: this.#busy, since: this.#since, room: this.#pace.room() }
   }
 
   /** Runs until the signal aborts, or a round fails. */
@@ -109,11 +109,11 @@ export class Leader {
     if (contents.isPaused || version !== store.get('version')?.revision) return false
     const { declared } = contents
     const beganMs = store.clock.monotonicMs()
-    const room = this.#pace.room()
-    const { actions, since, workloads } = planNow(this.#parts, { ...this.history, room })
+    const { history } = this
+    const { actions, since, workloads } = planNow(this.#parts, history)
     this.#planMs = store.clock.monotonicMs() - beganMs
     this.#since = since
-    const chosen = chooseActions(actions, { busy: this.#busy, declared, room })
+    const chosen = chooseActions(actions, { ...history, declared })
     if (chosen.length === 0) {
       await this.#tidier.removeLeftovers()
       return actions.length + since.size + this.#busy.size === 0 && [...workloads.values()].every(({ state }) => SETTLED.includes(state))

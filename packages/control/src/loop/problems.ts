@@ -2,6 +2,7 @@ import { authorityFault, messageOf } from '@dwcp/base'
 import type { ReportedProblem } from '@dwcp/core'
 import { Status, troubleInWords } from '../operations/read-status.js'
 import type { WorkloadState } from '../plan/plan-types.js'
+import { AWAITS_TURN } from '../plan/states.js'
 import { splitShards } from '../store/awaited-shards.js'
 import { outcomesOf, schedulesOf } from '../store/backup-outcomes.js'
 import { reportFor } from '../store/hand-over-record.js'
@@ -22,6 +23,8 @@ export interface StoreUse {
 }
 
 const TICK_MS = 2000
+/** What a look at the specs has found stands for so many times as long as it has taken, since it plans all workloads. */
+const STANDING_RATIO = 40
 /** The store is a problem from this share on, so that there is time to act before it is full. */
 const FULL_RATIO = 0.9
 /** An election, or a search for room, is over by then. */
@@ -64,6 +67,7 @@ export class Problems {
   readonly #election: Election
   #sinceMs = new Map<string, number>()
   #found: readonly ReportedProblem[] = []
+  #ofLastPlan: { readonly untilMs: number; readonly conditions: readonly Condition[] } | undefined
 
   constructor(parts: Parts, election: Election) {
     this.#parts = parts
@@ -152,15 +156,25 @@ export class Problems {
   #ofSpecs(): readonly Condition[] {
     const { leader } = this.#election
     if (leader === undefined) return []
-    const status = new Status(this.#parts, leader.history)
+    const { clock } = this.#parts.store
+    const beganMs = clock.monotonicMs()
+    if (this.#ofLastPlan === undefined || beganMs >= this.#ofLastPlan.untilMs) {
+      const conditions = this.#ofStatus(new Status(this.#parts, leader.history))
+      this.#ofLastPlan = { conditions, untilMs: beganMs + Math.min(STANDING_RATIO * (clock.monotonicMs() - beganMs), SHORT_GRACE_MS) }
+    }
+    return this.#ofLastPlan.conditions
+  }
+
+  #ofStatus(status: Status): readonly Condition[] {
     const { declared } = this.#parts.contents
     const reports = Array.from(status.plan.workloads.keys(), (workload) => ({ workload, ...status.ofWorkload(workload) }))
     return withOneHalt(reports, (name) => declared.get(name)?.spec.name ?? name).flatMap((report) => {
       const { state, why, workload } = report
-      const graceMs = GRACE_MS[state]
+      // The time in the line does not count against its start. An order that holds the line up is a problem itself.
+      const [key, graceMs] = why === AWAITS_TURN ? [`${workload} in line`, SLOW_GRACE_MS] : [workload, GRACE_MS[state]]
       const message = troubleInWords(workload, { ...report, why })
       // One that fails again and again goes back and forth between the states, so they share a key.
-      return graceMs === undefined ? [] : [{ kind: 'spec', workload, message, isShared: true, key: workload, graceMs }]
+      return graceMs === undefined ? [] : [{ kind: 'spec', workload, message, isShared: true, key, graceMs }]
     })
   }
 

@@ -23,7 +23,7 @@ import type {
 import { carriedRelease, leadOf } from './releases.js'
 import { Rollouts } from './rollouts.js'
 import { Spreading } from './spreading.js'
-import { conditionText, IN_DOUBT, STATE_DURING, whyWait } from './states.js'
+import { AWAITS_TURN, conditionText, IN_DOUBT, STATE_DURING, whyWait } from './states.js'
 import { isStopped, offReport, stopReport } from './stops.js'
 
 const ATTEMPTS_MAX = 5
@@ -249,7 +249,7 @@ class Planner {
 
   #putOff(name: string): void {
     this.#hasPutOff = true
-    this.#tell(name, 'starting', 'it waits for its turn')
+    this.#tell(name, 'starting', AWAITS_TURN)
   }
 
   /** A fleet without an open node is not congested: its workloads must be told that no node can take them. */

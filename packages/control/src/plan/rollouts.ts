@@ -6,6 +6,7 @@ import { Intake } from './intake.js'
 import { TRIES_MAX } from './outcome.js'
 import type { Action, History, Memo, ObservedWorkload, WorkloadState } from './plan-types.js'
 import { changesSettings, describeCalls, following, isInDoubt, judge, leadOf, settingsIn, shardsOf, Upgraded } from './releases.js'
+import { AWAITS_TURN } from './states.js'
 import { isStopped } from './stops.js'
 
 /** What the rollouts need of the plan that is being made. */
@@ -234,7 +235,7 @@ class Rollout {
       }
       const { node = '' } = round.live(name) ?? {}
       if (width > 1 && !intake.hasRoomOn(node)) {
-        round.tell(name, 'upgrading', 'it waits for its turn')
+        round.tell(name, 'upgrading', AWAITS_TURN)
         continue
       }
       const other =

@@ -13,6 +13,9 @@ export const STATE_DURING: Readonly<Record<Action['action'], WorkloadState>> = {
   replace: 'waiting',
 }
 
+/** Why a start or an upgrade is put off while the fleet has no room for more orders. */
+export const AWAITS_TURN = 'it waits for its turn'
+
 export const IN_DOUBT =
   'its spec was deleted before the store was restored or compacted, maybe for an earlier workload: dwcp delete ends this one, and dwcp apply keeps it'
 

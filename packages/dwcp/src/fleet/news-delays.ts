@@ -16,8 +16,6 @@ const ROOM_RATIO = 0.1
 export function delayOfRecord(told: FleetRecord | undefined, next: FleetRecord | undefined, isDirect: boolean): number {
   if (isDirect && 'link' in (next ?? told ?? {})) return ROUTINE_MS
   if (next === undefined) return told !== undefined && 'warnings' in told ? PROGRESS_MS : 0
-  // While a long start goes on, the leader's problems are each moment about other workloads.
-  if (isDirect && told !== undefined && 'warnings' in next && isDeepStrictEqual(gistOf(told), gistOf(next))) return ROUTINE_MS
   if ('warnings' in next) return next.warnings.length === 0 ? PROGRESS_MS : 0
   // A workload without replicas may be outside any group, and is then found only by its record.
   if (!('workload' in next) || next.workload.durable === undefined || next.workload.durable.wanted < 2) return 0
@@ -45,10 +43,6 @@ export function delayOfMetadata(told: NodeMetadata | undefined, next: NodeMetada
     next.free[name] <= told.free[name] && next.free[name] >= (1 - ROOM_RATIO) * told.free[name]
   return isSlightlyLess('cpuMilli') && isSlightlyLess('memoryBytes') ? ROUTINE_MS : 0
 }
-
-/** Of the loop's problems with specs, it keeps only whether there are any. */
-const gistOf = (record: FleetRecord): unknown =>
-  'warnings' in record && [record.unloaded, new Set(record.warnings.map((one) => (one.kind === 'spec' ? one.kind : one)))]
 
 function withoutSleep(record: FleetRecord): object {
   if (!('workload' in record)) return record

@@ -101,7 +101,7 @@ export async function openNodeGroup({ ownership: ownershipOptions, ...options }:
     recovered.catch(() => undefined)
     const requireMember = (node: NodeId): void => {
       if (membersOf(group).includes(node)) return
-      const message = `workloads move between members of one group, and "${node}" is not in that of "${group.id}": add it first`
+      const message = `only members of one group exchange workloads and commands, and "${node}" is not in that of "${group.id}": use a member, or add it first`
       throw new DwcpError('ERR_CORE_NO_MEMBER', message, { details: { node } })
     }
     return {

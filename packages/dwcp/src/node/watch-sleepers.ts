@@ -1,5 +1,7 @@
-import type { WorkloadId } from '@dwcp/interface'
+import { isDeepStrictEqual } from 'node:util'
+import type { NodeId, WorkloadId } from '@dwcp/interface'
 import type { FleetView } from '../fleet/fleet-view.js'
+import { setBounded } from '../links/bounded-map.js'
 import { membersOf } from '../membership/group-members.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
@@ -35,7 +37,14 @@ export function watchSleepers(
     Promise.all([followMembers(), followRules()]).catch(
       (error: unknown) => closing.aborted || logger.warn({ error }, 'the replicas of sleeping workloads follow changes late'),
     )
-    view.changes.follow(({ kind }) => kind === 'nodes' && review())
+    const known = new Map<NodeId, object>()
+    view.changes.follow(({ kind, node }) => {
+      if (kind !== 'nodes') return
+      // Each start changes a node's free room, which matters only to a workload that lacks a replica, and that one does not rest.
+      const now = { ...view.metadata(node), free: undefined, isAlive: view.isAlive(node), isMember: view.isMember(node) }
+      if (!isDeepStrictEqual(now, known.get(node))) review()
+      setBounded(known, node, now)
+    })
     diskWatch.changes.follow(review)
     network.keepSessions((peer) => durable.current?.keepers?.sharesCopiesWith(peer) === true)
   }

@@ -93,8 +93,9 @@ export async function findOwner(workload: WorkloadId, context: OperationContext,
 
 /** Nodes that know each other only as peers may use the same name, and an order must not hit the wrong workload. */
 async function findNamesakes(workload: WorkloadId, { fleet: { calls, view }, context }: OperationContext): Promise<readonly NodeId[]> {
+  if (context.group !== undefined) return []
   const listed = view.workloads().filter(({ id, migration }) => id === workload && migration === undefined)
-  if (listed.length < 2 || context.group !== undefined) return []
+  if (listed.length < 2) return []
   const isThere = async (node: NodeId): Promise<boolean> =>
     calls.call(node, { kind: 'find', workload, isStarting: false }).then(
       (epoch) => v.is(Epoch, epoch),

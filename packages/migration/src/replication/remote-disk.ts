@@ -143,8 +143,8 @@ export class RemoteDisk implements StateDisk {
     const mayRest = wakesInMs !== undefined && oldest === undefined && this.#silence === undefined && !this.isDraining
     if (this.#phase === 'resting' && mayRest) return
     if (this.#phase === 'resting') this.#phase = 'current'
-    if (this.#silence?.hasReached(silenceMs + graceMs)) return this.close(`it has been silent for ${Math.round(silenceMs + graceMs)} ms`)
     this.isSilent ||= this.#silence?.hasReached(silenceMs) === true
+    if (this.#silence?.hasReached(silenceMs + graceMs)) return this.close(`it has been silent for ${Math.round(silenceMs + graceMs)} ms`)
     this.#silence ??= time.stopwatch()
     if (!this.isCaughtUp) post(transport, this.#to, this.#id, { kind: 'open' })
     else if (mayRest) post(transport, this.#to, this.#id, { kind: 'rest', wakesInMs })

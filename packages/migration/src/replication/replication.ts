@@ -47,6 +47,8 @@ export class Replication {
   #isQueued = false
   /** Whether the last tick has left nothing to do, and nothing has happened since. */
   #isResting = false
+  /** How many candidates were given up as silent since a node has last caught up. */
+  #silentCandidates = 0
   #lastWanted: number
   /** What the last tick has seen of the parts of `status` that time alone changes. */
   #lastSeen = ''
@@ -194,7 +196,10 @@ export class Replication {
     if (hasFailedDisk?.(node)) return link.close('its disk has failed')
     // A listed keeper takes over if only its link is cut. That costs a sleeper nothing, but a machine would reboot.
     const hasGrace = isAsleep && (link.phase !== 'opening' || (standing === 'confirmed' && !hasFailed))
-    const limit = { silenceMs: replicaSilenceMs(this.#workload.settings.takeOverMs), graceMs: hasGrace ? GRACE_MS : 0 }
+    const silenceMs = replicaSilenceMs(this.#workload.settings.takeOverMs)
+    // If one candidate after the other is late, their hosts are busy, and each attempt makes them busier. So each gets twice as long.
+    const doublings = standing === 'candidate' && link.phase === 'opening' ? this.#silentCandidates : 0
+    const limit = { silenceMs, graceMs: hasGrace ? GRACE_MS : Math.min(silenceMs * (2 ** doublings - 1), GRACE_MS) }
     const mayRest = wakesInMs !== undefined && standing === 'confirmed' && membership?.canRest(node) === true && !membership.isGone(node)
     link.tick(limit, mayRest ? wakesInMs : undefined)
   }
@@ -321,6 +326,7 @@ export class Replication {
       return onError(error)
     }
     const isBack = replica.hasFailed && replica.isListed
+    this.#silentCandidates = 0
     replica.caughtUp()
     link.caughtUp()
     if (isBack) this.#options.onChange(this.#grant.workload)
@@ -332,6 +338,7 @@ export class Replication {
     const { logger, onChange, tickSoon } = this.#options
     const { workload } = this.#grant
     const isNews = !replica.hasFailed
+    if (replica.standing === 'candidate' && link.isSilent) this.#silentCandidates++
     if (!replica.isListed) this.#dismiss(replica)
     if (this.#isClosed) return
     replica.failed(link.whyClosed, this.#nowMs)

@@ -318,3 +318,10 @@ describe('a node in another zone', () => {
     },
   )
 })
+
+test('a candidate that is always late gets more time at each attempt, and becomes a replica', () =>
+  withTrio(MACHINE, async (trio) => {
+    trio.c.messageFaults.add((to, protocol) => (to === trio.a.name && protocol === 'replication' ? [1500] : undefined))
+    trio.fault('kill', 'b')
+    await trio.until(15_000, () => trio.keepers('a') === 'ac')
+  }))

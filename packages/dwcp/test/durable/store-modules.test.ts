@@ -1,5 +1,5 @@
 import { createHash } from 'node:crypto'
-import { readdirSync, readFileSync, statSync } from 'node:fs'
+import { readdirSync, readFileSync, rmSync, statSync } from 'node:fs'
 import { join } from 'node:path'
 import type { CopyCheck } from '@dwcp/interface'
 import type { DurableStore, DurableWorkload } from '@dwcp/migration/durable'
@@ -66,6 +66,18 @@ test('a replica is sent a module only if it lacks it, or its file is damaged', a
   await FILE_FAULTS.changed(pathsIn(directory)[0] ?? '', 100_000)
   expect([await isSent('c'), await isSent('d')]).toEqual([true, false])
   await new Counter().raise(await started(replica.recover('b', 2)))
+})
+
+test('the deleted module of a sleeper comes back when the same one is stored again', async () => {
+  const directory = newDirectory()
+  await using store = await openStore(directory)
+  await (await create(store, 'a')).close()
+  rmSync(pathsIn(directory)[0] ?? '')
+  expect(await verify(store, 'a', 'files')).toEqual({ fault: expect.any(String) })
+  await (await create(store, 'b')).close()
+  expect(await verify(store, 'a', 'files')).toMatchObject({ isRepaired: true })
+  expect([pathsIn(directory).length, filesIn(directory)]).toEqual([2, 1])
+  await new Counter().raise(await started(store.recover('a', 1)))
 })
 
 test.each([

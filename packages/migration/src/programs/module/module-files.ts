@@ -1,7 +1,8 @@
 import { randomUUID } from 'node:crypto'
+import { existsSync } from 'node:fs'
 import { type FileHandle, link, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isSystemError, KeyedSerialQueue, writeAll } from '@dwcp/base'
+import { isSystemError, KeyedSerialQueue, syncDirectory, writeAll } from '@dwcp/base'
 import { invalidState } from '../errors.js'
 import { readSharedModule } from './buffers.js'
 import { programDigest } from './shared-modules.js'
@@ -46,12 +47,16 @@ export class ModuleFiles {
     })
   }
 
-  /** Gives a damaged file its module again, for all its users. @returns false if it is intact or gone */
+  /** Gives a damaged or deleted file its module again, for all its users. @returns false if it is intact, or no longer used */
   mend(name: string, module: Uint8Array): Promise<boolean> {
     const program = programDigest(module)
-    return this.#turns
-      .run(program, async () => this.#programs.get(name) === program && this.#fill(name, 'r+', module))
-      .catch((error: unknown) => (isSystemError(error, 'ENOENT') ? false : Promise.reject(error)))
+    return this.#turns.run(program, async () => {
+      if (this.#programs.get(name) !== program) return false
+      if (existsSync(join(this.#directory, name))) return this.#fill(name, 'r+', module)
+      await this.#fill(name, (await this.#link(name, program)) ? 'r+' : 'wx', module)
+      await syncDirectory(this.#directory)
+      return true
+    })
   }
 
   /** The module with this SHA-256, if it is stored here and intact. */
@@ -64,8 +69,11 @@ export class ModuleFiles {
 
   /** Deletes a file of the directory, which need not be that of a module. */
   remove(name: string): Promise<void> {
+    const program = this.#programs.get(name)
+    const remove = (): Promise<void> => rm(join(this.#directory, name), { force: true })
     this.#programs.delete(name)
-    return rm(join(this.#directory, name), { force: true })
+    // A repair that is under way must not bring the file back.
+    return program === undefined ? remove() : this.#turns.run(program, remove)
   }
 
   /** Writing in place is safe, since no byte that is right gets another value. @returns whether it had to write */

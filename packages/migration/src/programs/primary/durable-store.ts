@@ -295,12 +295,13 @@ class FileStore implements DurableStore {
     return damage
   }
 
-  /** All copies of a program share the file of its module, so any workload that is awake can mend it for those that sleep. */
+  /** All copies of a program share the file of its module, so any workload that is awake can mend it for those that sleep. So can a new file. */
   async #mendModule(disk: LocalDisk): Promise<boolean> {
     const { image, state } = disk.files.current()
     const { moduleName } = image
     const isSource = ({ workload }: Entry): boolean => workload?.program === state.program && workload.sleep === undefined
-    const module = [...this.#entries.values()].find(isSource)?.workload?.module
+    const awake = [...this.#entries.values()].find(isSource)?.workload?.module
+    const module = awake ?? (await this.#modules.find(/^sha-256:(\w+)/.exec(state.program)?.[1] ?? ''))
     return moduleName !== undefined && module !== undefined && this.#health.guard(() => this.#modules.mend(moduleName, module))
   }
 

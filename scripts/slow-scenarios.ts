@@ -87,6 +87,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/migration/test/kept-copy.scenario.test.ts',
   'packages/sim/test/fleet/failed-disk.scenario.test.ts',
   'packages/sim/test/fleet/moves.scenario.test.ts',
+  'packages/sim/test/fleet/news.scenario.test.ts',
   'packages/sim/test/fleet/recovery-guide.scenario.test.ts',
   'packages/sim/test/fleet/recovery.scenario.test.ts',
   'packages/sim/test/fleet/rest.scenario.test.ts',

@@ -25,6 +25,7 @@ interface NameParts {
 /** In a fleet of up to this many other nodes, all are asked for a name. A larger one asks only those that gossip names. */
 const MAX_ASKED = 16
 const MAX_SEARCHES = 256
+const HasCopy = v.object({ copies: v.pipe(v.array(v.unknown()), v.nonEmpty()) })
 
 /** Finds workloads by name, and keeps a name from being used twice. Gossip may be a moment old, so the nodes themselves are asked. */
 export class WorkloadNames {
@@ -82,6 +83,17 @@ export class WorkloadNames {
       this.#searches.set(workload, search)
     }
     return search
+  }
+
+  /** Finds a node with a copy of a workload whose owner is gone. It is about to take that over, or knows who has. Never rejects. */
+  async findReplica(workload: WorkloadId): Promise<Holder | undefined> {
+    const { calls, view } = this.#parts
+    const [last] = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)
+    const node = last?.durable?.keepers.find((keeper) => view.isAlive(keeper) && view.supports(keeper, 'copy-checks'))
+    if (last === undefined || node === undefined || view.isMember(last.node)) return undefined
+    // The record of a node that is gone outlasts the end of its workload.
+    const answer = await calls.call(node, { kind: 'copies', workload }).catch(() => undefined)
+    return v.is(HasCopy, answer) ? { node, epoch: last.epoch } : undefined
   }
 
   async #search(workload: WorkloadId, isStarting: boolean): Promise<Holder | undefined> {

@@ -241,7 +241,7 @@ export function openFleet(
     ),
     [Symbol.asyncDispose]: () => owned.close(),
     async locate(workload) {
-      const holder = await names.find(workload)
+      const holder = (await names.find(workload)) ?? (group === undefined ? await names.findReplica(workload) : undefined)
       return holder && { owner: holder.node, epoch: holder.epoch, ...withoutUndefined({ address: peers.lookup(holder.node)[0] }) }
     },
     join: (formerNodes, formerContacts) => joinFleet(context, view, { formerNodes, formerContacts }, joinAnswers),

@@ -30,6 +30,6 @@ export function whyWait({ keepers = [], node }: ObservedWorkload, nodes: Readonl
   const hasMajority = 2 * voters.filter((one) => one.node.state !== 'gone').length > voters.length
   if (keeper !== undefined && !hasMajority)
     return `it is down until the group has a majority, without which it cannot fail over to ${keeper}`
-  if (keeper !== undefined) return `it is about to fail over to its replica on ${keeper}`
+  if (keeper !== undefined) return `it fails over to its replica on ${keeper} unless that node answers soon`
   return `the workload may still run there: start ${node} again, or bury it if it is dead (dwcp cluster bury ${node})`
 }

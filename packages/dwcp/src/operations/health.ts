@@ -134,8 +134,10 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
     .map((id) => ({ kind: 'member', node: id, message: `member ${id} does not answer` }))
   if (hasMajority) return silent
   const count = `${voters.filter((id) => answering.includes(id)).length} of ${voters.length} voters answer`
-  const why =
-    voters.length === 0 ? 'this node is not added yet, or has lost its data' : `${count}${leader === undefined ? ', and nobody leads' : ''}`
+  const isEnough = 2 * voters.filter((id) => answering.includes(id)).length > voters.length
+  const lack =
+    leader === undefined ? ', and nobody leads' : isEnough ? ', but too late for a decision: is a host or a disk overloaded?' : ''
+  const why = voters.length === 0 ? 'this node is not added yet, or has lost its data' : count + lack
   return [{ kind: 'majority', message: `the group has no majority: ${why}` }, ...silent]
 }
 

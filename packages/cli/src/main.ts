@@ -15,6 +15,8 @@ process.stdout.on('error', (error: NodeJS.ErrnoException) => {
   // At this point the command has set its own exit code, which counts if it is an error.
   process.once('exit', () => (process.exitCode ||= EXIT.failed))
 })
+// There is nowhere left to report this, and a node whose log is on a full disk must go on.
+process.stderr.on('error', () => undefined)
 
 void runCommandLine(process.argv.slice(2)).then((status) => {
   process.exitCode = status

@@ -149,3 +149,8 @@ test.runIf(process.platform === 'linux')('a result that cannot be written is an 
   const { status, stderr } = spawnSync('sh', ['-c', '"$0" "$1" delta stat --json "$2" > /dev/full', process.execPath, main, delta])
   expect([status, stderr.toString()]).toEqual([1, expect.stringContaining('could not be written')])
 })
+
+test.runIf(process.platform === 'linux')('a message that cannot be written does not end the process, whose exit code stays its own', () => {
+  const main = join(import.meta.dirname, '..', 'dist', 'main.js')
+  expect(spawnSync('sh', ['-c', '"$0" "$1" delta nonsense 2> /dev/full', process.execPath, main]).status).toBe(2)
+})

@@ -89,10 +89,10 @@ export class WorkloadNames {
   async findReplica(workload: WorkloadId): Promise<Holder | undefined> {
     const { calls, view } = this.#parts
     const [last] = view.publishedAs(workload).toSorted((one, other) => other.epoch - one.epoch)
-    const node = last?.durable?.keepers.find((keeper) => view.isAlive(keeper) && view.supports(keeper, 'copy-checks'))
-    if (last === undefined || node === undefined || view.isMember(last.node)) return undefined
+    const node = last?.durable?.keepers.find((one) => one !== last.node && view.isAlive(one) && view.supports(one, 'copy-checks'))
+    if (last === undefined || node === undefined) return undefined
     // The record of a node that is gone outlasts the end of its workload.
-    const answer = await calls.call(node, { kind: 'copies', workload }).catch(() => undefined)
+    const answer = await calls.call(node, { kind: 'copies', workload, after: '' }).catch(() => undefined)
     return v.is(HasCopy, answer) ? { node, epoch: last.epoch } : undefined
   }
 

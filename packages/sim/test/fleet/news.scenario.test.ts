@@ -49,17 +49,18 @@ inGroup(
 inGroup(
   'a call through a node outside the group waits for a sleeper whose owner is gone, and is refused once that has ended',
   async ({ products, simulation }, a, _b, c, outsider) => {
-    const call = () => outsider.call((node) => Object(node).programs.call({ workload: 'w' }, 'version', [], { timeoutMs: 8000 }))
+    const call = (timeoutMs: number) => outsider.call((node) => Object(node).programs.call({ workload: 'w' }, 'version', [], { timeoutMs }))
     a.put('1.wasm', products.today.buildClass(counter(1)))
     await says(a, `start 1.wasm --id w --durable --on ${c.name}`, 0)
     await simulation.sleep(8000)
     c.cutPower()
     await simulation.sleep(10_000)
     expect(await operate(outsider, 'fleet')).toMatchObject({ down: [{ id: 'w' }] })
-    expect(await call()).toBe('v1')
+    expect(await call(4000)).toBe('v1')
     await says(a, 'end w', 0)
     await simulation.sleep(2000)
-    await expect(call()).rejects.toMatchObject({ code: expect.stringMatching(/ENDED|UNKNOWN_WORKLOAD/) })
+    // The client first waits for its dial of the host that is off.
+    await expect(call(30_000)).rejects.toMatchObject({ code: expect.stringMatching(/ENDED|UNKNOWN_WORKLOAD/) })
   },
   { nodes: 4, members: 3, sleepAfterMs: 1000 },
 )

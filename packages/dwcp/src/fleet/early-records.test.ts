@@ -5,7 +5,7 @@ import { EarlyRecords } from './early-records.ts'
 /** `shown` is the status that a view would have of the workload of the node `b`. */
 function open() {
   const stored = new Map<string, unknown>()
-  let onGossip = (_: unknown): void => undefined
+  let onGossip: (change: unknown) => void = () => undefined
   const shared = {
     entries: () => [],
     get: (_: string, key: string) => stored.get(key),

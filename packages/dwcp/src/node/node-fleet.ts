@@ -118,7 +118,7 @@ export function openFleet(
   const view = own(new FleetView(viewParts, early))
   const authorize = (from: Principal): void => context.rights.require(from, 'deploy')
   const maxModuleBytes = kinds.require().maxImageBytes ?? 0
-  const isGone = (node: NodeId): boolean => !network.isConnected(node) && view.named(node).some(({ state }) => state === 'gone')
+  const isGone = (node: NodeId): boolean => !network.isConnected(node) && view.named(node).some((one) => one.state === 'gone')
   const calls = own(new FleetCalls({ transport, clock, maxModuleBytes, authorize, isGone }))
   const news = new DirectNews({ ...viewParts, self: options.id, group, view, early, calls })
   const publisher = own(new Publisher({ ...viewParts, activity, view, direct: news, logger, isMigrating: () => migrator.isBusy() }))

@@ -4,9 +4,9 @@ import { systemClock } from '@dwcp/interface'
 interface WorkerWatch {
   readonly tickMs: number
   /** Any outcome is a sign of life. */
-  ask(): Promise<unknown>
-  limitMs(): number
-  onSilent(limitMs: number): void
+  readonly ask: () => Promise<unknown>
+  readonly limitMs: () => number
+  readonly onSilent: (limitMs: number) => void
 }
 
 /**

@@ -8,3 +8,9 @@ export function seededRandom(seed: number): () => number {
     return ((mixed ^ (mixed >>> 14)) >>> 0) / 2 ** 32
   }
 }
+
+/** Returns a generator of whole numbers from 0 to below its `bound`, which depend only on the seed. */
+export function seededIntegers(seed: number): (bound: number) => number {
+  const next = seededRandom(seed)
+  return (bound) => Math.floor(next() * bound)
+}

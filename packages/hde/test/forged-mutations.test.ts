@@ -1,10 +1,10 @@
+import { seededIntegers } from '@dwcp/base'
 import type * as HashModule from '@dwcp/native-rdma/hash'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import type * as FrameModule from '../src/state/frame.ts'
 import { attack, type Tally, type Target } from './mutations/attack.ts'
 import { kernels } from './mutations/kernels.ts'
 import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
-import { rolls } from './mutations/mutate.ts'
 import { documentSets, pageSets } from './mutations/object-sets.ts'
 import { givenDictionaries, objects } from './mutations/objects.ts'
 import { pageFrames } from './mutations/page-frames.ts'
@@ -70,7 +70,7 @@ describe.each(BACKENDS)('by %s decoders', (backend) => {
     const targets: readonly Target[] = [...framed, ...(await kernels(makes, reads))]
     const count = WANTED / BACKENDS.length / targets.length
     for (const target of targets) {
-      const roll = rolls(SEED)
+      const roll = seededIntegers(SEED)
       const round = (): Promise<Tally> =>
         attack(target, count, roll, true).catch((cause: unknown) => {
           throw new Error(`DWCP_SEED=${SEED}`, { cause })

@@ -1,8 +1,8 @@
+import { seededIntegers } from '@dwcp/base'
 import { afterAll, beforeAll, describe, expect, test, vi } from 'vitest'
 import { attack, type Target } from './mutations/attack.ts'
 import { chunkAnswers, chunkQuestions, chunkStreams } from './mutations/chunk-exchange.ts'
 import { BACKENDS, type Modules, modulesOn } from './mutations/modules.ts'
-import { rolls } from './mutations/mutate.ts'
 import { documentSets, pageSets } from './mutations/object-sets.ts'
 import { givenDictionaries, objects } from './mutations/objects.ts'
 import { pageFrames } from './mutations/page-frames.ts'
@@ -49,7 +49,7 @@ describe.each(BACKENDS)('by %s decoders', (backend) => {
   test.each(MAKERS)('mutants of %s are refused or right, soon and within their limits', { timeout: 60_000 + WANTED }, async (_, make) => {
     const target: Target = await make(makes, reads)
     const count = WANTED / BACKENDS.length / MAKERS.length
-    const tally = await attack(target, count, rolls(SEED), false).catch((cause: unknown) => {
+    const tally = await attack(target, count, seededIntegers(SEED), false).catch((cause: unknown) => {
       throw new Error(`DWCP_SEED=${SEED}`, { cause })
     })
     if (WANTED > 1_000_000) process.stderr.write(`${backend}, ${target.name}: ${JSON.stringify(tally)}\n`)

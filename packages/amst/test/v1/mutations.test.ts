@@ -1,3 +1,4 @@
+import { seededIntegers } from '@dwcp/base'
 import { isDwcpError, systemClock } from '@dwcp/interface'
 import { expect, test } from 'vitest'
 import { Arrival } from '../../src/v1/arrival.ts'
@@ -14,17 +15,6 @@ const HELD_LIMIT_BYTES = 2_000_000
 
 /** Returns a random integer from 0 to `bound` - 1. */
 type Roll = (bound: number) => number
-
-/** SplitMix32: a seed gives the same mutants on every machine. */
-function rolls(seed: number): Roll {
-  let state = seed >>> 0
-  return (bound) => {
-    state = (state + 0x9e3779b9) >>> 0
-    let mixed = Math.imul(state ^ (state >>> 16), 0x21f0aaad)
-    mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97)
-    return Math.floor((((mixed ^ (mixed >>> 15)) >>> 0) / 2 ** 32) * bound)
-  }
-}
 
 /** A chunk whose header fields need not be right. */
 interface Chunk {
@@ -188,7 +178,7 @@ const chunksAsRead = (stream: Buffer): Buffer[] => {
 }
 
 test('a correct transfer arrives whatever the order of its chunks and the length of its pieces', { timeout: 60_000 + WANTED }, async () => {
-  const roll = rolls(SEED)
+  const roll = seededIntegers(SEED)
   for (let n = 0; n < WANTED / 20; n += 1) {
     const streams = transferOf(roll)
     const object = await received(streams.map(bytesOf), roll)
@@ -202,7 +192,7 @@ test('a correct transfer arrives whatever the order of its chunks and the length
 test('mutated transfers are refused, incomplete, or stored exactly as their chunks say, and take limited memory', {
   timeout: 60_000 + WANTED,
 }, async () => {
-  const roll = rolls(SEED + 1)
+  const roll = seededIntegers(SEED + 1)
   const tally = { whole: 0, cut: 0, incomplete: 0, ERR_AMST_PROTOCOL: 0, ERR_AMST_LIMIT: 0 }
   for (let n = 0; n < WANTED; n += 1) {
     const streams = transferOf(roll)
@@ -219,7 +209,7 @@ test('mutated transfers are refused, incomplete, or stored exactly as their chun
 })
 
 test('the recorded transfer with any one bit of a header changed is never stored as the original', async () => {
-  const roll = rolls(SEED + 2)
+  const roll = seededIntegers(SEED + 2)
   for (const [k, chunks] of VECTORS.map(chunksIn).entries()) {
     let at = 0
     for (const chunk of chunks) {

@@ -1,3 +1,4 @@
+import { seededIntegers, seededRandom } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { dictionaryBackend } from '@dwcp/native-rdma/codec'
 import { IS_WHOLE } from '@dwcp/sim'
@@ -17,16 +18,7 @@ import { Reservoir } from './reservoir.ts'
 const { canTrain, reason } = dictionaryBackend()
 if (!canTrain) process.stderr.write(`@dwcp/hde: DICTIONARIES OF OBJECTS TESTED WITHOUT TRAINING: ${reason}\n`)
 
-function seeded(seed: number): () => number {
-  let state = seed >>> 0
-  return () => {
-    state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
-    return state / 2 ** 32
-  }
-}
-
-const next = seeded(5)
-const below = (bound: number): number => Math.floor(next() * bound)
+const below = seededIntegers(5)
 function node(index: number): JsonValue {
   return {
     name: `node-${String(index).padStart(5, '0')}`,
@@ -40,7 +32,7 @@ function node(index: number): JsonValue {
 const documents = Array.from({ length: 600 }, (_, index) => node(index))
 const bytesOf = (document: JsonValue): Uint8Array => new Uint8Array(Buffer.from(JSON.stringify(document)))
 const store = (options: { bytes?: number } = {}): DictionaryStore =>
-  createDictionaryStore({ random: seeded(9), trainAfterObjects: 1e9, ...options })
+  createDictionaryStore({ random: seededRandom(9), trainAfterObjects: 1e9, ...options })
 
 async function failure(work: Promise<unknown>): Promise<{ readonly code: string; readonly details: unknown }> {
   try {
@@ -88,7 +80,7 @@ describe.runIf(canTrain)('objects', () => {
   })
 
   test('are trained on in the background, when enough were seen', async () => {
-    const dictionaries = createDictionaryStore({ random: seeded(3), trainAfterObjects: 200 })
+    const dictionaries = createDictionaryStore({ random: seededRandom(3), trainAfterObjects: 200 })
     for (const document of documents.slice(0, 200)) await encodeObject(bytesOf(document), { dictionaries, kind: 'k' })
     expect(await dictionaries.train('k')).toBe(dictionaries.current('k'))
     expect(dictionaries.current('k')).toBeDefined()
@@ -179,7 +171,7 @@ describe('a store', () => {
   })
 
   test('samples evenly and within its bytes', () => {
-    const reservoir = new Reservoir(100, 5_000, seeded(1))
+    const reservoir = new Reservoir(100, 5_000, seededRandom(1))
     for (let index = 0; index < 10_000; index += 1) reservoir.offer(() => Uint8Array.from({ length: 40 + (index % 30) }, () => index >> 8))
     const held = reservoir.objects
     expect(held.reduce((sum, object) => sum + object.length, 0)).toBeLessThanOrEqual(5_000)

@@ -1,3 +1,4 @@
+import { seededIntegers } from '@dwcp/base'
 import { isDwcpError } from '@dwcp/interface'
 import { IS_WHOLE } from '@dwcp/sim'
 import fc from 'fast-check'
@@ -5,11 +6,7 @@ import { expect, test } from 'vitest'
 import { type ChangeValue, decodeChanges, encodeChanges } from '../index.ts'
 
 const ACTORS = ['5f1d0c3a9b8e7d60', 'c0ffee0012345678', '00aa11bb22cc33dd']
-let state = 3
-function below(bound: number): number {
-  state = (Math.imul(state, 1_664_525) + 1_013_904_223) >>> 0
-  return Math.floor((state / 2 ** 32) * bound)
-}
+const below = seededIntegers(3)
 const hex = (digits: number): string => Array.from({ length: digits }, () => below(16).toString(16)).join('')
 
 /** Makes changes like those of Automerge. Each names earlier ones by their hashes, and its operations by counter and actor. */

@@ -3,17 +3,6 @@ import { type BytesPart, type NumberPart, type Part } from './parts.ts'
 /** Returns random integers from 0 to below `bound`. */
 export type Roll = (bound: number) => number
 
-/** Returns a generator of numbers (SplitMix32). The same seed gives the same mutants on every machine. */
-export function rolls(seed: number): Roll {
-  let state = seed >>> 0
-  return (bound) => {
-    state = (state + 0x9e3779b9) >>> 0
-    let mixed = Math.imul(state ^ (state >>> 16), 0x21f0aaad)
-    mixed = Math.imul(mixed ^ (mixed >>> 15), 0x735a2d97)
-    return Math.floor((((mixed ^ (mixed >>> 15)) >>> 0) / 2 ** 32) * bound)
-  }
-}
-
 /** Makes one to three changes to `parts`, in place. @param donors - Parts of other frames, some of which are inserted. */
 export function mutate(parts: Part[], donors: readonly Part[], roll: Roll): void {
   for (let left = roll(3); left >= 0; left -= 1) mutateOnce(parts, donors, roll)

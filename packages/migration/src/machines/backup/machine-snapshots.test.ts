@@ -1,7 +1,9 @@
 // Seeded histories of snapshots, against a model that keeps each as plain pages.
+
 import { mkdtemp, open, readdir, rm } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { seededIntegers } from '@dwcp/base'
 import { IS_WHOLE } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { machineDirectory } from '../machine-files.ts'
@@ -86,8 +88,7 @@ const filled = (byte: number): Pages => Array.from({ length: COUNT }, () => byte
 test.for(Array.from({ length: IS_WHOLE ? 100 : 2 }, (_, index) => SEED * 100 + index))(
   'each snapshot keeps its content, whichever others are taken and deleted (seed %i)',
   async (seed) => {
-    let state = seed
-    const below = (limit: number): number => Math.floor(((state = (Math.imul(state, 1664525) + 1013904223) >>> 0) / 2 ** 32) * limit)
+    const below = seededIntegers(seed)
     const hasBase = seed % 2 === 0
     const { folder, read, store, take } = await openStore(hasBase)
     const model = new Map<string, Pages>()

@@ -11,6 +11,7 @@ import {
   type StoredBytes,
   type WorkloadId,
 } from '@dwcp/interface'
+import { sendStream } from '../send-stream.js'
 import { splitHead, withHead } from '../stream-head.js'
 import type { FleetCalls } from './fleet-calls.js'
 import type { ArchiveRequest } from './fleet-messages.js'
@@ -46,7 +47,6 @@ interface CheckpointParts {
 
 const CHANNEL = 'checkpoints'
 const TICKET_BYTES = 36
-const SILENCE_MS = 30_000
 const ONLY_FOR_FILES: StoredBytes = {
   [Symbol.asyncIterator]() {
     throw new TypeError('these bytes come through a pipe, so use writeTo')
@@ -99,7 +99,6 @@ export class Checkpoints implements Disposable {
   }
 
   async send(to: NodeId, { archive, lanes, ticket, workload }: CheckpointOrder, signal: AbortSignal): Promise<void> {
-    const { clock, transport } = this.#parts
     using ending = new LinkedAbort(signal)
     const sink = async (bytes: StoredBytes, interrupted?: AbortSignal): Promise<void> => {
       using _listener = onAbort(interrupted, () => ending.abort(interrupted?.reason))
@@ -107,10 +106,8 @@ export class Checkpoints implements Disposable {
       const opening = lanes && sendThrough && ({ name: lanes, class: 'migration', workload, level: 'warn' } as const)
       using pipe = opening ? await (await import('@dwcp/migration/durable')).openPeerPipe(this.#parts, to, opening) : undefined
       using _stop = onAbort(ending.signal, () => pipe?.[Symbol.dispose]())
-      // The workload takes no other checkpoint meanwhile, so a receiver that stands still must not keep it for ever.
-      const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
       const stream = pipe && lanes && sendThrough ? withHead(Buffer.from(lanes), sendThrough(pipe)) : withHead(Buffer.from(ticket), bytes)
-      await transport.sendObject(to, CHANNEL, { stream }, { class: 'migration', signal: ending.signal, onProgress })
+      await sendStream(this.#parts, { to, channel: CHANNEL, signal: ending.signal }, { stream })
     }
     await this.#copy(workload, sink, ending.signal, archive)
   }

@@ -1,7 +1,4 @@
-import { createHash, randomUUID } from 'node:crypto'
-import { type FileHandle, mkdir, open, rm } from 'node:fs/promises'
-import { join } from 'node:path'
-import { LinkedAbort, messageOf, renameOver, withoutUndefined } from '@dwcp/base'
+import { LinkedAbort, messageOf, withoutUndefined } from '@dwcp/base'
 import {
   type Clock,
   DwcpError,
@@ -14,9 +11,10 @@ import {
   type WorkloadImage,
   type WorkloadSpec,
 } from '@dwcp/interface'
+import { HeldImages } from '../kinds/held-images.js'
 import { bytesOf, digestOf, imageOf } from '../kinds/image.js'
-import { appendPiece } from '../kinds/image-file.js'
 import type { Kinds } from '../kinds/kinds.js'
+import { sendStream } from '../send-stream.js'
 import type { DurableOptions } from '../workloads/durable-types.js'
 import type { Needs, Origin, RunRequest } from './fleet-messages.js'
 import { noRoom } from './room.js'
@@ -53,11 +51,8 @@ const RESTORES = 'restores'
 const MAX_CHECKPOINT_BYTES = 5 * 2 ** 30
 /** A module up to this length travels inside its request, which saves two round trips. */
 const INLINE_BYTES = 1 << 20
-const PIECE_BYTES = 1 << 20
-/** A received image serves further starts for this long, as long as it is among the last {@link MAX_IMAGES}. */
-const KEEP_MS = 600_000
+/** So many received images are held for further starts. */
 const MAX_IMAGES = 16
-const SILENCE_MS = 30_000
 /** A connection may be cut, and other images may push one out before its request comes again. */
 const MAX_SENDS = 3
 
@@ -68,14 +63,11 @@ const MAX_SENDS = 3
 export class Launches implements AsyncDisposable {
   readonly #parts: LaunchParts
   readonly #receivers: readonly Disposable[]
-  /** The timer that removes each image, by its digest. */
-  readonly #images = new Map<string, Disposable>()
-  /** Settles when the images of an earlier process are removed. */
-  readonly #cleared: Promise<void>
+  readonly #images: HeldImages
 
   constructor(parts: LaunchParts) {
     this.#parts = parts
-    this.#cleared = this.#remove('')
+    this.#images = new HeldImages(parts.directory, parts.clock, MAX_IMAGES)
     const maxImageBytes = Math.max(...parts.kinds.drivers.map((driver) => driver.maxImageBytes ?? 0))
     this.#receivers = [
       parts.transport.receiveObject(CHANNEL, (from, object) => this.#receive(from, object, maxImageBytes)),
@@ -106,12 +98,15 @@ export class Launches implements AsyncDisposable {
       } catch (error) {
         if (!isDwcpError(error, 'ERR_CORE_NO_IMAGE') || sends === MAX_SENDS) throw error
       }
-      await this.#sendImage(to, isCheckpoint ? RESTORES : CHANNEL, image, ending.signal).catch((error: unknown) => {
-        ending.signal.throwIfAborted()
-        const isCut = isDwcpError(error) && error.retryable && error.details['peerCode'] === undefined
-        if (isCut && sends < MAX_SENDS - 1) return
-        throw noRoom(workload, { [to]: `its image did not arrive: ${messageOf(error)}` })
-      })
+      const source = { lengthBytes: image.lengthBytes, stream: copiesOf(image.stream()) }
+      await sendStream(this.#parts, { to, channel: isCheckpoint ? RESTORES : CHANNEL, signal: ending.signal }, source).catch(
+        (error: unknown) => {
+          ending.signal.throwIfAborted()
+          const isCut = isDwcpError(error) && error.retryable && error.details['peerCode'] === undefined
+          if (isCut && sends < MAX_SENDS - 1) return
+          throw noRoom(workload, { [to]: `its image did not arrive: ${messageOf(error)}` })
+        },
+      )
     }
   }
 
@@ -121,60 +116,30 @@ export class Launches implements AsyncDisposable {
     const launch = { workload, needs, fields, ...withoutUndefined({ durable }) }
     if (module !== undefined) return start({ ...launch, image: imageOf(new Uint8Array(module)) })
     if (image === undefined) return start(launch)
-    const { directory, kinds, transport } = this.#parts
+    const { kinds, transport } = this.#parts
     const isCheckpoint = request.fields?.['isCheckpoint'] === true
     this.#checkLength(image.lengthBytes, isCheckpoint ? MAX_CHECKPOINT_BYTES : (kinds.require(needs.kind).maxImageBytes ?? 0))
-    // The open file stays readable, even if the image is removed meanwhile.
-    const file = this.#images.has(image.digest) ? await open(join(directory, image.digest)).catch(() => undefined) : undefined
-    if (file === undefined) throw new DwcpError('ERR_CORE_NO_IMAGE', `${transport.self} does not have the image of ${workload}`)
+    if (!this.#images.has(image.digest))
+      throw new DwcpError('ERR_CORE_NO_IMAGE', `${transport.self} does not have the image of ${workload}`)
     try {
-      const { size } = await file.stat()
-      if (size !== image.lengthBytes) throw new RangeError(`the image of ${workload} has ${size} bytes, not ${image.lengthBytes}`)
-      return await start({ ...launch, image: { lengthBytes: size, path: join(directory, image.digest), stream: () => piecesOf(file) } })
+      return await this.#images.read(image.digest, (held) => {
+        if (held.lengthBytes === image.lengthBytes) return start({ ...launch, image: held })
+        throw new RangeError(`the image of ${workload} has ${held.lengthBytes} bytes, not ${image.lengthBytes}`)
+      })
     } finally {
-      await file.close()
-      if (isCheckpoint) await this.#remove(image.digest)
+      if (isCheckpoint) await this.#images.release(image.digest)
     }
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
     for (const receiver of this.#receivers) receiver[Symbol.dispose]()
-    for (const timer of this.#images.values()) timer[Symbol.dispose]()
-    await this.#remove('')
-  }
-
-  async #sendImage(to: NodeId, channel: string, image: WorkloadImage, signal: AbortSignal): Promise<void> {
-    const { clock, transport } = this.#parts
-    using ending = new LinkedAbort(signal)
-    const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`it took nothing for ${SILENCE_MS} ms`))
-    const source = { lengthBytes: image.lengthBytes, stream: copiesOf(image.stream()) }
-    await transport.sendObject(to, channel, source, { class: 'migration', signal: ending.signal, onProgress })
+    await this.#images[Symbol.asyncDispose]()
   }
 
   async #receive(from: Principal, { lengthBytes = Number.POSITIVE_INFINITY, stream }: IncomingObject, maxBytes: number): Promise<void> {
-    const { authorize, closing, directory } = this.#parts
-    authorize(from)
+    this.#parts.authorize(from)
     this.#checkLength(lengthBytes, maxBytes)
-    await this.#cleared
-    await mkdir(directory, { recursive: true, mode: 0o700 })
-    const name = `${randomUUID()}.part`
-    const hash = createHash('sha256')
-    const file = await open(join(directory, name), 'wx')
-    try {
-      let offset = 0
-      for await (const piece of stream) {
-        hash.update(piece)
-        await appendPiece(file, piece, offset, directory)
-        offset += piece.length
-      }
-      const digest = hash.digest('hex')
-      await renameOver(join(directory, name), join(directory, digest))
-      closing.throwIfAborted()
-      this.#keep(digest)
-    } finally {
-      await file.close()
-      await this.#remove(name)
-    }
+    await this.#images.receive(stream, this.#parts.closing)
   }
 
   #checkLength(lengthBytes: number, maxBytes: number): void {
@@ -182,42 +147,9 @@ export class Launches implements AsyncDisposable {
     const message = `${this.#parts.transport.self} takes images of at most ${maxBytes} bytes, and this one has ${lengthBytes}`
     throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', message)
   }
-
-  #keep(digest: string): void {
-    const forget = (which: string): void => {
-      this.#images.get(which)?.[Symbol.dispose]()
-      this.#images.delete(which)
-    }
-    const drop = (which: string): void => {
-      forget(which)
-      void this.#remove(which)
-    }
-    forget(digest)
-    this.#images.set(
-      digest,
-      this.#parts.clock.after(KEEP_MS, () => drop(digest)),
-    )
-    const [oldest = ''] = this.#images.keys()
-    if (this.#images.size > MAX_IMAGES) drop(oldest)
-  }
-
-  /** What cannot be removed now is removed at the next start. */
-  #remove(name: string): Promise<void> {
-    return rm(join(this.#parts.directory, name), { recursive: true, force: true }).catch(() => undefined)
-  }
 }
 
 /** A piece of an image is valid only until the next one is asked for, and the transport keeps it until it is acknowledged. */
 async function* copiesOf(pieces: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array, void, undefined> {
   for await (const piece of pieces) yield new Uint8Array(piece)
-}
-
-async function* piecesOf(file: FileHandle): AsyncGenerator<Uint8Array, void, undefined> {
-  // Ends with the file.
-  for (let position = 0; ; ) {
-    const { buffer, bytesRead } = await file.read(Buffer.allocUnsafe(PIECE_BYTES), 0, PIECE_BYTES, position)
-    if (bytesRead === 0) return
-    position += bytesRead
-    yield buffer.subarray(0, bytesRead)
-  }
 }

@@ -1,3 +1,4 @@
+import type { Hash } from 'node:crypto'
 import { type FileHandle, statfs } from 'node:fs/promises'
 import { isZeros, writeAll } from '@dwcp/base'
 import { DwcpError } from '@dwcp/interface'
@@ -18,4 +19,15 @@ export async function appendPiece(file: FileHandle, piece: Uint8Array, offset: n
       throw new DwcpError('ERR_CORE_NO_ROOM', `there is no room for more than ${offset} bytes of the image in ${directory}`)
   }
   await writeAll(file, piece, offset)
+}
+
+/** Writes a whole image into an empty file. @returns its length */
+export async function writePieces(file: FileHandle, pieces: AsyncIterable<Uint8Array>, directory: string, hash?: Hash): Promise<number> {
+  let offset = 0
+  for await (const piece of pieces) {
+    hash?.update(piece)
+    await appendPiece(file, piece, offset, directory)
+    offset += piece.length
+  }
+  return offset
 }

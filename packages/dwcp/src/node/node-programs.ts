@@ -15,11 +15,11 @@ import {
 } from '@dwcp/base'
 import { type Clock, DwcpError, type Logger } from '@dwcp/interface'
 import { decodeLogLine } from '@dwcp/program/wire'
+import { HeldImages } from '../kinds/held-images.js'
 import type { MachineHooks } from '../kinds/machines/driver.js'
 import { ExecSessions } from '../kinds/machines/exec-sessions.js'
 import { logFollower } from '../kinds/machines/image-logs.js'
 import { KeptImages } from '../kinds/machines/kept-images.js'
-import { Uploads } from '../kinds/machines/uploads.js'
 import { FieldWarnings } from '../kinds/programs/calls/field-warnings.js'
 import { type ProgramHooks, programLogger } from '../kinds/programs/hooks.js'
 import { ClassEnv } from '../kinds/programs/settings/class-env.js'
@@ -38,11 +38,13 @@ import type { DwcpNode, NodeOptions } from './node-options.js'
 import type { NodeOperations } from './operation-types.js'
 import type { NodeContext, Runtime } from './runtime.js'
 
+const MAX_UPLOADS = 8
+
 export interface ProgramParts {
   readonly env: ClassEnv
   readonly secrets: Secrets
   readonly logs: LogParts
-  readonly uploads: Uploads
+  readonly uploads: HeldImages
   readonly images: KeptImages
   readonly execs: ExecSessions
 }
@@ -98,7 +100,7 @@ export function prepareProgramParts(
       )
       changes.follow((change) => change.kind === 'workload' && follow(table.find(change.workload)))
       for (const workload of table.names()) follow(table.find(workload))
-      const uploads = own(new Uploads(join(dataDirectory, 'uploads'), clock))
+      const uploads = own(new HeldImages(join(dataDirectory, 'uploads'), clock, MAX_UPLOADS))
       const directory = join(dataDirectory, 'kept-images')
       const images = own(new KeptImages({ directory, uploads, transport: network.transport, calls, kinds, clock }))
       const isKnown = (workload: string): boolean => ownership.known(workload) !== undefined

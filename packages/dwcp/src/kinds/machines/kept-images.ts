@@ -2,20 +2,21 @@ import { createHash } from 'node:crypto'
 import { createReadStream } from 'node:fs'
 import { mkdir, readdir, rm, stat, utimes } from 'node:fs/promises'
 import { join } from 'node:path'
-import { isSystemError, KeyedSerialQueue, LinkedAbort, replaceFile } from '@dwcp/base'
+import { isSystemError, KeyedSerialQueue, replaceFile } from '@dwcp/base'
 import { type Clock, DwcpError, type IncomingObject, type MessageTransport, type NodeId, type WorkloadImage } from '@dwcp/interface'
 import type { ImageAccess } from '../../extensions/image-types.js'
 import type { FleetCalls } from '../../fleet/fleet-calls.js'
+import { sendStream } from '../../send-stream.js'
 import { splitHead, withHead } from '../../stream-head.js'
+import type { HeldImages } from '../held-images.js'
 import { withDigest } from '../image.js'
-import { appendPiece, MAX_DISK_IMAGE_BYTES } from '../image-file.js'
+import { MAX_DISK_IMAGE_BYTES, writePieces } from '../image-file.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
-import type { Uploads } from './uploads.js'
 
 interface KeptParts {
   readonly directory: string
-  readonly uploads: Uploads
+  readonly uploads: HeldImages
   readonly transport: MessageTransport
   readonly calls: FleetCalls
   readonly kinds: Kinds
@@ -24,7 +25,6 @@ interface KeptParts {
 
 const CHANNEL = 'kept-images'
 const DIGEST = /^[0-9a-f]{64}$/
-const SILENCE_MS = 30_000
 const PIECE_BYTES = 1 << 20
 
 /** Keeps images as files, and passes them between nodes as streams. A file has its name only once all of it is verified and synced. */
@@ -78,12 +78,9 @@ export class KeptImages implements ImageAccess, Disposable {
 
   /** Answers a node that fetches. */
   send(digest: string, to: NodeId, signal: AbortSignal): Promise<void> {
-    const { clock, transport } = this.#parts
-    return this.read(digest, async (image) => {
-      using ending = new LinkedAbort(signal)
-      const onProgress = ending.abortIfStalled(clock, SILENCE_MS, () => new Error(`${to} took nothing for ${SILENCE_MS} ms`))
+    return this.read(digest, (image) => {
       const source = { lengthBytes: digest.length + image.lengthBytes, stream: withHead(Buffer.from(digest), image.stream()) }
-      await transport.sendObject(to, CHANNEL, source, { class: 'migration', signal: ending.signal, onProgress })
+      return sendStream(this.#parts, { to, channel: CHANNEL, signal }, source)
     })
   }
 
@@ -126,11 +123,7 @@ export class KeptImages implements ImageAccess, Disposable {
     await this.#cleared
     await mkdir(this.#parts.directory, { recursive: true, mode: 0o700 })
     await replaceFile(this.#pathOf(digest), async (file) => {
-      let offset = 0
-      for await (const piece of verified(pieces, digest, async () => undefined)) {
-        await appendPiece(file, piece, offset, this.#parts.directory)
-        offset += piece.length
-      }
+      await writePieces(file, verified(pieces, digest), this.#parts.directory)
     })
   }
 
@@ -161,7 +154,7 @@ const unlessMissing = (error: unknown): Promise<undefined> =>
 async function* verified(
   pieces: AsyncIterable<Uint8Array>,
   digest: string,
-  onDamage: () => Promise<void>,
+  onDamage?: () => Promise<void>,
 ): AsyncGenerator<Uint8Array, void, undefined> {
   const hash = createHash('sha256')
   let lengthBytes = 0
@@ -172,6 +165,6 @@ async function* verified(
     yield piece
   }
   if (hash.digest('hex') === digest) return
-  await onDamage()
+  await onDamage?.()
   throw new DwcpError('ERR_CORE_NO_IMAGE', `a copy of the image ${digest} is damaged`, { retryable: true })
 }

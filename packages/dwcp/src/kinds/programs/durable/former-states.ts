@@ -9,6 +9,7 @@ import { moduleTraits } from '@dwcp/migration/host'
 import * as v from 'valibot'
 import type { DurableParts } from '../../../durable/durable-parts.js'
 import type { Feature } from '../../../fleet/features.js'
+import { sendStream } from '../../../send-stream.js'
 import { splitHead } from '../../../stream-head.js'
 
 /** Describes the checkpoint that a workload had when it was upgraded. */
@@ -190,12 +191,11 @@ export class FormerStates implements Disposable {
   }
 
   async #send(path: string, owner: NodeId, signal: AbortSignal): Promise<void> {
-    const { peers, transport } = this.#parts
-    if (this.#sending.has(path) || !peers.supports(owner, 'revert')) return
+    if (this.#sending.has(path) || !this.#parts.peers.supports(owner, 'revert')) return
     this.#sending.add(path)
     const stream = createReadStream(path)
     try {
-      await transport.sendObject(owner, CHANNEL, { stream }, { class: 'migration', signal })
+      await sendStream(this.#parts, { to: owner, channel: CHANNEL, signal }, { stream })
       await this.#remove(path)
     } finally {
       stream.destroy()

@@ -1,11 +1,11 @@
-import { createHash, type Hash } from 'node:crypto'
+import { createHash, type Hash, randomUUID } from 'node:crypto'
 import { createReadStream } from 'node:fs'
-import { mkdir, open, rm } from 'node:fs/promises'
+import { access, mkdir, open, rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { KeyedSerialQueue } from '@dwcp/base'
+import { KeyedSerialQueue, renameOver } from '@dwcp/base'
 import { type Clock, DwcpError, type WorkloadImage } from '@dwcp/interface'
-import { withDigest } from '../image.js'
-import { appendPiece } from '../image-file.js'
+import { withDigest } from './image.js'
+import { appendPiece, writePieces } from './image-file.js'
 
 /** A part of a file that is named by its SHA-256. */
 export interface Piece {
@@ -27,20 +27,21 @@ interface Upload {
 
 /** A file is kept this long after its last use, so that an upload can go on and a start can be repeated. */
 const KEEP_MS = 600_000
-const MAX_UPLOADS = 8
 
-/** The images that callers have sent to this node. A file counts only when all of it has the digest that names it. */
-export class Uploads implements AsyncDisposable {
+/** The images that callers or nodes have lately sent to this node. A file counts only when all of it has the digest that names it. */
+export class HeldImages implements AsyncDisposable {
   readonly #directory: string
   readonly #clock: Clock
+  readonly #maxImages: number
   readonly #uploads = new Map<string, Upload>()
   readonly #turns = new KeyedSerialQueue<string>()
   /** Settles when the files of an earlier process are removed. */
   readonly #cleared: Promise<void>
 
-  constructor(directory: string, clock: Clock) {
+  constructor(directory: string, clock: Clock, maxImages: number) {
     this.#directory = directory
     this.#clock = clock
+    this.#maxImages = maxImages
     this.#cleared = this.#remove('')
   }
 
@@ -48,7 +49,7 @@ export class Uploads implements AsyncDisposable {
   take({ bytes, digest, lengthBytes, offset }: Piece): Promise<number> {
     return this.#turns.run(digest, async () => {
       if (offset + bytes.length > lengthBytes) throw new RangeError(`this piece ends after the ${lengthBytes} bytes of the image`)
-      const upload = this.#uploads.get(digest) ?? (await this.#begin(digest, lengthBytes))
+      const upload = this.#uploads.get(digest) ?? (await this.#begin(lengthBytes))
       this.#keep(digest, upload)
       if (upload.lengthBytes !== lengthBytes) throw new RangeError(`the upload of this digest has ${upload.lengthBytes} bytes in all`)
       if (offset !== upload.receivedBytes || bytes.length === 0) return upload.receivedBytes
@@ -67,6 +68,27 @@ export class Uploads implements AsyncDisposable {
     })
   }
 
+  /** Takes a whole image, and names it after what has arrived. */
+  async receive(pieces: AsyncIterable<Uint8Array>, closing: AbortSignal): Promise<void> {
+    await this.#prepare()
+    const name = `${randomUUID()}.part`
+    const hash = createHash('sha256')
+    try {
+      await using file = await open(join(this.#directory, name), 'wx', 0o600)
+      const lengthBytes = await writePieces(file, pieces, this.#directory, hash)
+      const digest = hash.digest('hex')
+      await this.#turns.run(digest, async () => {
+        const upload = this.#uploads.get(digest) ?? (await this.#begin(lengthBytes))
+        await renameOver(join(this.#directory, name), join(this.#directory, digest))
+        closing.throwIfAborted()
+        upload.receivedBytes = lengthBytes
+        this.#keep(digest, upload)
+      })
+    } finally {
+      await this.#remove(name)
+    }
+  }
+
   /** Whether all of an upload has arrived. */
   has(digest: string): boolean {
     const upload = this.#uploads.get(digest)
@@ -76,14 +98,21 @@ export class Uploads implements AsyncDisposable {
   /** Calls `use` with a whole upload, which is kept meanwhile. @throws `ERR_CORE_NO_IMAGE` */
   async read<Result>(digest: string, use: (image: WorkloadImage) => Promise<Result>): Promise<Result> {
     const upload = this.#uploads.get(digest)
-    if (upload === undefined || !this.has(digest))
-      throw new DwcpError('ERR_CORE_NO_IMAGE', `this node does not have all of the image ${digest}: send it with image.upload`)
+    const missing = new DwcpError('ERR_CORE_NO_IMAGE', `this node does not have all of the image ${digest}: send it with image.upload`)
+    if (upload === undefined || !this.has(digest)) throw missing
     upload.readers++
     try {
+      // Somebody may have deleted the file, and then it must be sent again.
+      await access(join(this.#directory, digest)).catch(() => this.#drop(digest).then(() => Promise.reject(missing)))
       return await use(this.#imageOf(digest, upload))
     } finally {
       upload.readers--
     }
+  }
+
+  /** Deletes an image unless it is being read. */
+  release(digest: string): Promise<void> {
+    return this.#turns.run(digest, async () => (this.#uploads.get(digest)?.readers === 0 ? this.#drop(digest) : undefined))
   }
 
   async [Symbol.asyncDispose](): Promise<void> {
@@ -91,10 +120,14 @@ export class Uploads implements AsyncDisposable {
     await this.#remove('')
   }
 
-  async #begin(digest: string, lengthBytes: number): Promise<Upload> {
+  async #prepare(): Promise<void> {
     await this.#cleared
     await mkdir(this.#directory, { recursive: true, mode: 0o700 })
-    const [oldest] = this.#uploads.size < MAX_UPLOADS ? [] : ([...this.#uploads].find(([, { readers }]) => readers === 0) ?? [])
+  }
+
+  async #begin(lengthBytes: number): Promise<Upload> {
+    await this.#prepare()
+    const [oldest] = this.#uploads.size < this.#maxImages ? [] : ([...this.#uploads].find(([, { readers }]) => readers === 0) ?? [])
     if (oldest !== undefined) await this.#turns.run(oldest, () => this.#drop(oldest))
     return { lengthBytes, receivedBytes: 0, hash: createHash('sha256'), readers: 0 }
   }

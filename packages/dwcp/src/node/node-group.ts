@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { Group, GroupOptions, GroupOwnership, GroupOwnershipOptions, Kv } from '@dwcp/acp'
-import { credentialsOf, sleep, unlessAborted } from '@dwcp/base'
+import { credentialsOf, unlessAborted, untilAnswered } from '@dwcp/base'
 import {
   type Clock,
   type CredentialSource,
@@ -148,16 +148,15 @@ async function reportRestart(
   { clock, logger, survivors, transport }: GroupPlace,
   signal: AbortSignal,
 ): Promise<void> {
-  // Repeats until a majority can be reached.
-  for (;;) {
-    try {
-      if (survivors.length === 0) await ownership.endFormerRun({ signal })
-      else await unlessAborted(signal, endLostWorkloads(transport.self, ownership, survivors))
-      return
-    } catch (error) {
-      if (signal.aborted || !isDwcpError(error)) throw error
-      logger.warn({ error }, 'the group does not know yet that this node was restarted; trying again')
-    }
-    await sleep(clock, RETRY_MS, signal)
-  }
+  const report = (): Promise<unknown> =>
+    survivors.length === 0
+      ? ownership.endFormerRun({ signal })
+      : unlessAborted(signal, endLostWorkloads(transport.self, ownership, survivors))
+  await untilAnswered(report, {
+    clock,
+    pauseMs: RETRY_MS,
+    signal,
+    mayPass: (error) => !signal.aborted && isDwcpError(error),
+    onRetry: (error) => logger.warn({ error }, 'the group does not know yet that this node was restarted; trying again'),
+  })
 }

@@ -1,4 +1,4 @@
-import { disposable, messageOf, sleepUntilAborted, unlessAborted, unlessLate, withoutUndefined } from '@dwcp/base'
+import { disposable, messageOf, unlessAborted, unlessLate, untilAnswered, withoutUndefined } from '@dwcp/base'
 import {
   type Address,
   type Clock,
@@ -425,18 +425,15 @@ export class WorkloadTable {
   async #recordEnd(id: WorkloadId, reason: string): Promise<void> {
     const { clock, logger, ownership, phase } = this.#parts
     const { signal } = this.#closed
-    // Repeats until the group can be reached, or this node closes.
-    while (!signal.aborted) {
+    const end = async (): Promise<void> => {
       const grant = ownership.known(id)
-      if (grant === undefined || !this.#isOwn(grant)) return
-      try {
-        return await ownership.end(grant, reason)
-      } catch (error) {
-        if (isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return void (phase(id) !== undefined && this.#unrecorded.set(id, reason))
-        if (!isDwcpError(error) || !error.retryable) throw error
-        logger.warn({ workload: id, error }, 'a workload has ended, and its group cannot be told yet; trying again')
-      }
-      await sleepUntilAborted(clock, RETRY_MS, signal)
+      if (!signal.aborted && grant !== undefined && this.#isOwn(grant)) await ownership.end(grant, reason)
     }
+    const onRetry = (error: unknown): void =>
+      logger.warn({ workload: id, error }, 'a workload has ended, and its group cannot be told yet; trying again')
+    await untilAnswered(end, { clock, pauseMs: RETRY_MS, signal, onRetry }).catch((error: unknown) => {
+      if (!isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') && error !== signal.reason) throw error
+      if (!signal.aborted && phase(id) !== undefined) this.#unrecorded.set(id, reason)
+    })
   }
 }

@@ -1,4 +1,4 @@
-import { Deferred, disposable, messageOf, Notifier, unlessAborted, untilAborted } from '@dwcp/base'
+import { Deferred, disposable, messageOf, Notifier, unlessAborted, untilAborted, untilAnswered } from '@dwcp/base'
 import {
   type Decoder,
   type Digest,
@@ -14,7 +14,7 @@ import {
   type WorkloadTarget,
 } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
-import { type MigrationContext, untilAnswered } from './migration-context.js'
+import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import { isDurable, type Outcome, statesHeld } from './migration-messages.js'
 import { decodePipeRun, PIPE_EXTENSION } from './pages/pipe-frame.js'
 import { readFrames } from './pages/state-framing.js'
@@ -204,10 +204,10 @@ export class IncomingMigration {
    * the meantime.
    */
   #activate(grant: Grant): Promise<Grant> {
-    const { logger, ownership } = this.#context
+    const { clock, closing, logger, ownership } = this.#context
     const message = 'it is not known yet whether an incoming workload may start on this node; asking again'
     const warn = (error: unknown): void => logger.warn({ workload: this.workload, from: this.from, error }, message)
-    return untilAnswered(this.#context, () => ownership.activate(grant), warn)
+    return untilAnswered(() => ownership.activate(grant), { clock, pauseMs: SETTLE_RETRY_MS, signal: closing, onRetry: warn })
   }
 
   /**

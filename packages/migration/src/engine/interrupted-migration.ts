@@ -1,7 +1,7 @@
-import { unlessAborted } from '@dwcp/base'
+import { unlessAborted, untilAnswered } from '@dwcp/base'
 import { type Grant, type HostedWorkload, isDwcpError, type NodeId } from '@dwcp/interface'
 import { Handover } from './handover.js'
-import { type MigrationContext, untilAnswered } from './migration-context.js'
+import { type MigrationContext, SETTLE_RETRY_MS } from './migration-context.js'
 import type { MigrationPhase } from './migration-report.js'
 
 /**
@@ -65,9 +65,9 @@ export class InterruptedMigration {
   }
 
   #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
-    const { closing, logger } = this.#context
+    const { clock, closing, logger } = this.#context
     const message = 'the owner of a workload that has outlived its node is not known yet; it is left as it is'
     const warn = (error: unknown, attempt: number): unknown => attempt === 0 && logger.warn({ workload: this.#workload.id, error }, message)
-    return untilAnswered(this.#context, () => unlessAborted(closing, ask()), warn)
+    return untilAnswered(() => unlessAborted(closing, ask()), { clock, pauseMs: SETTLE_RETRY_MS, signal: closing, onRetry: warn })
   }
 }

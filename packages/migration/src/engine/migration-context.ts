@@ -1,6 +1,4 @@
-import { sleep } from '@dwcp/base'
 import type { Clock, Logger, MessageTransport, NodeId, Ownership, RateAdvisor, StateCodec, WorkloadDriver } from '@dwcp/interface'
-import { isDwcpError } from '@dwcp/interface'
 import type { LeftBaselines } from './left-baselines.js'
 import type { AwaitedReplies } from './replies.js'
 import type { RequestClient } from './request-client.js'
@@ -70,22 +68,4 @@ export const MIGRATION_LIMITS: MigrationLimits = {
   maxArrivals: 16,
   maxFrameBytes: 16 * 1024 * 1024,
   queueBytes: 2 * 1024 * 1024,
-}
-
-/** Repeats a call of ownership while it fails with an error that may pass. */
-export async function untilAnswered<T>(
-  { clock, closing }: MigrationContext,
-  ask: () => Promise<T>,
-  onRetry: (error: unknown, attempt: number) => void,
-): Promise<T> {
-  // Repeats until ownership has answered, or this node closes.
-  for (let attempt = 0; ; attempt++) {
-    try {
-      return await ask()
-    } catch (error) {
-      if (!isDwcpError(error) || !error.retryable) throw error
-      onRetry(error, attempt)
-    }
-    await sleep(clock, SETTLE_RETRY_MS, closing)
-  }
 }

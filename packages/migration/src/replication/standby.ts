@@ -1,4 +1,4 @@
-import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted } from '@dwcp/base'
+import { codeOf, DISCONNECTED_MS, HEARTBEAT_MS, invariant, Notifier, STAGGER_MS, sleep, unlessAborted, untilAnswered } from '@dwcp/base'
 import type { StoredWorkload } from '@dwcp/interface'
 import { encodeEnding, type Grant, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { type KeepersContext, MAX_REPLICAS } from './context.js'
@@ -414,15 +414,9 @@ export class Standby {
     const { clock, ownership } = this.#options
     const { closing } = this.#node
     const won = await ownership.succeed(workload, epoch).catch(() => undefined)
-    // This repeats until the group answers, or this node closes.
-    for (;;) {
-      try {
-        this.update(won ?? (await unlessAborted(closing, ownership.current(workload))) ?? this.#grant)
-        return won
-      } catch {
-        await sleep(clock, HEARTBEAT_MS, closing)
-      }
-    }
+    const read = (): Promise<Grant | undefined> => unlessAborted(closing, ownership.current(workload))
+    this.update(won ?? (await untilAnswered(read, { clock, pauseMs: HEARTBEAT_MS, signal: closing, mayPass: () => true })) ?? this.#grant)
+    return won
   }
 
   async #delete(stored: StoredWorkload | undefined): Promise<void> {

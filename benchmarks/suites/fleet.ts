@@ -30,6 +30,7 @@ export const suite: Suite = {
       sizeCase('1,000 nodes', { ...large, nodes: 1000 }),
       planeCase('the control plane with 30 classes', { ...PLANE, nodes: 50, classes: 30 }),
       planeCase('the control plane with 100 classes', { ...PLANE, nodes: 50, classes: 100 }),
+      planeCase('500 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 500, classesAtOnce: 500, dense: DENSE }),
       planeCase('1,000 classes on 30 nodes', { ...PLANE, nodes: 30, classes: 1000, classesAtOnce: 1000, dense: DENSE }),
       planeCase('the control plane with 1,000 classes', { ...PLANE, nodes: 500, classes: 1000 }),
     ]

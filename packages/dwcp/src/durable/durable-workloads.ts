@@ -1,14 +1,4 @@
-import {
-  Deferred,
-  disposable,
-  invariant,
-  KeyedSerialQueue,
-  messageOf,
-  SharedAbort,
-  unlessAborted,
-  unlessLate,
-  untilAnswered,
-} from '@dwcp/base'
+import { Deferred, disposable, invariant, KeyedSerialQueue, messageOf, SharedAbort, unlessAborted, unlessLate } from '@dwcp/base'
 import {
   type DiskContent,
   type DurableSettings,
@@ -25,7 +15,6 @@ import {
 import type { DurableArrivalTarget } from '@dwcp/migration'
 import { Keepers } from '@dwcp/migration/durable'
 import { withKind } from '../fleet/room.js'
-import { RETRY_MS } from '../limits.js'
 import { requireNotStopped } from '../workloads/stopped.js'
 import { withBackupHead, withoutBackupHead } from './backup-head.js'
 import { CopyChecks } from './copy-checks.js'
@@ -37,6 +26,7 @@ import { keeperOptions } from './keeper-options.js'
 import { LoadedWorkloads, type Primary, waitsForKeeper } from './loaded-workloads.js'
 import { ReplicaStores } from './replica-stores.js'
 import { needsIn } from './settings.js'
+import { untilKnown } from './until-known.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
 /** What hand-overs between clusters and upgrades add to the life cycle. */
@@ -444,7 +434,7 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   #untilKnown<T>(ask: () => Promise<T>): Promise<T> {
-    return untilAnswered(() => unlessAborted(this.closing, ask()), { clock: this.#parts.clock, pauseMs: RETRY_MS, signal: this.closing })
+    return untilKnown(this.#parts.clock, this.closing, ask)
   }
 
   #inBackground(workload: WorkloadId | undefined, work: Promise<void>): void {

@@ -1,6 +1,5 @@
-import { unlessAborted, untilAnswered } from '@dwcp/base'
 import type { Clock, OwnershipLedger, WorkloadId } from '@dwcp/interface'
-import { RETRY_MS } from '../limits.js'
+import { untilKnown } from './until-known.js'
 
 /**
  * Records that an operator has given up the state of a durable workload that has ended. An end cannot be rewritten, so the name gets one
@@ -15,5 +14,5 @@ export async function giveUpState(
 ): Promise<void> {
   const grant = await ownership.create(workload)
   // If this node closes first, its next start ends the epoch.
-  await untilAnswered(() => unlessAborted(closing, ownership.end(grant, ending)), { clock, pauseMs: RETRY_MS, signal: closing })
+  await untilKnown(clock, closing, () => ownership.end(grant, ending))
 }

@@ -1,4 +1,4 @@
-import { asError, ByteWriter } from '@dwcp/base'
+import { asError, ByteWriter, SharedAbort } from '@dwcp/base'
 import { isDwcpError, type NodeId, type ObjectProgress, type Principal } from '@dwcp/interface'
 import type { Message } from '../../raft/message.js'
 import type { StoredState } from '../../wal/wal.js'
@@ -35,7 +35,7 @@ export class RaftMessenger implements Disposable {
   readonly #channel: string
   readonly #receiving: readonly Disposable[]
   #incoming: SnapshotReceiver | undefined
-  readonly #leaving = new AbortController()
+  readonly #leaving = new SharedAbort()
   /** The last message, if it was an append. Other members often get the same one. */
   #lastAppend: { readonly message: Message; readonly bytes: Uint8Array } | undefined
 

@@ -14,20 +14,25 @@ export interface ClusterMember {
  * Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it.
  * All whose names do not begin with "guest" are in the trusted domain.
  */
-export async function createCluster(lifetimeMs: number, ...names: readonly string[]): Promise<readonly ClusterMember[]> {
+export const createCluster = (lifetimeMs: number, ...names: readonly string[]) => admitInTurn(names, { lifetimeMs })
+
+/** Creates such a cluster in which all know each other, since each is admitted a second time. */
+export const createAcquaintedCluster = (...names: readonly string[]) => admitInTurn([...names, ...names], {})
+
+async function admitInTurn(names: readonly string[], terms: { readonly lifetimeMs?: number }): Promise<readonly ClusterMember[]> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-membership-'))
   onTestFinished(() => rm(root, { recursive: true, force: true }))
   await foundCluster(join(root, 'op'), { cluster: 'lab', nodeId: 'op' })
   for (const nodeId of names) {
     using identity = await openIdentity(join(root, nodeId), { nodeId })
     const { bundle } = await enroll(join(root, 'op'), await identity.request(), {
-      lifetimeMs,
+      ...terms,
       domain: nodeId.startsWith('guest') ? 'untrusted' : 'trusted',
     })
     await installBundle(join(root, nodeId), bundle)
   }
   return Promise.all(
-    ['op', ...names].map(async (name) => {
+    ['op', ...new Set(names)].map(async (name) => {
       const home = join(root, name)
       const identity = await openIdentity(home)
       const trust = await openTrustStore(home)

@@ -1,57 +1,19 @@
-import { mkdtemp, rm } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
-import { join } from 'node:path'
 import { expect, onTestFinished, test, vi } from 'vitest'
 import {
   connectClient,
   type DwcpNode,
   enroll,
-  foundCluster,
   HashChainVerifier,
   hashChain,
   installBundle,
   loadWorkload,
-  type NodeIdentity,
-  type NodeTrust,
   openAuthority,
   openIdentity,
   openTrustStore,
   revokeMember,
   startNode,
 } from '../src/index.ts'
-
-interface ClusterMember {
-  readonly home: string
-  readonly identity: NodeIdentity
-  readonly trust: NodeTrust
-}
-
-/** Creates a cluster of the operator's node "op" and others, all of whom know each other. */
-async function createCluster(...names: readonly string[]): Promise<readonly ClusterMember[]> {
-  const root = await mkdtemp(join(tmpdir(), 'dwcp-trust-'))
-  onTestFinished(() => rm(root, { recursive: true, force: true }))
-  await foundCluster(join(root, 'op'), { cluster: 'lab', nodeId: 'op' })
-  const install = async (nodeId: string): Promise<void> => {
-    using identity = await openIdentity(join(root, nodeId), { nodeId })
-    const { bundle } = await enroll(join(root, 'op'), await identity.request())
-    await installBundle(join(root, nodeId), bundle)
-  }
-  for (const name of names) await install(name)
-  // All are installed once more, since the first ones do not know the last ones yet.
-  for (const name of names) await install(name)
-  return Promise.all(
-    ['op', ...names].map(async (name) => {
-      const home = join(root, name)
-      const identity = await openIdentity(home)
-      const trust = await openTrustStore(home)
-      onTestFinished(() => {
-        identity[Symbol.dispose]()
-        trust[Symbol.dispose]()
-      })
-      return { home, identity, trust }
-    }),
-  )
-}
+import { type ClusterMember, createAcquaintedCluster } from './cluster.ts'
 
 async function node({ home, identity, trust }: ClusterMember): Promise<DwcpNode> {
   const started = await startNode({ id: identity.nodeId, dataDirectory: join(home, 'node'), tls: identity, trust })
@@ -60,7 +22,7 @@ async function node({ home, identity, trust }: ClusterMember): Promise<DwcpNode>
 }
 
 test('nodes with identities move a workload; certificates change meanwhile and no link is lost; who is revoked is cut off', async () => {
-  const [op, b, client] = await createCluster('b', 'client')
+  const [op, b, client] = await createAcquaintedCluster('b', 'client')
   if (op === undefined || b === undefined || client === undefined) throw new RangeError('three')
   const first = await node(op)
   const second = await node(b)
@@ -101,7 +63,7 @@ test('nodes with identities move a workload; certificates change meanwhile and n
 })
 
 test('a client reaches a node that has joined later, even if it knows no other, but none that has only a certificate', async () => {
-  const [op, client] = await createCluster('client')
+  const [op, client] = await createAcquaintedCluster('client')
   if (op === undefined || client === undefined) throw new RangeError('two')
   const home = join(op.home, '..', 'late')
   using identity = await openIdentity(home, { nodeId: 'late' })
@@ -125,7 +87,7 @@ test('a client reaches a node that has joined later, even if it knows no other, 
 })
 
 test('a client that runs learns of a revocation, and the revoked node cannot undo it with its admission', async () => {
-  const [op, b, client] = await createCluster('b', 'client')
+  const [op, b, client] = await createAcquaintedCluster('b', 'client')
   if (op === undefined || b === undefined || client === undefined) throw new RangeError('three')
   const [first, second] = await Promise.all([node(op), node(b)])
   for (const one of [first, second]) await one.run(await loadWorkload('hash-chain'), { id: one.id })

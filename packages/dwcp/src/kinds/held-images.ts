@@ -128,7 +128,7 @@ export class HeldImages implements AsyncDisposable {
   async #begin(lengthBytes: number): Promise<Upload> {
     await this.#prepare()
     const [oldest] = this.#uploads.size < this.#maxImages ? [] : ([...this.#uploads].find(([, { readers }]) => readers === 0) ?? [])
-    if (oldest !== undefined) await this.#turns.run(oldest, () => this.#drop(oldest))
+    if (oldest !== undefined) await this.release(oldest)
     return { lengthBytes, receivedBytes: 0, hash: createHash('sha256'), readers: 0 }
   }
 

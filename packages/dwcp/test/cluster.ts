@@ -14,10 +14,12 @@ export interface ClusterMember {
  * Creates a cluster of "op", which has the authority, and the named members. Each member knows only those that joined before it.
  * All whose names do not begin with "guest" are in the trusted domain.
  */
-export const createCluster = (lifetimeMs: number, ...names: readonly string[]) => admitInTurn(names, { lifetimeMs })
+export const createCluster = (lifetimeMs: number, ...names: readonly string[]): Promise<readonly ClusterMember[]> =>
+  admitInTurn(names, { lifetimeMs })
 
 /** Creates such a cluster in which all know each other, since each is admitted a second time. */
-export const createAcquaintedCluster = (...names: readonly string[]) => admitInTurn([...names, ...names], {})
+export const createAcquaintedCluster = (...names: readonly string[]): Promise<readonly ClusterMember[]> =>
+  admitInTurn([...names, ...names], {})
 
 async function admitInTurn(names: readonly string[], terms: { readonly lifetimeMs?: number }): Promise<readonly ClusterMember[]> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-membership-'))

@@ -10,6 +10,7 @@ test.each<[string, number, number]>([
   ['a cut link costs the replica, and no failover', limit.replicaSilenceMs(DEFAULT_MS) + HEARTBEAT_MS, DEFAULT_MS],
   ['a group has a new leader before the workloads of the old one fail over', 2 * limit.ELECTION_TIMEOUT_MS, DEFAULT_MS],
   ['an election makes no owner resign', 2 * limit.ELECTION_TIMEOUT_MS, limit.cutOffLimitMs(DEFAULT_MS)],
+  ['the most patient voter campaigns in time', 2 * limit.ELECTION_TIMEOUTS_MAX * limit.ELECTION_TIMEOUT_MS, limit.DEFERRAL_MS_MAX],
   ['the first replica tries before the second one does', 2 * HEARTBEAT_MS, limit.STAGGER_MS],
   ['a busy owner has time to recover before it takes a workload back', 2 * DEFAULT_MS, limit.FAILBACK_COOLDOWN_MS],
   ['a host that is gone is noticed before its disk or its QEMU could be blamed', DEFAULT_MS, limit.HANG_MS],

@@ -17,6 +17,8 @@ export const SUSPICION_INTERVALS = 2
 export const GONE_AFTER_MS: number = (1 + SUSPICION_INTERVALS) * PROBE_INTERVAL_MS
 /** A voter that hears no leader for one to two times this long starts an election. @alias */
 export const ELECTION_TIMEOUT_MS: number = LATE_MS
+/** While leaders are late, the election timeout grows to at most so many times its length. */
+export const ELECTION_TIMEOUTS_MAX = 8
 /** How long QEMU may take for a command, while it still answers others. */
 export const QEMU_COMMAND_MS: number = 3 * HANG_MS
 

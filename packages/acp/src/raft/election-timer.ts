@@ -1,19 +1,25 @@
-import type { RaftOptions } from './options.js'
+import type { Term } from './entry.js'
+import type { CoreOptions } from './options.js'
 
 const HURRIED_SHARE = 1 / 32
+/** A leader that was late may be `ratio` times as late next time. That allowance halves in `halvingTimeouts` election timeouts. */
+const PATIENCE = { ratio: 3, halvingTimeouts: 15 }
 
 /** Says when a member campaigns, and until when it stays with the leader that it has heard. */
 export class ElectionTimer {
-  readonly #options: RaftOptions
+  readonly #options: CoreOptions
   #nowMs = 0
   #dueMs = 0
   #heardLeaderMs = Number.NEGATIVE_INFINITY
+  /** The term of the last leader that was heard, and when that was. It outlasts a broken link. */
+  #heard: { readonly term: Term; readonly atMs: number } | undefined
+  #patience = { ms: 0, sinceMs: 0 }
   #random: number
   /** The part of the election timeout that the next wait takes. */
   #share = 1
 
   /** @param seed - Spreads the timeouts. Each member needs its own. */
-  constructor(seed: number, options: RaftOptions) {
+  constructor(seed: number, options: CoreOptions) {
     this.#options = options
     // The golden ratio spreads the seeds. Those of 1, 2 and 3 themselves would give nearly equal first timeouts.
     this.#random = Math.imul(seed, 0x9e37_79b1) >>> 0
@@ -24,6 +30,16 @@ export class ElectionTimer {
 
   get nowMs(): number {
     return this.#nowMs
+  }
+
+  /**
+   * The election timeout, or more if a leader was late a short while ago. Otherwise a busy fleet would elect one late leader after the
+   * other. Leases and the refusal of votes keep the plain timeout, so one patient member holds no election up.
+   */
+  get timeoutMs(): number {
+    const { electionTimeoutMs } = this.#options
+    const { ms, sinceMs } = this.#patience
+    return Math.max(electionTimeoutMs, ms * 2 ** ((sinceMs - this.#nowMs) / (PATIENCE.halvingTimeouts * electionTimeoutMs)))
   }
 
   /** Whether it is time to campaign. */
@@ -54,10 +70,24 @@ export class ElectionTimer {
 
   tick(nowMs: number): void {
     this.#nowMs = Math.max(this.#nowMs, nowMs)
-    if (this.#heardLeaderMs === Number.POSITIVE_INFINITY) this.heardLeader()
+    if (this.#heardLeaderMs === Number.POSITIVE_INFINITY) this.#restart()
   }
 
-  heardLeader(): void {
+  heardLeader(term: Term): void {
+    if (this.#heard?.term === term) this.leaderWasLate(this.#nowMs - this.#heard.atMs - this.#options.heartbeatMs)
+    this.#heard = { term, atMs: this.#nowMs }
+    this.#restart()
+  }
+
+  /** Notes that a leader which still lives, be it this member, has sent a heartbeat so much too late. */
+  leaderWasLate(lateMs: number): void {
+    const longestMs = this.#options.longestTimeouts * this.#options.electionTimeoutMs
+    const ms = Math.min(PATIENCE.ratio * lateMs, longestMs)
+    // A silence that no patience would have outlasted was an outage.
+    if (lateMs <= longestMs && ms > this.timeoutMs) this.#patience = { ms, sinceMs: this.#nowMs }
+  }
+
+  #restart(): void {
     this.#heardLeaderMs = this.#nowMs
     this.#share = 1
     this.reset()
@@ -78,9 +108,9 @@ export class ElectionTimer {
     this.#dueMs = Math.min(this.#dueMs, this.#nowMs + waitMs)
   }
 
-  /** Sets the next campaign to a random time, one to two election timeouts from now. */
+  /** Sets the next campaign to a random time, one to two timeouts from now. */
   reset(): void {
-    this.#dueMs = this.#nowMs + this.#options.electionTimeoutMs * this.#share * (1 + this.#nextRandom())
+    this.#dueMs = this.#nowMs + this.timeoutMs * this.#share * (1 + this.#nextRandom())
     this.#share = Math.min(1, this.#share * 2)
   }
 

@@ -22,6 +22,11 @@ export interface RaftOptions {
   readonly leaseDriftRatio: number | undefined
 }
 
+export interface CoreOptions extends RaftOptions {
+  /** To how many times its length the election timeout may grow while leaders are late. */
+  readonly longestTimeouts: number
+}
+
 export const RAFT_DEFAULTS: RaftOptions = {
   // This is ten heartbeats, and many round trips between any two places on earth (thesis, § 9.2).
   electionTimeoutMs: ELECTION_TIMEOUT_MS,

@@ -8,7 +8,7 @@ import { answerHeartbeat, receiveEntries, receiveSnapshot } from './follower-log
 import { Leader } from './leader.js'
 import { MemberState, type Recovered, type Role } from './member-state.js'
 import { isFromLeader, type Message } from './message.js'
-import { RAFT_DEFAULTS, type RaftOptions } from './options.js'
+import { type CoreOptions, RAFT_DEFAULTS } from './options.js'
 import { countVotes, type Index, isVoter, type MemberId } from './quorum.js'
 import type { Ready, ReadyBuilder, Write } from './ready-builder.js'
 
@@ -26,7 +26,7 @@ export type Proposed = { readonly index: Index; readonly term: Term } | { readon
  */
 export class Raft {
   readonly id: MemberId
-  readonly #options: RaftOptions
+  readonly #options: CoreOptions
   readonly #state: MemberState
   readonly #log: EntryLog
   readonly #ready: ReadyBuilder
@@ -34,16 +34,16 @@ export class Raft {
   readonly #elections: Elections
   /** Set only while this member leads. */
   #leader: Leader | undefined
-  /** When this leader next checks that a majority still answers, and when it begins the next heartbeat round. */
+  /** When this leader has last checked that a majority still answers, and when it begins the next heartbeat round. */
   #majorityCheckMs = 0
   #heartbeatMs = 0
   /** The time by which the successor must have taken over. After it, the leadership transfer is cancelled. */
   #transferDeadlineMs = 0
 
   /** @param seed - Spreads the election timeouts. Each member needs its own. */
-  constructor(id: MemberId, recovered: Recovered, seed: number, options: Partial<RaftOptions> = {}) {
+  constructor(id: MemberId, recovered: Recovered, seed: number, options: Partial<CoreOptions> = {}) {
     this.id = id
-    this.#options = { ...RAFT_DEFAULTS, ...options }
+    this.#options = { ...RAFT_DEFAULTS, longestTimeouts: 1, ...options }
     this.#state = new MemberState(id, recovered)
     this.#log = this.#state.log
     this.#ready = this.#state.ready
@@ -279,8 +279,9 @@ export class Raft {
       this.#elections.campaign(true, false)
       return true
     }
-    if (nowMs >= this.#majorityCheckMs) {
-      this.#majorityCheckMs = nowMs + this.#options.electionTimeoutMs
+    this.#timer.leaderWasLate(nowMs - this.#heartbeatMs)
+    if (nowMs >= this.#majorityCheckMs + this.#timer.timeoutMs) {
+      this.#majorityCheckMs = nowMs
       // A leader that no majority answers steps down. Otherwise clients would wait here while another leader decides.
       if (!this.#leader.countActive()) {
         this.resign()
@@ -307,6 +308,8 @@ export class Raft {
     } else if (term < this.#state.term) {
       // The answer tells an outdated leader or candidate the current term.
       const reply = { from: this.id, to: from, term: this.#state.term }
+      // The leader that was replaced still lives, so it was only late.
+      if (kind === 'heartbeat') this.#timer.leaderWasLate(this.#options.electionTimeoutMs)
       if (isFromLeader(kind)) this.#ready.send({ ...reply, kind: 'heartbeat-reply', round: 0 })
       else if (kind === 'vote') this.#ready.send({ ...reply, kind: 'vote-reply', isPreVote: message.isPreVote, isGranted: false })
       return
@@ -372,7 +375,7 @@ export class Raft {
     this.#state.role = 'leader'
     this.#state.leaderId = this.id
     this.#leader = new Leader(this.#state, this.#timer, this.#options)
-    this.#majorityCheckMs = this.#timer.nowMs + this.#options.electionTimeoutMs
+    this.#majorityCheckMs = this.#timer.nowMs
     this.#heartbeatMs = this.#timer.nowMs + this.#options.heartbeatMs
     this.#leader.beginRound()
     // Entries of earlier terms are committed only together with an entry of this term (thesis, § 3.6.2).
@@ -393,7 +396,7 @@ export class Raft {
   #noteLeader(from: MemberId): void {
     if (this.#state.role !== 'follower') this.#becomeFollower(this.#state.term, from)
     this.#state.leaderId = from
-    this.#timer.heardLeader()
+    this.#timer.heardLeader(this.#state.term)
   }
 
   #append(payload: Payload): Proposed {

@@ -2,7 +2,7 @@ import { type Configuration, configurationFrom, NO_MEMBERS, stateOf } from '../.
 import type { Entry, SnapshotMark } from '../../src/raft/entry.ts'
 import type { Recovered } from '../../src/raft/member-state.ts'
 import type { Message } from '../../src/raft/message.ts'
-import type { RaftOptions } from '../../src/raft/options.ts'
+import type { CoreOptions } from '../../src/raft/options.ts'
 import { Raft } from '../../src/raft/raft.ts'
 import type { Read, Write } from '../../src/raft/ready-builder.ts'
 
@@ -17,7 +17,7 @@ export interface Beginning {
   readonly keptIndex?: number
   /** The terms of the entries in its log. */
   readonly log?: readonly number[]
-  readonly options?: Partial<RaftOptions>
+  readonly options?: Partial<CoreOptions>
   /** The recovery number of a member with an empty disk. Without it, the member was admitted long ago. */
   readonly recoveryNumber?: number
 }
@@ -28,7 +28,7 @@ interface Actor {
   /** What the member begins with when its disk is empty. */
   readonly first: SnapshotMark
   nowMs: number
-  readonly options: Partial<RaftOptions>
+  readonly options: Partial<CoreOptions>
   readonly writes: Write[]
   readonly applied: Entry[]
   readonly reads: Read[]

@@ -1,5 +1,6 @@
 // Opens this member's part in one epoch, from the end of the one before, from an invitation, or from what it has stored.
 
+import { ELECTION_TIMEOUTS_MAX } from '@dwcp/base'
 import type { CommandId, NodeId } from '@dwcp/interface'
 import { type PbftConfiguration, votersOnly } from '../../pbft/data/configuration.js'
 import { Pbft } from '../../pbft/pbft.js'
@@ -111,7 +112,7 @@ export class EpochOpener {
     const snapshot = storedSnapshot?.mark ?? { index: 0, term: 0, configuration: first }
     const appendBytes = Math.min(settings.appendBytes ?? Number.POSITIVE_INFINITY, transport.maxMessageBytes / 2)
     const found = { ...hardState, snapshot, entries, commitIndex, spareNumber: drawRecoveryNumber() }
-    const raft = new Raft(id, found, seedOf(id), { ...settings, appendBytes })
+    const raft = new Raft(id, found, seedOf(id), { ...settings, appendBytes, longestTimeouts: ELECTION_TIMEOUTS_MAX })
     if (end && number > 1) raft.epochBegan()
     const present = [...raft.configuration.voters.incoming]
     if (stored.isDamaged) {

@@ -51,6 +51,11 @@ export class Suspicions {
     return false
   }
 
+  /** Whether this member has been refuted so often that the others no longer take it for a witness. */
+  get isDiscredited(): boolean {
+    return !this.#mistakes.has(this.#context.self, this.#context.nowMs)
+  }
+
   isAccused(id: NodeId): boolean {
     return this.#open.has(id)
   }

@@ -2,7 +2,7 @@
  * One member of a fleet as a pure state machine: SWIM (Das, Gupta and Motivala 2002) with Lifeguard (arXiv 1707.00788).
  * docs/decisions/012-membership.md says where it departs from them, and why.
  */
-import { type Stopwatch, seededRandom } from '@dwcp/base'
+import { GRACE_MS, type Stopwatch, seededRandom } from '@dwcp/base'
 import type { NodeId } from '@dwcp/interface'
 import { Budgets } from './budgets.js'
 import { Contacts } from './contacts.js'
@@ -54,7 +54,7 @@ export class Swim {
   /** Each peer has one budget for probes, and one for the rumours that it makes this member verify or send. */
   readonly #probeBudgets: Budgets
   readonly #rumourBudgets: Budgets
-  /** The neighbours that this member would have accused if it were not starved, each with the time since then. */
+  /** The neighbours that this member would have accused if hosts were not busy, each with the time since then. */
   readonly #spared = new Map<NodeId, Stopwatch>()
   readonly #startMs: number
   #nextIntervalMs = 0
@@ -242,9 +242,11 @@ export class Swim {
     if (this.#table.get(id)?.claim.incarnation !== incarnation) return
     const { self, time } = this.#context
     const silence = this.#spared.get(id) ?? time.stopwatch()
+    // A member with time to spare learns that other hosts are busy only by being refuted.
+    const isLikelyWrong = this.#table.liveCount > SMALL_FLEET && this.#suspicions.isDiscredited && silence.elapsedMs < GRACE_MS
     // The answer may only wait to be read, and each member would have to verify the accusation and its refutation. That load would make
     // more answers late. To confirm what another member has found costs no further refutation.
-    if (!silence.mayJudge && !this.#suspicions.isAccused(id)) return void this.#spared.set(id, silence)
+    if ((!silence.mayJudge || isLikelyWrong) && !this.#suspicions.isAccused(id)) return void this.#spared.set(id, silence)
     this.#spared.delete(id)
     const accusation: Accusation = { kind: 'accusation', id, incarnation, accuser: self, isWitness, signature: NO_BYTES }
     if (this.#suspicions.add(accusation, silence)) this.#passOn(accusation, self, true)

@@ -129,6 +129,29 @@ test('members whose cores are half busy become calm again after one of their pro
   expect(later.busyMs).toBeLessThan(1.2 * atRest.busyMs)
 })
 
+test('a member with time to spare stops accusing busy ones in a large fleet, and still finds a death', () => {
+  const fleet = new SimulatedFleet(40)
+  fleet.run(20_000)
+  const busy = fleet.without('n0').map((id) => fleet.at(id).node)
+  const stall = (forMs: number): void => {
+    for (let ms = 0; ms < forMs; ms += 4000) {
+      for (const node of busy) node.pause()
+      fleet.run(3500)
+      for (const node of busy) node.resume()
+      fleet.run(500)
+    }
+  }
+  stall(20_000)
+  const suspected = fleet.sightings('suspect', (at) => at === 'n0')
+  stall(120_000)
+  expect(suspected.length).toBeLessThanOrEqual(5)
+  const [victim = ''] = fleet.at('n0').swim.neighbours
+  fleet.at(victim).node.crash()
+  busy.splice(busy.indexOf(fleet.at(victim).node), 1)
+  stall(20_000)
+  expect(fleet.at('n0').view.get(victim)?.state).not.toBe('alive')
+})
+
 test.each([
   ['finds a death itself', 2],
   ['hears of a death', 8],

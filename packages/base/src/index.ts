@@ -84,7 +84,7 @@ export { type ReadLimit, readFileLimited, readInto, readStartSync, readStreamLim
 export { seededIntegers, seededRandom } from './seeded-random.js'
 export { KeyedSerialQueue, SerialQueue } from './serial-queue.js'
 export { isWeakSignature, verifySignature, verifySignatureAsync } from './signature.js'
-export { every, everyWhile, type Pause, type Repetition, sleep, sleepUntilAborted, Wakeups } from './sleep.js'
+export { crowdDelayMs, every, everyWhile, type Pause, type Repetition, sleep, sleepUntilAborted, Wakeups } from './sleep.js'
 export {
   faultOfName,
   foldName,

@@ -60,6 +60,9 @@ export function everyWhile(clock: Clock, intervalMs: number, task: () => boolean
   }
 }
 
+/** How much longer a round waits that goes through so many workloads. Otherwise a crowded node would spend its time on rounds. */
+export const crowdDelayMs = (workloads: number): number => Math.min(Math.max(0, 20 * (workloads - 10)), 800)
+
 /** Waits until the next round of some work is due, or the work is aborted. With `isBusy` it is due even if nothing has changed. */
 export type Pause = (isBusy: boolean) => Promise<void>
 

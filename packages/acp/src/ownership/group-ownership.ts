@@ -192,8 +192,7 @@ class AgreedOwnership implements GroupOwnership {
   }
 
   allKnown(owner?: NodeId): readonly Grant[] {
-    const records = this.#records.records()
-    return (owner === undefined ? records : records.filter((record) => record.owner === owner)).map(grantOf)
+    return (owner === undefined ? this.#records.records() : this.#records.ownedBy(owner)).map(grantOf)
   }
 
   catchUp(): void {

@@ -1,16 +1,23 @@
 import { disposable } from '@dwcp/base'
-import type { WorkloadId } from '@dwcp/interface'
+import type { NodeId, WorkloadId } from '@dwcp/interface'
 import type { OwnershipRecord } from './record.js'
 
 /** The ownership records that a node knows. They may be outdated. */
 export abstract class LocalRecords {
   readonly #watchers = new Map<WorkloadId, Set<() => void>>()
   readonly #durableWatchers = new Set<(workload: WorkloadId) => void>()
+  /** A node asks for its own records many times a second, and they are few among many. */
+  #owned: { readonly owner: NodeId; readonly records: readonly OwnershipRecord[] } | undefined
 
   abstract get(workload: WorkloadId): OwnershipRecord | undefined
   abstract records(): readonly OwnershipRecord[]
   /** Whether the workload ended so long ago, at this epoch or later, that its record was deleted. */
   abstract isForgotten(workload: WorkloadId, epoch: number): boolean
+
+  ownedBy(owner: NodeId): readonly OwnershipRecord[] {
+    if (this.#owned?.owner !== owner) this.#owned = { owner, records: this.records().filter((record) => record.owner === owner) }
+    return this.#owned.records
+  }
 
   /** Calls `watcher` after each change to the workload. */
   watch(workload: WorkloadId, watcher: () => void): Disposable {
@@ -28,11 +35,13 @@ export abstract class LocalRecords {
   }
 
   protected notify(workload: WorkloadId): void {
+    this.#owned = undefined
     for (const watcher of [...(this.#watchers.get(workload) ?? [])]) watcher()
     if (this.get(workload)?.keepers !== undefined) for (const watcher of [...this.#durableWatchers]) watcher(workload)
   }
 
   protected notifyAll(): void {
+    this.#owned = undefined
     const durable = this.records().flatMap(({ keepers, workload }) => (keepers === undefined ? [] : [workload]))
     for (const workload of new Set([...this.#watchers.keys(), ...durable])) this.notify(workload)
   }

@@ -1,4 +1,4 @@
-import { sleepUntilAborted } from '@dwcp/base'
+import { crowdDelayMs, sleepUntilAborted } from '@dwcp/base'
 import { type CallCounts, moduleTraits, type WorkloadFigures, type WorkloadStatus } from '@dwcp/core'
 import type { Declared } from '../plan/declared.js'
 import { addCounts, findWorse, NO_CALLS } from '../plan/failure-test.js'
@@ -36,6 +36,7 @@ export class HealthWatch {
   #marks = new Map<string, readonly Mark[]>()
   #markedMs = Number.NEGATIVE_INFINITY
   #isWatching = false
+  #delayMs = 0
   /** Whether a check or a note needs another look, even if all workloads sleep. */
   #isBusy = false
 
@@ -50,6 +51,7 @@ export class HealthWatch {
       if (this.#isWatching) await sleepUntilAborted(store.clock, QUICK_TICK_MS, store.closing)
       else await pause(this.#isBusy || rounds.hasActiveWorkload)
       if (!contents.isPaused && !store.closing.aborted) await this.#tick().catch(report)
+      if (this.#delayMs > 0) await sleepUntilAborted(store.clock, this.#delayMs, store.closing)
     }
   }
 
@@ -57,6 +59,7 @@ export class HealthWatch {
     const { contents, node, store } = this.#parts
     const owned = contents.declared.size === 0 ? [] : node.ownership.allKnown(node.id)
     const here = owned.filter(({ ended }) => ended === undefined)
+    this.#delayMs = crowdDelayMs(here.length)
     const isMarkDue = here.length > 0 && store.clock.monotonicMs() - this.#markedMs >= MARK_MS
     const checks = new Map<string, HealthCheck>()
     const notes: (readonly [key: string, note: CallsNote | CheckNote | string | undefined])[] = []

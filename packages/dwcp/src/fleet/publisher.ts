@@ -1,5 +1,5 @@
 import { isDeepStrictEqual } from 'node:util'
-import { withoutUndefined } from '@dwcp/base'
+import { crowdDelayMs, withoutUndefined } from '@dwcp/base'
 import type { Logger, WorkloadId } from '@dwcp/interface'
 import { encode } from '@msgpack/msgpack'
 import { type Activity, REST_MS } from '../activity.js'
@@ -77,7 +77,7 @@ export class Publisher implements Disposable {
   publishSoon(): void {
     if (this.#isCollecting) return
     this.#isCollecting = true
-    this.#schedule(COLLECT_MS)
+    this.#schedule(COLLECT_MS + crowdDelayMs(this.#records.size))
   }
 
   /** Publishes when the work at hand is done, such as telling a source that its workload runs here. */

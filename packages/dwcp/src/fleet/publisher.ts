@@ -9,6 +9,7 @@ import { WRITTEN_KEY } from './early-records.js'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { FleetRecords, FleetView, FleetViewParts } from './fleet-view.js'
 import { delayOfMetadata, delayOfRecord, ROUTINE_MS, SMALL_FLEET } from './news-delays.js'
+import { OverloadNews } from './overload-news.js'
 
 /** How long changes are collected. */
 const COLLECT_MS = 200
@@ -43,6 +44,7 @@ export class Publisher implements Disposable {
   readonly #stored = new Set<string>()
   /** The keys whose entries have changed since they were last compared. Reading an entry decodes it. */
   readonly #touched = new Set<string>()
+  readonly #overload: OverloadNews
   readonly #listeners: readonly Disposable[]
   #timer: Disposable | undefined
   #isCollecting = false
@@ -55,6 +57,7 @@ export class Publisher implements Disposable {
   constructor(parts: PublisherParts) {
     this.#parts = parts
     const { self } = parts.network.transport
+    this.#overload = new OverloadNews({ self, clock: parts.clock, warnings: () => parts.view.warnings() })
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
     this.#listeners = [
       parts.shared.onChange(({ owner, key, value }) => {
@@ -105,7 +108,9 @@ export class Publisher implements Disposable {
       view.report('nodes', self)
     }
     const former = this.#records
-    this.#records = new Map([...ownRecords()].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
+    const { length: members } = membership.members()
+    const current = members > SMALL_FLEET ? this.#overload.without(ownRecords(), former, members) : ownRecords()
+    this.#records = new Map([...current].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
     for (const key of new Set([...former.keys(), ...this.#records.keys()]))
       if (former.get(key) !== this.#records.get(key)) view.report(key, self)
     const changes = [...new Set([...this.#written.keys(), ...this.#records.keys()])]
@@ -119,8 +124,8 @@ export class Publisher implements Disposable {
     if (!this.#isDue('records', delaysMs) && delaysMs.length > 0)
       return isDirect ? direct.tell(this.#records, this.#written, giver) : undefined
     try {
-      if (membership.members().length > 0) this.#write()
-      if (this.#dueMs.metadata === Infinity && activity.isResting) this.#rest()
+      if (members > 0) this.#write()
+      if (this.#dueMs.metadata === Infinity && activity.isResting && !this.#overload.isWaiting) this.#rest()
     } catch (error) {
       logger.warn({ error }, 'the workloads and links of this node could not be published; trying again')
     }

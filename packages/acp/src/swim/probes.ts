@@ -2,7 +2,7 @@ import type { NodeId } from '@dwcp/interface'
 import type { SwimContext } from './context.js'
 import type { MemberTable } from './member-table.js'
 import type { Claim } from './messages.js'
-import { SMALL_FLEET } from './tuning.js'
+import { BUSY_INTERVALS, SMALL_FLEET } from './tuning.js'
 
 interface Probe {
   readonly target: Claim
@@ -16,8 +16,6 @@ interface Probe {
 }
 
 const RELAYS = 3
-/** In a large fleet, a late answer shows for so many intervals that hosts are busy. */
-const BUSY_INTERVALS = 30
 /** How many pings are remembered, so that late answers still tell the round trip. */
 const PINGS_MAX = 256
 const SLOWNESS_MAX = 4

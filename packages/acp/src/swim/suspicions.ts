@@ -4,7 +4,7 @@ import { Budgets } from './budgets.js'
 import type { SwimContext } from './context.js'
 import type { Entry, MemberTable } from './member-table.js'
 import type { Accusation, Claim } from './messages.js'
-import { SMALL_FLEET } from './tuning.js'
+import { BUSY_INTERVALS, SMALL_FLEET } from './tuning.js'
 
 interface Suspicion {
   readonly entry: Entry
@@ -38,11 +38,14 @@ export class Suspicions {
   readonly #mistakes: Budgets
   /** Each accusation costs the fleet a refutation, so an accuser may make no more of them than it can make probes. */
   readonly #accusations: Budgets
+  readonly #falseAlarms: Budgets
+  #busyUntilMs = 0
 
   constructor(context: SwimContext, table: MemberTable) {
     this.#context = context
     this.#table = table
     this.#mistakes = new Budgets(4, 30 * context.tuning.probeIntervalMs)
+    this.#falseAlarms = new Budgets(3, 10 * context.tuning.probeIntervalMs)
     this.#accusations = new Budgets(64, context.tuning.probeIntervalMs)
   }
 
@@ -51,9 +54,14 @@ export class Suspicions {
     return false
   }
 
-  /** Whether this member has been refuted so often that the others no longer take it for a witness. */
-  get isDiscredited(): boolean {
-    return !this.#mistakes.has(this.#context.self, this.#context.nowMs)
+  /** Whether several members that were taken for silent have answered lately. The next one is then probably only late too. */
+  get areHostsBusy(): boolean {
+    return this.#context.nowMs < this.#busyUntilMs
+  }
+
+  noteFalseAlarm(): void {
+    const { nowMs, tuning } = this.#context
+    if (!this.#falseAlarms.take('', nowMs)) this.#busyUntilMs = nowMs + BUSY_INTERVALS * tuning.probeIntervalMs
   }
 
   isAccused(id: NodeId): boolean {
@@ -95,6 +103,7 @@ export class Suspicions {
     const suspicion = this.#open.get(id)
     this.#open.delete(id)
     if (suspicion?.entry.claim.instance !== instance) return
+    this.noteFalseAlarm()
     for (const witness of suspicion.witnesses) this.#mistakes.take(witness, this.#context.nowMs)
   }
 

@@ -178,7 +178,7 @@ export class Swim {
         // An overdue probe is repeated reliably too.
         const isGreeting = message.isReliable && !this.#probes.hasHeard(from)
         this.#probes.heard(from)
-        if (message.kind === 'ack') this.#spared.delete(from)
+        if (message.kind === 'ack' && this.#spared.delete(from)) this.#suspicions.noteFalseAlarm()
         const digest = this.#table.digest(this.claim)
         if (message.kind === 'ping') send(from, { ...message, kind: 'ack', digest })
         else this.#probes.acknowledged(from, message.sequence)
@@ -242,8 +242,7 @@ export class Swim {
     if (this.#table.get(id)?.claim.incarnation !== incarnation) return
     const { self, time } = this.#context
     const silence = this.#spared.get(id) ?? time.stopwatch()
-    // A member with time to spare learns that other hosts are busy only by being refuted.
-    const isLikelyWrong = this.#table.liveCount > SMALL_FLEET && this.#suspicions.isDiscredited && silence.elapsedMs < GRACE_MS
+    const isLikelyWrong = this.#table.liveCount > SMALL_FLEET && this.#suspicions.areHostsBusy && silence.elapsedMs < GRACE_MS
     // The answer may only wait to be read, and each member would have to verify the accusation and its refutation. That load would make
     // more answers late. To confirm what another member has found costs no further refutation.
     if ((!silence.mayJudge || isLikelyWrong) && !this.#suspicions.isAccused(id)) return void this.#spared.set(id, silence)

@@ -25,3 +25,5 @@ export const TICKS_PER_INTERVAL = 10
 
 /** Up to so many members, a rumour or an exchange costs too little to be worth any delay. */
 export const SMALL_FLEET = 32
+/** In a large fleet, a late answer shows for so many intervals that hosts are busy. */
+export const BUSY_INTERVALS = 30

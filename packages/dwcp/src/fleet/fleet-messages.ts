@@ -62,6 +62,8 @@ export interface NodeMetadata {
   readonly homes?: readonly NodeId[]
   /** Present while a disk of it takes no writes. */
   readonly disk?: DiskFault
+  /** In a large fleet, this takes the place of the warning that it is starved. */
+  readonly isStarved?: boolean
 }
 
 /** An entry that a node publishes in the shared state. A `peer` is a node without gossip to which it has a link, and `members` are those of the group that it leads. */
@@ -230,6 +232,7 @@ const readMetadata: MessageParser<NodeMetadata> = messageParser(
     isHidden: v.exactOptional(v.boolean()),
     homes: v.exactOptional(v.array(Name)),
     disk: v.exactOptional(v.fallback(v.picklist(['failed', 'full']), 'failed')),
+    isStarved: v.exactOptional(v.boolean()),
   }),
 )
 

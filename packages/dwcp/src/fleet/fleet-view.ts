@@ -16,7 +16,8 @@ import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type 
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
 import { diskInWords, WAITS_FOR_DISK } from './node-filter.js'
 
-/** A node's records by key. The key begins with the list that the record belongs to. */
+/** A node's records by key. The key begins with the list that the record belongs to. */ import { STARVED } from './starvation-watch.js'
+
 export type FleetRecords = ReadonlyMap<string, FleetRecord>
 
 export interface FleetViewParts {
@@ -43,6 +44,7 @@ export class FleetView implements Disposable {
   readonly #publishers = new Map<string, Set<NodeId>>()
   /** A node whose disk takes no writes cannot publish records. It says so in its membership record, which needs no disk. */
   readonly #faults = new Map<NodeId, DiskFault>()
+  readonly #starved = new Set<NodeId>()
   readonly #listeners: readonly Disposable[]
   readonly #changed = new Notifier()
   #isClosed = false
@@ -135,7 +137,12 @@ export class FleetView implements Disposable {
     const untold = [...this.#faults]
       .filter(([node]) => this.isMember(node) && !told.some((one) => one.node === node && one.kind === 'disk'))
       .map(([node, fault]) => ({ kind: 'disk', node, message: `${diskInWords(fault)}; "dwcp ps" there says more` }))
-    return [...told, ...untold]
+    return [...told, ...untold, ...this.starved().map((node) => ({ ...STARVED, node }))]
+  }
+
+  /** The other members whose membership records say that they are starved. */
+  starved(): readonly NodeId[] {
+    return [...this.#starved].filter((node) => this.isMember(node))
   }
 
   /** What another node says of a workload that it owns and has not loaded. An older one only warns of those that it cannot load. */
@@ -276,7 +283,9 @@ export class FleetView implements Disposable {
   }
 
   #noteFault(node: NodeId): void {
-    const fault = node === this.#self ? undefined : this.metadata(node)?.disk
+    const { disk: fault, isStarved } = (node === this.#self ? undefined : this.metadata(node)) ?? {}
+    if (isStarved) this.#starved.add(node)
+    else this.#starved.delete(node)
     if (fault === undefined) this.#faults.delete(node)
     else this.#faults.set(node, fault)
   }

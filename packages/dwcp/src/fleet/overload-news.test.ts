@@ -1,27 +1,28 @@
 import { seededRandom } from '@dwcp/base'
 import { expect, onTestFinished, test, vi } from 'vitest'
-import type { FleetRecord } from './fleet-messages.js'
+import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import { OverloadNews } from './overload-news.js'
+import { STARVED } from './starvation-watch.js'
 
-const STARVED = { kind: 'processor', message: 'starved' }
 const DISK = { kind: 'disk', message: 'full' }
-const MEMBERS = 400
+const members = 400
+const metadata = {} as NodeMetadata
+const starving = { metadata, records: new Map([['warnings', { warnings: [STARVED] }]]) }
 
-/** Lets so many nodes starve at once, each of which is heard after `delayMs`. Returns when each that speaks does. */
+/** Lets so many nodes starve at once, each of which is heard after `delayMs`. Returns since when each says so in the end. */
 function starve(count: number, delayMs: number) {
   const random = vi.spyOn(Math, 'random').mockImplementation(seededRandom(1))
   onTestFinished(() => random.mockRestore())
   let nowMs = 0
-  const spoken: { kind: string; node: string; atMs: number }[] = []
-  const parts = { clock: { monotonicMs: () => nowMs }, warnings: () => spoken.filter(({ atMs }) => atMs + delayMs <= nowMs) }
-  const silent = new Map(Array.from({ length: count }, (_, at) => [`n${at}`, new OverloadNews({ ...parts, self: `n${at}` })]))
-  for (; nowMs <= 300_000; nowMs += 2000)
-    for (const [node, news] of silent) {
-      if (!news.without(new Map([['warnings', { warnings: [STARVED] }]]), new Map(), MEMBERS).has('warnings')) continue
-      spoken.push({ kind: STARVED.kind, node, atMs: nowMs })
-      silent.delete(node)
-    }
-  return spoken.map(({ atMs }) => atMs)
+  const nodes = Array.from({ length: count }, () => new OverloadNews({ monotonicMs: () => nowMs }))
+  const speaking = new Map<OverloadNews, number>()
+  for (; nowMs <= 300_000; nowMs += 2000) {
+    const starved = [...speaking.values()].filter((atMs) => atMs + delayMs <= nowMs).length
+    for (const node of nodes)
+      if (!node.choose(starving, new Map(), { members, starved }).metadata.isStarved) speaking.delete(node)
+      else if (!speaking.has(node)) speaking.set(node, nowMs)
+  }
+  return [...speaking.values()]
 }
 
 test('a node that is starved alone says so within a minute', () => {
@@ -30,21 +31,28 @@ test('a node that is starved alone says so within a minute', () => {
 })
 
 test('of 400 nodes that are starved together, a few say so, although each is heard only after 8 s', () => {
-  const { length } = starve(MEMBERS, 8000)
-  expect(length).toBeGreaterThanOrEqual(3)
-  expect(length).toBeLessThan(20)
+  const sinceMs = starve(members, 8000)
+  expect(sinceMs.length).toBeGreaterThanOrEqual(3)
+  expect(sinceMs.length).toBeLessThan(20)
+  expect(Math.max(...sinceMs)).toBeLessThanOrEqual(60_000)
 })
 
-test('in a fleet that is known to be overloaded, other warnings go out, and links and an earlier word stay as they were', () => {
-  const warnings = () => ['b', 'c', 'd'].map((node) => ({ ...STARVED, node }))
-  const news = new OverloadNews({ self: 'a', clock: { monotonicMs: () => 0 }, warnings })
+test('starvation causes no write to the shared state, and the word is taken back when it is over', () => {
+  let nowMs = 0
+  const news = new OverloadNews({ monotonicMs: () => nowMs })
+  const fleet = { members, starved: 0 }
+  expect(news.choose(starving, new Map(), fleet).records.size).toBe(0)
+  nowMs = 60_000
+  expect(news.choose(starving, new Map(), fleet)).toEqual({ metadata: { isStarved: true }, records: new Map() })
+  expect(news.choose({ metadata, records: new Map() }, new Map(), fleet).metadata).toEqual({})
+})
+
+test('in a fleet that is known to be overloaded, other warnings go out, and links stay as they were', () => {
   const link: [string, FleetRecord] = ['links/b', { link: { to: 'b', mode: 'datacenter' } }]
-  const next = new Map<string, FleetRecord>([
+  const records = new Map<string, FleetRecord>([
     ['warnings', { warnings: [STARVED, DISK] }],
     ['links-unreachable', { unreachable: [{ to: 'b', reason: 'late' }] }],
   ])
-  expect([...news.without(next, new Map([link]), MEMBERS)]).toEqual([['warnings', { warnings: [DISK] }], link])
-  expect([...news.without(next, new Map([['warnings', { warnings: [STARVED] }]]), MEMBERS)]).toEqual([
-    ['warnings', { warnings: [STARVED, DISK] }],
-  ])
+  const chosen = new OverloadNews({ monotonicMs: () => 0 }).choose({ metadata, records }, new Map([link]), { members, starved: 3 })
+  expect([...chosen.records]).toEqual([['warnings', { warnings: [DISK] }], link])
 })

@@ -1,55 +1,54 @@
-import type { Clock, NodeId } from '@dwcp/interface'
-import type { FleetRecord } from './fleet-messages.js'
+import type { Clock } from '@dwcp/interface'
+import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { FleetRecords } from './fleet-view.js'
-import { STARVED_KIND } from './starvation-watch.js'
+import { STARVED } from './starvation-watch.js'
 
 /** So many starved nodes show that the fleet is overloaded. */
 const STARVED_LISTED = 3
 /** The longest that a starved node leaves it to others to say so. */
 const WAIT_MS = 60_000
 
-interface OverloadParts {
-  readonly self: NodeId
-  readonly clock: Pick<Clock, 'monotonicMs'>
-  /** The warnings that this node knows of. */
-  readonly warnings: () => readonly { readonly kind: string; readonly node: NodeId }[]
+interface News {
+  readonly metadata: NodeMetadata
+  readonly records: FleetRecords
 }
 
 /**
  * Keeps a large fleet from telling itself that it is overloaded. If each starved node said so, each would have to verify the word of all
- * others, and none would recover. So a few speak for all, and links, which look slow or broken then, stay as they were published.
+ * others, and none would recover. So a few speak for all, and do it in their membership records, which cost less than a write to the shared
+ * state. Links look slow or broken meanwhile, and stay as they were published.
  */
 export class OverloadNews {
-  readonly #parts: OverloadParts
-  /** When this node says that it is starved, unless enough others have. */
+  readonly #clock: Pick<Clock, 'monotonicMs'>
+  /** From when on this node says that it is starved. */
   #dueMs: number | undefined
+  #hasSpoken = false
 
-  constructor(parts: OverloadParts) {
-    this.#parts = parts
+  constructor(clock: Pick<Clock, 'monotonicMs'>) {
+    this.#clock = clock
   }
 
   get isWaiting(): boolean {
-    return this.#dueMs !== undefined
+    return this.#clock.monotonicMs() < (this.#dueMs ?? -Infinity)
   }
 
-  /** Returns the records to publish in place of `next`, after `told`, in a fleet of that size. */
-  without(next: FleetRecords, told: FleetRecords, members: number): FleetRecords {
-    const { clock, self, warnings } = this.#parts
-    const isKnown = warnings().filter(({ kind, node }) => kind === STARVED_KIND && node !== self).length >= STARVED_LISTED
-    const isNews = saysStarved(next.get('warnings')) && !saysStarved(told.get('warnings'))
-    // The number of nodes that are due grows by the same factor each second, so the first few are heard before the many speak.
-    const drawDueMs = (): number => clock.monotonicMs() + WAIT_MS * Math.max(0, 1 + Math.log(Math.random()) / Math.log(members))
-    this.#dueMs = isNews && !isKnown ? (this.#dueMs ?? drawDueMs()) : undefined
+  /** Returns what to publish of the node's news, after `told`. `starved` counts the other members that say so. */
+  choose({ metadata, records }: News, told: FleetRecords, fleet: { readonly members: number; readonly starved: number }): News {
+    const nowMs = this.#clock.monotonicMs()
+    const isKnown = fleet.starved >= STARVED_LISTED
     const isLink = ([key]: readonly [string, FleetRecord]): boolean => key.startsWith('links')
-    const records = new Map(isKnown ? [...[...next].filter((entry) => !isLink(entry)), ...[...told].filter(isLink)] : next)
+    const chosen = new Map(isKnown ? [...[...records].filter((entry) => !isLink(entry)), ...[...told].filter(isLink)] : records)
     const own = records.get('warnings')
-    if (!isNews || clock.monotonicMs() >= (this.#dueMs ?? Infinity) || own === undefined || !('warnings' in own)) return records
-    const rest = { ...own, warnings: own.warnings.filter(({ kind }) => kind !== STARVED_KIND) }
-    if (rest.warnings.length > 0 || rest.unloaded) records.set('warnings', rest)
-    else records.delete('warnings')
-    return records
+    if (own === undefined || !('warnings' in own) || !own.warnings.some(({ kind }) => kind === STARVED.kind)) this.#dueMs = undefined
+    else {
+      const rest = { ...own, warnings: own.warnings.filter(({ kind }) => kind !== STARVED.kind) }
+      if (rest.warnings.length > 0 || rest.unloaded) chosen.set('warnings', rest)
+      else chosen.delete('warnings')
+      if (isKnown && !this.#hasSpoken) this.#dueMs = undefined
+      // The number of nodes that are due grows by the same factor each second, so the first few are heard before the many speak.
+      else this.#dueMs ??= nowMs + WAIT_MS * (1 + Math.log(Math.random()) / Math.log(fleet.members))
+    }
+    this.#hasSpoken = nowMs >= (this.#dueMs ?? Infinity)
+    return { metadata: this.#hasSpoken ? { ...metadata, isStarved: true } : metadata, records: chosen }
   }
 }
-
-const saysStarved = (record: FleetRecord | undefined): boolean =>
-  record !== undefined && 'warnings' in record && record.warnings.some(({ kind }) => kind === STARVED_KIND)

@@ -28,7 +28,7 @@ function open(others = 0) {
       set: written.set.bind(written),
     },
     membership: { members: () => Array(others), update: () => node.updates++, onChange: () => nothing },
-    view: { report() {}, warnings: () => [] },
+    view: { report() {}, starved: () => [] },
     direct: { noteWrite() {} },
     ownMetadata: () => ({ free: { cpuMilli: 0, memoryBytes: node.freeBytes } }),
     ownRecords: () => (node.publishedMs.push(node.nowMs), records),

@@ -57,7 +57,7 @@ export class Publisher implements Disposable {
   constructor(parts: PublisherParts) {
     this.#parts = parts
     const { self } = parts.network.transport
-    this.#overload = new OverloadNews({ self, clock: parts.clock, warnings: () => parts.view.warnings() })
+    this.#overload = new OverloadNews(parts.clock)
     for (const { owner, key } of parts.shared.entries()) if (owner === self) this.#stored.add(key)
     this.#listeners = [
       parts.shared.onChange(({ owner, key, value }) => {
@@ -101,16 +101,17 @@ export class Publisher implements Disposable {
     this.#schedule(COMPARE_MS)
     const { activity, direct, logger, membership, network, ownMetadata, ownRecords, view } = this.#parts
     const { self } = network.transport
-    const metadata = ownMetadata()
+    const former = this.#records
+    const { length: members } = membership.members()
+    const all = { metadata: ownMetadata(), records: ownRecords() }
+    const { metadata, records } =
+      members > SMALL_FLEET ? this.#overload.choose(all, former, { members, starved: view.starved().length }) : all
     if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
       this.#metadata = metadata
       membership.update({ metadata: encode(metadata) })
       view.report('nodes', self)
     }
-    const former = this.#records
-    const { length: members } = membership.members()
-    const current = members > SMALL_FLEET ? this.#overload.without(ownRecords(), former, members) : ownRecords()
-    this.#records = new Map([...current].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
+    this.#records = new Map([...records].map(([key, record]) => [key, keepIfAlike(former.get(key), record)]))
     for (const key of new Set([...former.keys(), ...this.#records.keys()]))
       if (former.get(key) !== this.#records.get(key)) view.report(key, self)
     const changes = [...new Set([...this.#written.keys(), ...this.#records.keys()])]

@@ -10,10 +10,9 @@ const PERIOD_MS = 10_000
 const PERIODS = 3
 /** The share of a period in stalls above which it begins, and below which it ends. The gap keeps it from flapping. */
 const STALLED_RATIO = { begins: 0.5, ends: 0.25 }
-export const STARVED_KIND = 'processor'
 /** It has no figures, since each new text would go to every node. */
-const PROBLEM: ReportedProblem = {
-  kind: STARVED_KIND,
+export const STARVED: ReportedProblem = {
+  kind: 'processor',
   message: 'the node is starved of processor time, and is slow to answer and to notice failures: give it more, or take load off its host',
 }
 
@@ -31,7 +30,7 @@ export function watchStarvation(clock: Clock, report: (find: FindProblems) => Di
     periods = isChange ? periods + 1 : 0
     if (periods === PERIODS) {
       reported?.[Symbol.dispose]()
-      reported = reported ? undefined : report(() => [PROBLEM])
+      reported = reported ? undefined : report(() => [STARVED])
       periods = 0
     }
     period = reported || stalledRatio >= STALLED_RATIO.ends ? beginPeriod() : undefined

@@ -25,6 +25,7 @@ export const suite: Suite = {
       idleCase(60_000, true),
       sizeCase('50 nodes', { ...USUAL, nodes: 50, besideRelease: true }),
       sizeCase('150 nodes', { ...USUAL, nodes: 150, restMs: context.durationMs ?? USUAL.restMs }),
+      sizeCase('250 nodes', { ...large, nodesInProcess: 65, nodes: 250 }),
       sizeCase('400 nodes', { ...large, nodesInProcess: 100, nodes: 400 }),
       sizeCase('500 nodes', { ...large, nodes: 500 }),
       sizeCase('1,000 nodes', { ...large, nodes: 1000 }),

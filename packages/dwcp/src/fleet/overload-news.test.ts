@@ -47,6 +47,22 @@ test('starvation causes no write to the shared state, and the word is taken back
   expect(news.choose({ metadata, records: new Map() }, new Map(), fleet).metadata).toEqual({})
 })
 
+test('nodes that recover together take their words back one after the other', () => {
+  const random = vi.spyOn(Math, 'random').mockImplementation(seededRandom(1))
+  onTestFinished(() => random.mockRestore())
+  let nowMs = 0
+  let speaking = Array.from({ length: 8 }, () => new OverloadNews({ monotonicMs: () => nowMs }))
+  for (nowMs of [0, 60_000]) for (const node of speaking) node.choose(starving, new Map(), { members, starved: 0 })
+  const counts = []
+  for (; nowMs <= 130_000; nowMs += 2000) {
+    const fleet = { members, starved: speaking.length - 1 }
+    speaking = speaking.filter((node) => node.choose({ metadata, records: new Map() }, new Map(), fleet).metadata.isStarved)
+    counts.push(speaking.length)
+  }
+  expect(new Set(counts).size).toBeGreaterThan(5)
+  expect(counts.at(-1)).toBe(0)
+})
+
 test('in a fleet that is known to be overloaded, other warnings go out, and links stay as they were', () => {
   const link: [string, FleetRecord] = ['links/b', { link: { to: 'b', mode: 'datacenter' } }]
   const records = new Map<string, FleetRecord>([

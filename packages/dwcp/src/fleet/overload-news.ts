@@ -7,6 +7,8 @@ import { STARVED } from './starvation-watch.js'
 const STARVED_LISTED = 3
 /** The longest that a starved node leaves it to others to say so. */
 const WAIT_MS = 60_000
+/** Those that have spoken recover together. They take their words back about this far apart, or that would be the next overload. */
+const GAP_MS = 10_000
 
 interface News {
   readonly metadata: NodeMetadata
@@ -20,16 +22,16 @@ interface News {
  */
 export class OverloadNews {
   readonly #clock: Pick<Clock, 'monotonicMs'>
-  /** From when on this node says that it is starved. */
+  #saysStarved = false
+  /** When this node says the opposite, if that is true by then. */
   #dueMs: number | undefined
-  #hasSpoken = false
 
   constructor(clock: Pick<Clock, 'monotonicMs'>) {
     this.#clock = clock
   }
 
   get isWaiting(): boolean {
-    return this.#clock.monotonicMs() < (this.#dueMs ?? -Infinity)
+    return this.#dueMs !== undefined
   }
 
   /** Returns what to publish of the node's news, after `told`. `starved` counts the other members that say so. */
@@ -39,16 +41,20 @@ export class OverloadNews {
     const isLink = ([key]: readonly [string, FleetRecord]): boolean => key.startsWith('links')
     const chosen = new Map(isKnown ? [...[...records].filter((entry) => !isLink(entry)), ...[...told].filter(isLink)] : records)
     const own = records.get('warnings')
-    if (own === undefined || !('warnings' in own) || !own.warnings.some(({ kind }) => kind === STARVED.kind)) this.#dueMs = undefined
-    else {
+    const isStarved = own !== undefined && 'warnings' in own && own.warnings.some(({ kind }) => kind === STARVED.kind)
+    if (isStarved) {
       const rest = { ...own, warnings: own.warnings.filter(({ kind }) => kind !== STARVED.kind) }
       if (rest.warnings.length > 0 || rest.unloaded) chosen.set('warnings', rest)
       else chosen.delete('warnings')
-      if (isKnown && !this.#hasSpoken) this.#dueMs = undefined
-      // The number of nodes that are due grows by the same factor each second, so the first few are heard before the many speak.
-      else this.#dueMs ??= nowMs + WAIT_MS * (1 + Math.log(Math.random()) / Math.log(fleet.members))
     }
-    this.#hasSpoken = nowMs >= (this.#dueMs ?? Infinity)
-    return { metadata: this.#hasSpoken ? { ...metadata, isStarved: true } : metadata, records: chosen }
+    // The number of starved nodes that are due grows by the same factor each second, so the first few are heard before the many speak.
+    const waitMs = (): number =>
+      isStarved ? WAIT_MS * (1 + Math.log(Math.random()) / Math.log(fleet.members)) : GAP_MS * fleet.starved * Math.random()
+    this.#dueMs = isStarved === this.#saysStarved || (isStarved && isKnown) ? undefined : (this.#dueMs ?? nowMs + waitMs())
+    if (nowMs >= (this.#dueMs ?? Infinity)) {
+      this.#saysStarved = isStarved
+      this.#dueMs = undefined
+    }
+    return { metadata: this.#saysStarved ? { ...metadata, isStarved: true } : metadata, records: chosen }
   }
 }

@@ -23,7 +23,7 @@ export interface RaftOptions {
 }
 
 export interface CoreOptions extends RaftOptions {
-  /** To how many times its length the election timeout may grow while leaders are late. */
+  /** While leaders are late, the election timeout may grow by up to this factor. */
   readonly longestTimeouts: number
 }
 

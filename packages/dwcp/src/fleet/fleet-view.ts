@@ -15,9 +15,9 @@ import { type Feature, supports } from './features.js'
 import { type FleetRecord, type NodeMetadata, parseMetadata, RecordSchema, type Warning } from './fleet-messages.js'
 import type { FleetChange, FleetLinkStatus, FleetMember, PublishedWorkload, RelayedLink, UnreachablePair } from './fleet-types.js'
 import { diskInWords, WAITS_FOR_DISK } from './node-filter.js'
+import { STARVED } from './starvation-watch.js'
 
-/** A node's records by key. The key begins with the list that the record belongs to. */ import { STARVED } from './starvation-watch.js'
-
+/** A node's records by key. The key begins with the list that the record belongs to. */
 export type FleetRecords = ReadonlyMap<string, FleetRecord>
 
 export interface FleetViewParts {

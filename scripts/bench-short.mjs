@@ -19,8 +19,6 @@ const SLOW = [
   'anywhere',
   'soak',
   'upgrade',
-  'control',
-  'releases',
   'backup',
   'handover',
   'sockets',

@@ -30,10 +30,8 @@ const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
 const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
 const RELEASE = { suite: 'delta', metric: 'bytes' } as const
 const LOSSY = { suite: 'wan', case: '500 Mbit/s, 100 ms, 1 % lost', metric: 'goodput' } as const
-const RESTART = { suite: 'consensus', case: 'restart with a million keys', metric: 'restart' } as const
 const UPDATES = { suite: 'state', case: 'updates of 10,000 nodes, 10 per batch' } as const
 const HAND_OVER = { suite: 'handover', case: '64 MiB, 20 ms apart' } as const
-const LARGE_PLAN = { suite: 'control', case: 'a plan for 10,000 workloads on 500 nodes against one for 1,000 on 50, specs of 20' } as const
 
 /** Chooses no contender, for a figure whose contenders do another job. */
 const NOBODY = /^$/
@@ -84,12 +82,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '… and back', ...MOVE, metric: 'back' },
     { what: 'A move of 256 MiB: the client waits for', ...WAIT },
   ],
-  requests: ['64 requests open on one client', 'one request at a time'].map((name) => ({
-    what: `Puts of 100 bytes, ${name}`,
-    suite: 'requests',
-    case: name,
-    metric: 'answers',
-  })),
   programs: [
     { what: 'Puts over HTTP, 32 clients', ...PUTS },
     { what: 'Puts over HTTP, one client', ...PUTS, case: 'HTTP, one client' },
@@ -124,7 +116,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A node with 256 MiB restarts: first answer after', suite: 'durable', case: 'restart', metric: 'first answer' },
     { what: 'The owner is killed: a client waits for', ...SILENCE, case: 'take-over after kill -9' },
     { what: 'The owner is cut off: a client waits for', ...SILENCE, case: 'take-over after a cut link' },
-    { what: 'Nodes were killed without a lost or doubled answer', suite: 'durable', case: 'kills', metric: 'kills' },
   ],
   backup: [
     {
@@ -146,12 +137,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   ],
   state: [
     {
-      what: 'One of 32 members dies: the first other one knows after',
-      suite: 'membership',
-      case: 'a dead member is noticed, dwcp, membership',
-      metric: 'the first knows',
-    },
-    {
       what: 'Finding and sending 100 differences in 100,000 items',
       suite: 'state',
       case: 'reconcile 100,000 items that differ in 100',
@@ -160,15 +145,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'A small update in a batch of ten', ...UPDATES, metric: 'bytes per update' },
     { what: 'Small updates applied, from 10,000 writers', ...UPDATES, metric: 'updates applied' },
     { what: 'Memory for 100,000 entries of 10 fields', suite: 'state', case: '100,000 nodes with 10 fields', metric: 'memory' },
-  ],
-  releases: [
-    {
-      what: 'A release whose calls all throw: its first workload is healthy again after',
-      suite: 'releases',
-      case: 'judged by its calls',
-      metric: 'well again',
-    },
-    { what: 'The planner alone places 10,000 workloads on 500 nodes in', ...LARGE_PLAN, metric: 'none runs yet' },
   ],
   anywhere: [
     { what: 'A relayed move over 100 Mbit/s and 40 ms', suite: 'anywhere', case: 'a relayed move, 100 Mbit/s and 40 ms', metric: 'rate' },
@@ -182,7 +158,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   federation: [
     { what: 'A durable program of 64 MiB is handed over in', ...HAND_OVER, metric: 'whole time' },
     { what: '… a caller that follows it waits for', ...HAND_OVER, metric: 'longest wait of a caller' },
-    { what: 'After a partition, six catalogues agree in', suite: 'federation', case: 'after a partition', metric: 'agreement' },
   ],
   tenants: ['floods', 'loops'].map((what) => ({
     what: `A tenant's p99 while another one ${what}`,
@@ -194,8 +169,7 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   transport: [
     { what: 'Loopback, four streams (the default)', ...LOOPBACK, case: 'loopback, plaintext, amst ×4', like: /×4/ },
     { what: 'Loopback, one stream with TLS', ...LOOPBACK, case: 'loopback, TLS 1.3, amst ×1', like: /×1/ },
-    { what: '500 Mbit/s and 100 ms', ...LOSSY, case: '500 Mbit/s, 100 ms, no loss' },
-    { what: '… with 1 % lost', ...LOSSY },
+    { what: '500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY },
     { what: '… and a kernel without BBR', ...LOSSY, case: `only cubic: ${LOSSY.case}` },
     { what: 'Writes of 1 MiB by libfabric over TCP', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, tcp;ofi_rxm' },
     { what: '… in shared memory', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, shm' },
@@ -210,8 +184,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: 'failover, election timeout 100 ms',
       metric: 'median',
     },
-    { what: 'A member with a million keys restarts', ...RESTART },
-    { what: '… after a bulk load', ...RESTART, case: 'restart after a bulk load of a million keys' },
+    {
+      what: 'A member restarts after a bulk load of a million keys',
+      suite: 'consensus',
+      case: 'restart after a bulk load of a million keys',
+      metric: 'restart',
+    },
   ],
   pbft: [
     { what: 'Writes, one signature for up to 64', suite: 'pbft', case: 'one signature for 64 commands', metric: 'commits' },
@@ -233,9 +211,9 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
 }
 
 /** These contenders are no competitors: variants of DWCP, bounds that no program can reach, or a copy slower than our whole move. */
-const NO_PEER = /^(v1|v3|stop-and-copy)\b|^no placement/
+const NO_PEER = /^(v1|v3|last release|stop-and-copy)\b|^no placement/
 /** These contenders are no other programs: we have written them, or they are DWCP with other settings. */
-const BASELINE = /^(plain socket copy|node:http|first backup|not durable|a direct move|Raft of DWCP|(coarse )?FGD)$|our implementation/
+const BASELINE = /^(plain socket copy|first backup|not durable|a direct move|Raft of DWCP|(coarse )?FGD)$|our implementation/
 
 /** Returns the cases of a suite that a headline shows, as its rows name them. */
 export function headlineCases(suite: string): string[] {
@@ -309,7 +287,7 @@ export const ratioText = (ratio: number): string => (ratio >= 10 ? String(Math.r
 
 /** A figure that is the same in all runs, such as a number of bytes, stands alone. */
 export function withWorst(median: number, worst: number | undefined, runs: number | undefined, unit: string): string {
-  if (runs === 1 && unit !== 'B' && unit !== 'times') return `${figure(median, unit)} (one run)`
+  if (runs === 1 && unit !== 'B') return `${figure(median, unit)} (one run)`
   if (worst === undefined || worst === median) return figure(median, unit)
   return `${figure(median, unit)} (worst of ${runs}: ${short(worst)})`
 }

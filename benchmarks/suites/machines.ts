@@ -44,9 +44,9 @@ const METRICS: readonly Metric[] = [
 /** A run of the large cases takes minutes, so there is only one unless `--runs` asks for more. */
 const once = (plan: Case): Case => ({ ...plan, runs: 1 })
 
-/** The short form has no nodes of the last release, whose build takes minutes. */
-const released = ({ short }: SuiteContext, options: Pick<NodeOptions, 'carriers'> = {}): readonly Mover[] =>
-  short ? [] : [dwcpMover('last release', { ...options, isReleased: true })]
+/** Nodes of the last release are no peer, and take part only where `DWCP_RELEASED` names their build. */
+const released = (options: Pick<NodeOptions, 'carriers'> = {}): readonly Mover[] =>
+  process.env['DWCP_RELEASED'] === undefined ? [] : [dwcpMover('last release', { ...options, isReleased: true })]
 
 export const suite: Suite = {
   name: 'machines',
@@ -71,7 +71,7 @@ export const suite: Suite = {
       comesBack: 'ours',
       movers: [
         dwcpMover('dwcp'),
-        ...released(context),
+        ...released(),
         qemuMover('plain TCP'),
         qemuMover('multifd with zstd, 2 channels'),
         qemuMover('multifd with zstd'),
@@ -125,7 +125,7 @@ async function serverCases(context: SuiteContext): Promise<readonly Case[]> {
   const { short } = context
   if (!short && !canGoOn(context, 'the Debian guests', await debianObstacle())) return []
   const ours = dwcpMover('dwcp', TCP_ONLY)
-  const nodes = [ours, ...released(context, TCP_ONLY)]
+  const nodes = [ours, ...released(TCP_ONLY)]
   const qemus = [
     qemuMover('shared disk, multifd with zstd, 2 channels'),
     ...(short ? [] : [qemuMover('shared disk, multifd with zstd, 4 channels')]),
@@ -142,7 +142,7 @@ async function serverCases(context: SuiteContext): Promise<readonly Case[]> {
 }
 
 function largeMemoryCases(context: SuiteContext): readonly Case[] {
-  const movers = [dwcpMover('dwcp', TCP_ONLY), ...released(context, TCP_ONLY)]
+  const movers = [dwcpMover('dwcp', TCP_ONLY), ...released(TCP_ONLY)]
   const usedBytes = (context.short ? 16 : 4096) * MIB
   return Object.entries(LINKS).map(([over, link]) =>
     once(largeMemoryCase(`4 GiB of memory there and back, ${over}`, { usedBytes, link }, movers)),
@@ -157,7 +157,7 @@ async function programFilesCases(context: SuiteContext): Promise<readonly Case[]
     const files = await debianFiles('programs', (context.short ? 16 : 1536) * MIB)
     const withTls = [qemuMover('TLS'), qemuMover('TLS, multifd, 2 channels'), qemuMover('TLS, multifd, 4 channels')]
     return [
-      programFilesCase(plain, files, [dwcpMover('dwcp', TCP_ONLY), ...released(context, TCP_ONLY), qemuMover('plain TCP')]),
+      programFilesCase(plain, files, [dwcpMover('dwcp', TCP_ONLY), ...released(TCP_ONLY), qemuMover('plain TCP')]),
       programFilesCase(secure, files, [dwcpMover('dwcp', { ...TCP_ONLY, hasTls: true }), ...withTls]),
     ]
   } catch (error) {

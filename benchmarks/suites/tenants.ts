@@ -2,9 +2,9 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import { hashChain } from '@dwcp/core'
 import { startPeer } from '../harness/process.js'
 import type { Case, Contender, Measurement, Suite } from '../harness/suite.js'
-import { Group } from './control/group.js'
 import { quietPort } from './durable/wires.js'
 import type { Target } from './tenants/caller-process.js'
+import { Group } from './tenants/group.js'
 
 const CONNECTIONS = 64
 const RATE = 500

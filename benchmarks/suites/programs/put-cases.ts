@@ -1,7 +1,7 @@
 import { entropyBitsPerByte, randomBytes } from '../../harness/data.js'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type { Case, Contender, Measurement, OpenCase, SuiteContext } from '../../harness/suite.js'
-import type { Load } from '../requests/load-process.js'
+import type { Load } from './load-process.js'
 import { callMany, type ProgramName, Stage, storeOf } from './stage.js'
 import { canRunWorkerd, startWorkerd } from './workerd.js'
 
@@ -107,7 +107,7 @@ export const moveCase: Case = {
 }
 
 async function startLoad(stage: Stage, given: Omit<Load, 'values' | 'valueBytes'>): Promise<Peer> {
-  const load = stage.hold(startPeer(new URL('../requests/load-process.js', import.meta.url)))
+  const load = stage.hold(startPeer(new URL('./load-process.js', import.meta.url)))
   await load.ask({ method: 'open', argument: { ...given, values, valueBytes: VALUE_BYTES } satisfies Load })
   return load
 }

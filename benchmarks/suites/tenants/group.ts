@@ -16,14 +16,13 @@ const { NODE_EXTRA_CA_CERTS: _, ...env } = process.env
 
 /** A group of `dwcp node` processes. Commands and the client go to the last of them. */
 export class Group implements AsyncDisposable {
-  readonly root: string = mkdtempSync(join(tmpdir(), 'dwcp-bench-control-'))
+  readonly root: string = mkdtempSync(join(tmpdir(), 'dwcp-bench-tenants-'))
   readonly #processes = new Map<string, ChildProcess>()
-  readonly #commands = new Map<string, readonly string[]>()
   readonly #atExit = removeAtExit({ removeNow: () => this.#removeNow() })
   #client: DwcpClient | undefined
   #asked = ''
 
-  static async open(names: readonly string[], capacity = 'cpu=64', flags: readonly string[] = []): Promise<Group> {
+  static async open(names: readonly string[], capacity: string, flags: readonly string[]): Promise<Group> {
     const group = new Group()
     const addresses = new Map<string, string>()
     for (const name of names) addresses.set(name, `127.0.0.1:${await quietPort()}`)
@@ -31,8 +30,7 @@ export class Group implements AsyncDisposable {
       const peers = [...addresses].flatMap(([peer, at]) => (peer === name ? [] : ['--peer', `${peer}=${at}`]))
       const place = ['--node-id', name, '--dir', join(group.root, name), '--listen', address, '--capacity', capacity]
       const words = [MAIN, 'node', ...place, '--group', names.join(), ...peers, ...flags]
-      group.#commands.set(name, words)
-      group.start(name)
+      group.#processes.set(name, spawn(process.execPath, words, { env, stdio: ['ignore', 'ignore', 'inherit'] }))
       group.#asked = name
     }
     await until('the group is whole', async () => {
@@ -60,20 +58,9 @@ export class Group implements AsyncDisposable {
     await this.json('apply', join(this.root, 'specs.json'), ...flags)
   }
 
-  /** Starts the process of a node, also again after {@link kill}. */
-  start(name: string): void {
-    this.#processes.set(name, spawn(process.execPath, this.#commands.get(name) ?? [], { env, stdio: ['ignore', 'ignore', 'inherit'] }))
-  }
-
-  async kill(name: string): Promise<void> {
-    const child = this.#processes.get(name)
-    this.#processes.delete(name)
-    if (child?.kill('SIGKILL')) await once(child, 'exit')
-  }
-
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#client?.close()
-    await Promise.all([...this.#processes.keys()].map((name) => this.kill(name)))
+    await Promise.all([...this.#processes.values()].map((child) => child.kill('SIGKILL') && once(child, 'exit')))
     this.#removeNow()
     this.#atExit[Symbol.dispose]()
   }

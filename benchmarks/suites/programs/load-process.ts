@@ -1,12 +1,11 @@
-import { Agent, type OutgoingHttpHeaders, request } from 'node:http'
+import { Agent, request } from 'node:http'
 import { answerParent } from '../../harness/process.js'
 import { quantileOf } from '../../harness/statistics.js'
-import type TextStore from '../programs/classes/store.js'
+import type TextStore from './classes/store.js'
 
 export interface Load {
-  readonly kind: 'class' | 'dwcp' | 'dwcp API' | 'dwcp API with keys' | 'node:http'
+  readonly kind: 'class' | 'dwcp' | 'node:http'
   readonly port: number
-  readonly token?: string
   readonly clients: number
   /** How many requests each client keeps open. */
   readonly openEach: number
@@ -27,9 +26,11 @@ const written = new Map<string, Uint8Array>()
 const decoder = new TextDecoder()
 let turn = 0
 
-async function dwcpStore(load: Load): Promise<Store> {
+async function dwcpStore({ port }: Load): Promise<Store> {
+  const { connectClient } = await import('@dwcp/core')
   const { kv } = await import('@dwcp/core/samples')
-  const send = load.kind === 'dwcp' ? await byClient(load) : byApi(load)
+  const client = await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })
+  const send = async (payload: Uint8Array): Promise<Uint8Array> => (await client.request('store', payload)).payload
   return {
     async put(key, value) {
       const { status } = kv.decode(await send(kv.put(key, value)))
@@ -39,36 +40,17 @@ async function dwcpStore(load: Load): Promise<Store> {
   }
 }
 
-async function byClient({ port }: Load): Promise<(payload: Uint8Array) => Promise<Uint8Array>> {
-  const { connectClient } = await import('@dwcp/core')
-  const client = await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })
-  return async (payload) => (await client.request('store', payload)).payload
-}
-
-function byApi(load: Load): (payload: Uint8Array) => Promise<Uint8Array> {
-  const ask = httpAsker(load)
-  const headers = { authorization: `Bearer ${load.token}` }
-  let key = 0
-  return (payload) =>
-    ask('POST', 'v1/workloads/store/requests', payload, load.kind === 'dwcp API' ? headers : { ...headers, 'idempotency-key': ++key })
-}
-
 async function classStore({ port }: Load): Promise<Store> {
   const { connectClient } = await import('@dwcp/core')
   const store = (await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })).program<TextStore>('store')
   return { put: (key, value) => store.put(key, decoder.decode(value)), get: async (key) => Buffer.from((await store.get(key)) ?? '') }
 }
 
-function httpStore(load: Load): Store {
-  const ask = httpAsker(load)
-  return { put: (key, value) => ask('PUT', key, value), get: (key) => ask('GET', key) }
-}
-
-function httpAsker({ port, openEach }: Load) {
+function httpStore({ port, openEach }: Load): Store {
   const agent = new Agent({ keepAlive: true, maxSockets: openEach })
-  return (method: string, path: string, body?: Uint8Array, headers?: OutgoingHttpHeaders): Promise<Uint8Array> =>
+  const ask = (method: string, path: string, body?: Uint8Array): Promise<Uint8Array> =>
     new Promise((resolve, reject) => {
-      request({ host: '127.0.0.1', port, agent, method, path: `/${path}`, headers }, (response) => {
+      request({ host: '127.0.0.1', port, agent, method, path: `/${path}` }, (response) => {
         const chunks: Buffer[] = []
         response.on('data', (chunk) => chunks.push(chunk))
         response.on('end', () => (response.statusCode === 200 ? resolve(Buffer.concat(chunks)) : reject(new Error(response.statusMessage))))
@@ -76,6 +58,7 @@ function httpAsker({ port, openEach }: Load) {
         .on('error', reject)
         .end(body)
     })
+  return { put: (key, value) => ask('PUT', key, value), get: (key) => ask('GET', key) }
 }
 
 answerParent({
@@ -102,8 +85,7 @@ answerParent({
       }
     }
     await Promise.all(senders.map(send))
-    const count = latenciesMs.length
-    return { count, answers: (1000 * count) / (performance.now() - startedMs), 'latency p99': quantileOf(latenciesMs, 0.99) }
+    return { answers: (1000 * latenciesMs.length) / (performance.now() - startedMs), 'latency p99': quantileOf(latenciesMs, 0.99) }
   },
   async check() {
     const entries = [...written]
@@ -114,5 +96,4 @@ answerParent({
     }
     await Promise.all(senders.map(read))
   },
-  cpuUs: async () => process.cpuUsage().user + process.cpuUsage().system,
 })

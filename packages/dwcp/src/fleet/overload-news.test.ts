@@ -47,6 +47,16 @@ test('starvation causes no write to the shared state, and the word is taken back
   expect(news.choose({ metadata, records: new Map() }, new Map(), fleet).metadata).toEqual({})
 })
 
+test('a node no longer waits to speak once its fleet has become small', () => {
+  const random = vi.spyOn(Math, 'random').mockReturnValue(0.5)
+  onTestFinished(() => random.mockRestore())
+  const news = new OverloadNews({ monotonicMs: () => 0 })
+  news.choose(starving, new Map(), { members, starved: 0 })
+  expect(news.isWaiting).toBe(true)
+  expect(news.choose(starving, new Map(), { members: 3, starved: 0 })).toEqual(starving)
+  expect(news.isWaiting).toBe(false)
+})
+
 test('nodes that recover together take their words back one after the other', () => {
   const random = vi.spyOn(Math, 'random').mockImplementation(seededRandom(1))
   onTestFinished(() => random.mockRestore())

@@ -1,6 +1,7 @@
 import type { Clock } from '@dwcp/interface'
 import type { FleetRecord, NodeMetadata } from './fleet-messages.js'
 import type { FleetRecords } from './fleet-view.js'
+import { SMALL_FLEET } from './news-delays.js'
 import { STARVED } from './starvation-watch.js'
 
 /** So many starved nodes show that the fleet is overloaded. */
@@ -36,6 +37,11 @@ export class OverloadNews {
 
   /** Returns what to publish of the node's news, after `told`. `starved` counts the other members that say so. */
   choose({ metadata, records }: News, told: FleetRecords, fleet: { readonly members: number; readonly starved: number }): News {
+    if (fleet.members <= SMALL_FLEET) {
+      this.#saysStarved = false
+      this.#dueMs = undefined
+      return { metadata, records }
+    }
     const nowMs = this.#clock.monotonicMs()
     const isKnown = fleet.starved >= STARVED_LISTED
     const isLink = ([key]: readonly [string, FleetRecord]): boolean => key.startsWith('links')

@@ -104,8 +104,7 @@ export class Publisher implements Disposable {
     const former = this.#records
     const { length: members } = membership.members()
     const all = { metadata: ownMetadata(), records: ownRecords() }
-    const { metadata, records } =
-      members > SMALL_FLEET ? this.#overload.choose(all, former, { members, starved: view.starved().length }) : all
+    const { metadata, records } = this.#overload.choose(all, former, { members, starved: view.starved().length })
     if (this.#isDue('metadata', isDeepStrictEqual(metadata, this.#metadata) ? [] : [delayOfMetadata(this.#metadata, metadata)])) {
       this.#metadata = metadata
       membership.update({ metadata: encode(metadata) })

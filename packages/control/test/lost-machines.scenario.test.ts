@@ -113,6 +113,82 @@ test.for([true, false])('a machine whose host was given up is listed once, as lo
   })
 })
 
+/** Starts a machine on a, and moves it to b, which leaves an old copy. */
+async function movedToB(members: Members): Promise<readonly [Host, Host]> {
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b')
+  for (const host of [a, b]) host.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
+  await eventually(() => a.node.run({ machine: 'db' }, { id: 'db' }))
+  const monitor = await openMonitor(a)
+  await monitor.onDisk(0, 'write -P 5 0 4k')
+  await call(a, 'run', { to: join(members.home, 'backups') })
+  await monitor.onDisk(0, 'write -P 6 0 4k')
+  await eventually(() => a.node.fleet.migrate('db', 'b'))
+  return [a, b]
+}
+
+async function silence(host: Host, witness: Host): Promise<void> {
+  await host.control.close()
+  await host.node.close()
+  await eventually(() => expect(witness.node.fleet.nodes().find(({ id }) => id === host.node.id)?.state).toBe('gone'))
+}
+
+async function lostWithB(members: Members): Promise<Host> {
+  const [a, b] = await movedToB(members)
+  await silence(b, a)
+  await eventually(() => a.node.ownership.declareNodeDead('b'))
+  await eventually(async () => expect(await problemsOf(a)).toMatch(/db is lost.*--workload db --in-place.*an old copy is on a/))
+  return a
+}
+
+test('a lost machine is restored as advised on the node that has its old copy', OPTIONS, async () => {
+  const a = await lostWithB(new Members('a'))
+  expect(await a.node.operations.call('backup.restore-in-place', { workload: 'db' })).toMatchObject({
+    replaces: [expect.stringContaining('its old copy on a is replaced')],
+  })
+  await eventually(() => expect(a.node.workloads('db')[0]?.status).toBe('running'))
+  expect(a.read('db', DISK)[0]).toBe(5)
+})
+
+test('the disks of a lost machine can be given up, which frees its name', OPTIONS, async () => {
+  const a = await lostWithB(new Members('a'))
+  expect(await a.node.operations.call('delete-disks', { workload: 'db' })).toMatchObject({
+    deleted: [{ node: 'a' }, { node: 'b', isNewest: true, isGivenUp: true }],
+    kept: [],
+  })
+  await eventually(async () => expect(await problemsOf(a)).not.toContain('db'))
+  expect(a.node.fleet.off()).toEqual([])
+  await a.node.run({ machine: 'db' }, { id: 'db' })
+  expect(a.read('db', DISK)[0]).toBe(0)
+})
+
+test('the disks on the silent host that a machine has failed over from do not bring it back once it is deleted', OPTIONS, async () => {
+  const members = new Members('a', 'b', 'c')
+  const [a, b, c] = [await startHost(members, 'a'), await startHost(members, 'b'), await startHost(members, 'c')]
+  for (const host of [a, b, c]) host.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => c.node.run({ machine: 'db' }, { id: 'db', durable: true }))
+  await eventually(() => expect(a.node.ownership.known('db')?.keepers).toHaveLength(2))
+  await eventually(() => expect(a.node.backups.machines.list()).toMatchObject([{ node: 'c' }]))
+  const pid = Number(readFileSync(c.fileOf('db', 'pid'), 'utf8'))
+  await silence(c, a)
+  process.kill(pid, 'SIGKILL')
+  await eventually(() => expect(a.node.fleet.workloads()).toMatchObject([{ node: expect.not.stringMatching('c'), status: 'running' }]))
+  await eventually(() => expect(a.node.ownership.known('db')?.keepers?.toSorted()).toEqual(['a', 'b']))
+  await a.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
+  await eventually(() => expect(a.node.fleet.off()[0]?.copies?.keepers).toHaveLength(2))
+  expect(await a.node.operations.call('delete-disks', { workload: 'db' })).toMatchObject({ kept: [{ node: 'c' }] })
+  for (const host of [a, b]) await eventually(() => expect(host.node.backups.machines.list()).toEqual([]))
+  await a.node.run({ machine: 'db' }, { id: 'db' })
+  // When that host is back, its disks are no rival of the new ones.
+  const back = await startHost(members, 'c')
+  await eventually(() => expect(a.node.backups.machines.describeCopies?.('db')).toBe('all its writes are on a'))
+  await eventually(async () =>
+    expect(await a.node.backups.machines.holders?.('db')).toMatchObject([{ isNewest: true }, { node: 'c', isNewest: false }]),
+  )
+  await eventually(() => expect(back.node.backups.machines.list()).toMatchObject([{ node: 'a' }]))
+})
+
 test('a lost machine that is restored on a node without its labels starts on the node with them', OPTIONS, async () => {
   const members = new Members('a', 'b')
   const a = await startHost(members, 'a')

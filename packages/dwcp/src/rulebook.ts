@@ -97,6 +97,10 @@ export interface NodeRules {
   hadDisks?(workload: WorkloadId): boolean
   /** Records that the disks of a machine were deleted or given up. */
   forgetDisks?(workload: WorkloadId): Promise<void>
+  /** Records an order to delete disks whose nodes are silent. Each text stands for those of one node. @returns whether it is recorded */
+  giveUpDisks?(workload: WorkloadId, disks: readonly string[]): Promise<boolean>
+  /** Whether `giveUpDisks` has recorded these. */
+  isGivenUp?(workload: WorkloadId, disks: string): boolean
   /** The declared workloads that have lost their state and wait for an order: this one, and the other shards if it is the first. */
   lostOf?(workload: WorkloadId): readonly WorkloadId[]
   /** All workloads that have lost their state, declared or not, or only this one if it has. */
@@ -162,6 +166,9 @@ export class Rulebook implements NodeRules {
   readonly lastBackupOf: NonNullable<NodeRules['lastBackupOf']> = (workload) => this.#rules?.lastBackupOf?.(workload)
   readonly hadDisks: NonNullable<NodeRules['hadDisks']> = (workload) => this.#rules?.hadDisks?.(workload) ?? false
   readonly forgetDisks: NonNullable<NodeRules['forgetDisks']> = async (workload) => this.#rules?.forgetDisks?.(workload)
+  readonly giveUpDisks: NonNullable<NodeRules['giveUpDisks']> = async (workload, disks) =>
+    this.#rules?.giveUpDisks?.(workload, disks) ?? false
+  readonly isGivenUp: NonNullable<NodeRules['isGivenUp']> = (workload, disks) => this.#rules?.isGivenUp?.(workload, disks) ?? false
   readonly lostOf: NonNullable<NodeRules['lostOf']> = (workload) => this.#rules?.lostOf?.(workload) ?? []
   readonly lost: NonNullable<NodeRules['lost']> = (only) => this.#rules?.lost?.(only) ?? []
   readonly describeLoss: NonNullable<NodeRules['describeLoss']> = (workload) => this.#rules?.describeLoss?.(workload)

@@ -30,7 +30,7 @@ interface Disks {
 }
 
 interface Deletion {
-  readonly deleted: readonly Disks[]
+  readonly deleted: readonly (Disks & { readonly isGivenUp?: boolean })[]
   readonly kept: readonly (Disks & { readonly reason: string })[]
   readonly snapshots?: readonly { readonly name: string; readonly node: string; readonly reason?: string }[]
 }
@@ -102,7 +102,7 @@ export function addDeleteDisksCommand(program: Command): void {
       const done = await call().catch(unlessDone)
       if (done === undefined) return tellDone()
       const deletion = answerWith<Deletion>(done, 'deleted', 'kept')
-      for (const one of deletion.deleted) output.line(`deleted ${disksText(workload, one)}`)
+      for (const one of deletion.deleted) output.line(`${one.isGivenUp ? 'gave up' : 'deleted'} ${disksText(workload, one)}`)
       for (const { name, node, reason } of deletion.snapshots ?? [])
         if (reason === undefined) output.line(`deleted the snapshot ${name} on ${node}`)
         else failCheck(`kept the snapshot ${name} on ${node}: ${reason}`)

@@ -8,6 +8,16 @@ import { damaged, readPieces } from './directory.js'
 import { type Part, workloadPart } from './manifest.js'
 import type { OpenBackup } from './place.js'
 
+interface MachineRestore {
+  readonly id: string
+  readonly part: Part
+  readonly archives: ArchiveChain
+  /** Whether an earlier attempt has made it. */
+  readonly isThere: boolean
+  /** Whether it may replace an old copy on this node. */
+  readonly isInPlace: boolean
+}
+
 /** The kind of the parts that hold a machine. */
 export const MACHINE = 'qemu'
 
@@ -30,18 +40,16 @@ export function whyNotHome(
 /**
  * Makes a machine on this node, and boots it if it ran. If this node may not run it, it moves to the best one first.
  *
- * @param isThere - Whether an earlier attempt has made it.
  * @returns what its user has to know. One that does not boot is no failure, since its disks are back.
  */
 export async function restoreMachine(
   parts: Parts,
-  { archives, id, isThere, part }: { readonly id: string; readonly part: Part; readonly archives: ArchiveChain; readonly isThere: boolean },
+  { archives, id, isInPlace, isThere, part }: MachineRestore,
   signal: AbortSignal,
 ): Promise<readonly string[]> {
   const { node } = parts
-  const notes = isThere
-    ? []
-    : await node.backups.machines.restore(id, archives, signal, undefined, part.name.slice(workloadPart('').length))
+  const inPlace = isInPlace ? { isStopped: part.isOff === true } : undefined
+  const notes = isThere ? [] : await node.backups.machines.restore(id, archives, signal, inPlace, part.name.slice(workloadPart('').length))
   if (part.isOff) return notes
   const { machine, ...needs } = await node.backups.machines.startOf(id)
   const run = (): Promise<unknown> => node.run({ machine }, { ...needs, ...part.options, id, signal })

@@ -235,11 +235,13 @@ async function stepFor(
     const step = await machineStep(parts, { backup, part, spec }, note, signal)
     return { ...step, subject: name, what: step.what + remains, run: () => abandon().then(() => step.run()) }
   }
+  const holders = part.kind === MACHINE ? await node.backups.machines.holders?.(name) : undefined
+  const oldCopy = holders?.some((one) => one.node === node.id) ? `; its old copy on ${node.id} is replaced` : ''
   const file = await backup.file(part.name)
   const checkpoint = { lengthBytes: part.bytes, path: file, stream: () => lendPieces(file) }
   return {
     subject: name,
-    what: owner === undefined || isLost ? `${name}, which was not running${remains}` : `the state of ${name} on ${owner}`,
+    what: owner === undefined || isLost ? `${name}, which was not running${remains}${oldCopy}` : `the state of ${name} on ${owner}`,
     async run() {
       const replace = async (): Promise<boolean> => (await node.backups.replace?.(name, checkpoint, signal)) ?? false
       await abandon()

@@ -105,7 +105,8 @@ export async function restoreCluster(
       onPart(workload.id)
       const former = await node.ownership.current(workload.id)
       // An earlier attempt has started it if its grant is active. Its clients may have had answers since.
-      if (former === undefined || former.ended !== undefined || !former.active) notes.push(...(await start(parts, workload, signal, true)))
+      if (former === undefined || former.ended !== undefined || !former.active)
+        notes.push(...(await start(parts, workload, signal, 'goes on')))
     }
     onPart('the store')
     await kv.restore(prepared.backup({ signal }), { signal })
@@ -157,7 +158,7 @@ export async function restoreWorkload(
   // The first shard comes last, since clients find the program by it.
   for (const shard of ready.toSorted((one, other) => other.id.length - one.id.length)) {
     onPart(shard.id)
-    notes.push(...(await start(parts, shard, signal, false)))
+    notes.push(...(await start(parts, shard, signal, 'new')))
   }
   return { workloads: ready.map(({ id }) => id), notes }
 }
@@ -186,7 +187,7 @@ export async function startUnderOwnName(
   for (const step of contents.declared.has(id) ? [] : bindingOf(id, part, node.ownership.known(id)?.epoch))
     await store.use(signal, (kv, options) => kv.txn([step, NEW_VERSION], options))
   await store.sync(signal)
-  return await start(parts, ready, signal, false)
+  return await start(parts, ready, signal, 'in place')
 }
 
 async function verifyAll(backup: OpenBackup): Promise<void> {
@@ -246,13 +247,15 @@ async function prepare(parts: Parts, backup: OpenBackup, part: Part, id: string,
   return { id, kind, file, lengthBytes: part.bytes, options, nodes: jurisdictions === undefined ? ['auto'] : fit }
 }
 
-/** @param goesOn - Whether a machine of that name comes from an earlier attempt. @returns what the user has to know */
-async function start(parts: Parts, ready: Ready, signal: AbortSignal, goesOn: boolean): Promise<readonly string[]> {
+/** @param how - With `goes on`, a machine of that name comes from an earlier attempt. @returns what the user has to know */
+async function start(parts: Parts, ready: Ready, signal: AbortSignal, how: 'new' | 'goes on' | 'in place'): Promise<readonly string[]> {
   const { node } = parts
   const { file, id, kind, lengthBytes, machine, nodes, options } = ready
   await keepLoss(parts, id, signal)
-  if (machine !== undefined)
-    return restoreMachine(parts, { ...machine, id, isThere: goesOn && node.backups.machines.list().some((one) => one.id === id) }, signal)
+  if (machine !== undefined) {
+    const isThere = how === 'goes on' && node.backups.machines.list().some((one) => one.id === id)
+    return restoreMachine(parts, { ...machine, id, isThere, isInPlace: how === 'in place' }, signal)
+  }
   const spec = { kind, isCheckpoint: true, image: { lengthBytes, path: file, stream: () => lendPieces(file) } }
   for (const on of nodes) {
     const started = await node.run(spec, { domain: 'trusted', ...options, id, on, signal }).catch((error: unknown) => {

@@ -1,12 +1,17 @@
 // A wiped host withdraws its disks as if they had been deleted, and the group's log does not say that a name was a machine's. So the store
 // marks each machine whose disks matter, because it is durable or in a backup. Only an order to give them up takes the mark away.
 import type { TransactionStep } from '@dwcp/core/consensus'
+import * as v from 'valibot'
 import { deleteLive, NEW_VERSION, putLive, type Store } from '../store/store.js'
 import type { Parts } from './parts.js'
 
 type DiskParts = Pick<Parts, 'node' | 'store'>
 
 const MARKS = 'had-disks/'
+/** The disks of each name that were to be deleted while their nodes were silent. Such a node cannot withdraw what it has published. */
+const GIVEN_UP = 'given-up-disks/'
+const GIVEN_UP_MAX = 100
+const Texts = v.array(v.string())
 /** A transaction has at most 128 steps. */
 const STEPS_MAX = 100
 
@@ -28,6 +33,16 @@ export function forgetDisks(store: Store, names: readonly string[]): Promise<voi
     store,
     names.flatMap((name) => (hadDisks(store, name) ? [deleteLive(MARKS + name)] : [])),
   )
+}
+
+export function givenUpDisks(store: Store, name: string): readonly string[] {
+  const value = store.get(GIVEN_UP + name)?.value
+  return value !== undefined && v.is(Texts, value) ? value : []
+}
+
+export async function giveUpDisks(store: Store, name: string, disks: readonly string[]): Promise<void> {
+  await write(store, [putLive(GIVEN_UP + name, [...new Set([...givenUpDisks(store, name), ...disks])].slice(-GIVEN_UP_MAX))])
+  await store.sync(undefined)
 }
 
 /** Marks the durable machines, and forgets a machine whose name a program has taken. */

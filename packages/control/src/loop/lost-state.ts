@@ -118,7 +118,7 @@ export function waysOut({ contents, node, store }: LossParts, name: string): str
   const left = [copies, backupInWords(name, backup), unread].filter(Boolean).join('; ')
   const { ended, owner } = node.ownership.known(name) ?? { ended: '' }
   const remount = ended === undefined ? `put its files back and restart ${owner}, ` : ''
-  const inPlace = (machine ?? program) === undefined && ended !== undefined ? '' : ' --in-place'
+  const inPlace = (machine ?? program ?? copies) === undefined && ended !== undefined ? '' : ' --in-place'
   // A tenant is not told where the cluster keeps its backups.
   const from = (place: string): string => (name.includes('/') ? '' : ` --from '${place.replaceAll("'", "'\\''")}'`)
   const at = backup?.damage === undefined ? backup?.time : backup.damage.next

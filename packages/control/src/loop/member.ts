@@ -8,7 +8,7 @@ import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
 import { followInlineSpecs } from './inline-orders.js'
-import { forgetDisks, hadDisks, tendMarks } from './known-disks.js'
+import { forgetDisks, givenUpDisks, giveUpDisks, hadDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
 import { observe, programOf } from './observe.js'
 import type { Parts } from './parts.js'
@@ -214,6 +214,8 @@ export function nodeRules(parts: Parts): NodeRules {
     lastBackupOf: (workload) => lastBackupOf(store, workload),
     hadDisks: (workload) => hadDisks(store, workload),
     forgetDisks: (workload) => forgetDisks(store, [workload]),
+    giveUpDisks: (workload, disks) => giveUpDisks(store, workload, disks).then(() => true),
+    isGivenUp: (workload, disks) => givenUpDisks(store, workload).includes(disks),
     lostOf: (workload) => lostOf(parts, workload),
     lost: (only) => [...(only === undefined ? allLost(parts) : lostWorkloads(parts, [only])).keys()],
     describeLoss(workload) {

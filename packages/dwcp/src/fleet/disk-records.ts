@@ -64,6 +64,9 @@ const ENTRIES = {
 export const DiskRecordSchema: v.GenericSchema<DiskRecord> = v.object(ENTRIES)
 export const NodeDisksSchema: v.GenericSchema<unknown, NodeDisks> = v.object({ ...ENTRIES, node: Name })
 
+/** Tells these disks from all others of their workload, and from themselves after a further boot. */
+export const keyOfDisks = ({ generation, identity, node }: NodeDisks): string => `${node}/${identity}/${generation}`
+
 /**
  * Picks the newest among all that is known of one name. There are several only if the name was given to unrelated disks. A node outside
  * the trusted domain cannot make the disks of a trusted one look old.

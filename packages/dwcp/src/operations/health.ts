@@ -5,6 +5,7 @@ import * as v from 'valibot'
 import type { Warning } from '../fleet/fleet-messages.js'
 import type { FleetMember, FleetWorkload, UnreachablePair } from '../fleet/fleet-types.js'
 import { isLargeGroup, membersOf } from '../membership/group-members.js'
+import { isRevoked } from '../membership/revoked.js'
 import type { DwcpNode, NodeOptions } from '../node/node-options.js'
 import type { DownWorkload, GroupHealth, Health, Problem } from '../workloads/health-types.js'
 import { deriveStatus, statusInWords } from '../workloads/workload-status.js'
@@ -17,9 +18,6 @@ const Group = v.object({
   voters: v.array(Text),
   answering: v.array(Text),
 })
-
-const Entries = v.array(v.object({ nodeId: v.string() }))
-const Listed = v.object({ members: Entries, revoked: Entries })
 
 /** The pairs grow with the square of the hidden nodes, and mostly have one cause. */
 const PAIRS_LISTED_MAX = 16
@@ -144,13 +142,6 @@ function groupProblems({ answering, hasMajority, leader, voters }: GroupHealth, 
 function warningProblems(warnings: readonly (Warning & { readonly node: NodeId })[]): readonly Problem[] {
   const problems = warnings.map(({ isShared, node, ...one }) => (isShared ? one : { ...one, node, message: `${node}: ${one.message}` }))
   return [...new Map(problems.map((problem) => [`${problem.kind} ${problem.message}`, problem])).values()]
-}
-
-/** A trust store of the user's own need not list its members. */
-function isRevoked(id: NodeId, { trust }: NodeOptions): boolean {
-  const { output, success } = v.safeParse(Listed, trust && 'list' in trust && typeof trust.list === 'function' ? trust.list() : undefined)
-  const has = (list: 'members' | 'revoked'): boolean => success && output[list].some(({ nodeId }) => nodeId === id)
-  return has('revoked') && !has('members')
 }
 
 function nodeProblem({ id, state }: FleetMember): Problem {

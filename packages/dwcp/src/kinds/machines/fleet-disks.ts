@@ -4,6 +4,7 @@ import { type BootOrder, decodeEnding, type HostingDriver, type NodeId, type Wor
 import * as v from 'valibot'
 import {
   type DiskRecord,
+  keyOfDisks,
   type NodeDisks,
   NodeDisksSchema,
   newestOf,
@@ -30,7 +31,7 @@ interface FleetDiskParts extends Pick<DiskParts, 'options' | 'ownership' | 'tabl
   /** Present on a member of a group. */
   readonly group: { readonly group: Group } | undefined
   readonly local: LocalDisks
-  readonly rules: Pick<Rulebook, 'declaredOf' | 'hadDisks' | 'lastBackupOf'>
+  readonly rules: Pick<Rulebook, 'declaredOf' | 'hadDisks' | 'isGivenUp' | 'lastBackupOf'>
   readonly view: FleetView
   readonly calls: FleetCalls
 }
@@ -63,7 +64,9 @@ export class FleetDisks {
 
   /** What this node has, and what the others have published, whether they are gone or not. */
   known(): readonly NodeDisks[] {
-    return [...this.local.records().map((record) => ({ ...record, node: this.#self })), ...this.#parts.view.disks()]
+    const { view } = this.#parts
+    const all = [...this.local.records().map((record) => ({ ...record, node: this.#self })), ...view.disks()]
+    return this.#withoutGivenUp(all, (node) => node === this.#self || view.isAlive(node))
   }
 
   /** The newest disks of each name, whether their workload is on or off. */
@@ -156,7 +159,8 @@ export class FleetDisks {
         const isHearsay = !answers.has(one.node) && !this.#isUntrusted(from) && !byNode.has(one.node)
         if (one.id === workload && (one.node === from || isHearsay)) byNode.set(one.node, one)
       }
-    const all = [...byNode.values()].sort((one, other) => one.node.localeCompare(other.node))
+    const sorted = [...byNode.values()].sort((one, other) => one.node.localeCompare(other.node))
+    const all = this.#withoutGivenUp(sorted, (node) => answers.has(node))
     return { ...this.heardOf(workload, all), answers: (node) => answers.has(node), answered: new Set(answers.keys()) }
   }
 
@@ -274,6 +278,17 @@ export class FleetDisks {
       this.local.moving.delete(workload)
       await this.local.releaseIfOff(workload)
     }
+  }
+
+  /**
+   * Disks that were to be deleted while their node was silent no longer count, or they would look like the newest once the others are
+   * gone. If their node comes back, they are an old copy.
+   */
+  #withoutGivenUp(all: readonly NodeDisks[], answers: (node: NodeId) => boolean): readonly NodeDisks[] {
+    return all.flatMap((one): readonly NodeDisks[] => {
+      if (!this.#parts.rules.isGivenUp(one.id, keyOfDisks(one))) return [one]
+      return answers(one.node) ? [{ ...one, standing: 'copy' }] : []
+    })
   }
 
   #factsOf({ hasDisks = false, workload }: Pick<Launch, 'hasDisks' | 'workload'>, known: KnownDisks): BootFacts {

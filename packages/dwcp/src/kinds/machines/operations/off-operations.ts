@@ -2,8 +2,9 @@ import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { giveUpState } from '../../../durable/give-up-state.js'
-import { isUnrelated, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
+import { isUnrelated, keyOfDisks, type NodeDisks, NodeDisksSchema } from '../../../fleet/disk-records.js'
 import { Name } from '../../../links/message-parser.js'
+import { isRevoked } from '../../../membership/revoked.js'
 import { DEPLOY, type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { callAsTenant } from '../../../rulebook.js'
@@ -22,6 +23,8 @@ interface Chosen {
   readonly isUnrelated: boolean
   readonly isEqual?: boolean
   readonly isSilent: boolean
+  /** Whether their node is silent, and is not expected back. */
+  readonly isAbandoned: boolean
 }
 
 const SILENT = 'its node does not answer'
@@ -36,7 +39,7 @@ export const DISK_OPERATIONS: Operations = {
     tenants: 'confined',
     args: v.object({ workload: Text, on: v.optional(Text) }),
     result: v.object({
-      deleted: v.array(v.object(DISKS)),
+      deleted: v.array(v.object({ ...DISKS, isGivenUp: v.optional(v.boolean()) })),
       kept: v.array(v.object({ ...DISKS, reason: Text })),
       snapshots: v.optional(v.array(v.object({ name: Text, node: Text, reason: v.optional(Text) }))),
     }),
@@ -51,6 +54,7 @@ export const DISK_OPERATIONS: Operations = {
               : 'an old copy'
         const warning = one.isUnrelated ? ', which may hold data that the newest lack' : ''
         const what = `${which} of ${workload} on ${node} (${Math.ceil(sizeBytes / 2 ** 20)} MiB${warning})`
+        if (one.isAbandoned) return `${what} would be given up with that host`
         return isSilent ? `${what} would stay, since ${SILENT}` : `${what} would be deleted`
       })
       return [...disks, ...(on === undefined ? await previewSnapshotDeletion(workload, context) : [])]
@@ -130,10 +134,16 @@ export async function startMachine(
 }
 
 /** Lists the disks that an order would delete. The newest come last, so that they are still there if anything fails before. */
-function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role, tenant }: OperationContext): Promise<readonly Chosen[]> {
+function chooseDisks(
+  workload: WorkloadId,
+  on: NodeId | undefined,
+  { context, fleet, role, tenant }: OperationContext,
+): Promise<readonly Chosen[]> {
   return callAsTenant(role && tenant, workload, async () => {
     const survey = await fleet.disks.survey(workload)
-    const { all, answered, newest } = survey
+    const { all, answered, grant, newest } = survey
+    const isLost = fleet.statuses.lost(workload).length > 0
+    const mayRunOn = grant?.ended === undefined ? grant?.owner : undefined
     const chosen = all
       .filter(({ node }) => node === (on ?? node))
       .map((disks) => ({
@@ -142,19 +152,31 @@ function chooseDisks(workload: WorkloadId, on: NodeId | undefined, { fleet, role
         isUnrelated: isUnrelated(disks, newest),
         ...(isEqualCopy(disks, survey) && { isEqual: true }),
         isSilent: !answered.has(disks.node),
+        isAbandoned: !answered.has(disks.node) && disks.node !== mayRunOn && (isLost || isRevoked(disks.node, context.options)),
       }))
     const options = { details: { workload } }
     if (chosen.length === 0) throw new DwcpError('ERR_CORE_UNKNOWN_WORKLOAD', `${on ?? 'the fleet'} has no disks of ${workload}`, options)
-    for (const { disks, isNewest, isSilent } of chosen) {
+    for (const { disks, isAbandoned, isNewest, isSilent } of chosen) {
       // Without the newest disks, their copies are all that is left.
-      if (isNewest && isSilent)
-        throw new DwcpError('ERR_CORE_DISKS', `the newest disks of ${workload} are on ${disks.node}, which does not answer`, options)
+      if (isNewest && isSilent && !isAbandoned) throw silentError(disks)
       if (!disks.isOff && !isSilent) throw new DwcpError('ERR_CORE_DISKS', `${workload} runs on ${disks.node}: stop it first`, options)
     }
     return chosen.sort(
       (one, other) => Number(one.isNewest) - Number(other.isNewest) || Number(one.isEqual ?? 0) - Number(other.isEqual ?? 0),
     )
   })
+}
+
+const silentError = ({ id, node }: NodeDisks): DwcpError =>
+  new DwcpError('ERR_CORE_DISKS', `the newest disks of ${id} are on ${node}, which does not answer`, { details: { workload: id } })
+
+/** Has the group note the chosen disks of silent nodes. This comes first, so that a crash never leaves an old copy as the newest. */
+async function giveUpSilent(workload: WorkloadId, silent: readonly Chosen[], { context }: OperationContext): Promise<boolean> {
+  const keys = silent.map(({ disks }) => keyOfDisks(disks))
+  const isNoted = keys.length > 0 && (await context.rules.giveUpDisks(workload, keys).catch(() => false))
+  const newest = silent.find(({ isNewest }) => isNewest)
+  if (newest !== undefined && !isNoted) throw silentError(newest.disks)
+  return isNoted
 }
 
 async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context: OperationContext) {
@@ -166,18 +188,24 @@ async function deleteDisks(workload: WorkloadId, on: NodeId | undefined, context
     await fleet.calls.call(node, request, signal)
   }
   const outcomes: { node: NodeId; isNewest: boolean; isUnrelated: boolean; sizeBytes: number; reason: string | undefined }[] = []
-  for (const { disks, isSilent, ...which } of await chooseDisks(workload, on, context)) {
-    const reason = isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
-    outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, reason })
+  const chosen = await chooseDisks(workload, on, context)
+  const silent = chosen.filter(({ isAbandoned, isSilent }) => (on === undefined ? isSilent : isAbandoned))
+  const isNoted = await giveUpSilent(workload, silent, context)
+  for (const { disks, isAbandoned, isSilent, ...which } of chosen) {
+    const isGivenUp = isAbandoned && isNoted
+    const reason = isGivenUp ? undefined : isSilent ? SILENT : await remove(disks).then(() => undefined, messageOf)
+    outcomes.push({ node: disks.node, ...which, sizeBytes: disks.sizeBytes, ...(isGivenUp && { isGivenUp }), reason })
   }
   const hasNoDisks = async (): Promise<boolean> => {
     const { all, answered } = await fleet.disks.survey(workload)
     return all.every(({ node }) => on === undefined && !answered.has(node))
   }
-  const { ended, keepers } = runtime.ownership.known(workload) ?? {}
+  const { ended, keepers, owner } = runtime.ownership.known(workload) ?? {}
   // Without this, the group could not tell disks that were deleted from disks that were lost.
   if (await hasNoDisks()) {
-    if (ended !== undefined && keepers !== undefined) await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
+    const wasOnSilent = isNoted && silent.some(({ disks }) => disks.node === owner)
+    if (ended !== undefined && (keepers !== undefined || wasOnSilent))
+      await giveUpState(runtime.ownership, { workload, ending: ended }, context.context)
     await context.context.rules.forgetDisks(workload)
   }
   // They go last, so that they are still there if the disks are.

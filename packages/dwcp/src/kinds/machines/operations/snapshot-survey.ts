@@ -2,6 +2,7 @@
 import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId, type Snapshot, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { isRevoked } from '../../../membership/revoked.js'
 import type { OperationContext } from '../../../operations/entry/operation.js'
 import { Count, Text } from '../../../operations/entry/schemas.js'
 import { MACHINE_KIND } from '../../kind-names.js'
@@ -58,7 +59,7 @@ export async function surveySnapshots(
       const ask = (): Promise<unknown> => calls.call(node, { kind: 'snapshots', ...withoutUndefined({ workload }) }, signal)
       const answer = isSelf ? await ownSnapshots(workload, context) : state === 'gone' ? undefined : await ask().catch(() => undefined)
       if (v.is(v.array(SnapshotSchema), answer)) return answer.map((one) => ({ ...one, node }))
-      unanswered.push(node)
+      if (!isRevoked(node, context.context.options)) unanswered.push(node)
       return []
     }),
   )

@@ -149,7 +149,7 @@ async function confirmRestore({ workload, yes }: BackupFlags): Promise<void> {
   const question =
     workload === undefined
       ? 'Is the old cluster down for good? If it is not, its workloads will run twice.'
-      : 'The restored workload runs its timers and open effects again. Restore it?'
+      : 'The restored workload may do again what it has done since the backup. Restore it?'
   if (!yes) await confirm(question, 'nothing was restored')
 }
 

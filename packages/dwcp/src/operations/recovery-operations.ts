@@ -196,7 +196,8 @@ async function recoverHere(
   for (const name of silent) {
     const witness = survivors.find(({ linked }) => linked.includes(name))
     if (witness === undefined) continue
-    const remedy = 'upgrade it if its version is older, fix its links, or end its process and wait until they are down'
+    const remedy =
+      'if its host has just gone off, try again in half a minute. Otherwise upgrade it if its version is older, fix its links, or end its process'
     throw new DwcpError('ERR_CORE_NODE_RUNNING', `${name} is linked to ${witness.id}, but does not tell ${node.id} what it has: ${remedy}`)
   }
   // A recovery changes the voters, and takes time, so this is found out before it.

@@ -234,7 +234,7 @@ export class LocalDisks implements Disposable {
     if (running?.archive !== undefined) return running.archive(sink, options)
     const found = await this.#find(workload)
     const store = found?.disks.standing === 'own' ? kinds.find(found.kind)?.archives : undefined
-    if (store === undefined) throw refusal(`${own.id} does not have its disks`)
+    if (store === undefined) throw refusal(`its disks are not on ${own.id} now; if it has just moved, try again`)
     // It would become the newest backup.
     if (found?.disks.damage !== undefined) throw refusal(`its disks are bad: ${found.disks.damage}`)
     await store.take(workload, sink, options)

@@ -14,7 +14,12 @@ interface Headline {
 const MOVE = { suite: 'migration', case: 'there and back' } as const
 const WAIT = { suite: 'migration', case: 'loopback', metric: 'downtime p50' } as const
 const MACHINE = { suite: 'machines', case: '512 MiB there and back, 100 Mbit/s and 40 ms' } as const
-const MACHINE_LAN = { suite: 'machines', case: '512 MiB there and back, 1 Gbit/s and 0.5 ms' } as const
+const serverOf = (name: string, link: string): Pick<Headline, 'suite' | 'case'> => ({
+  suite: 'machines',
+  case: `${name} to its replica, ${link}`,
+})
+const SLOW = '100 Mbit/s and 40 ms'
+const FAST = '1 Gbit/s and 0.5 ms'
 const MACHINE_TIME = { suite: 'machines', metric: 'first move: time' } as const
 const MACHINE_LOOPBACK = { ...MACHINE_TIME, case: '512 MiB, loopback, default' } as const
 const HOST_DEATH = { suite: 'keepers', case: "the host's death, with the keeper 40 ms away" } as const
@@ -39,14 +44,24 @@ const NOBODY = /^$/
 /** The headlines of each table, by the name of its place in README.md or docs/performance.md. */
 const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   readme: [
-    { what: 'A Linux guest of 512 MiB moves over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
+    { what: `A Debian guest of 2 GiB moves to its replica over ${SLOW}`, ...serverOf('application host', SLOW), metric: 'time' },
+    { what: '… bytes sent', ...serverOf('application host', SLOW), metric: 'bytes' },
+    { what: "… its client's longest wait", ...serverOf('application host', SLOW), metric: 'longest wait' },
+    { what: `… the move over ${FAST}`, ...serverOf('application host', FAST), metric: 'time' },
+    { what: `A guest of 512 MiB without a disk moves over ${SLOW}`, ...MACHINE, metric: 'first move: time' },
     { what: '… and comes back in', ...MACHINE, metric: 'way back: time' },
-    { what: 'The same guest moves over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: '… and over loopback', ...MACHINE_LOOPBACK },
+    { what: '… the first move over loopback', ...MACHINE_LOOPBACK },
     { what: 'A program of 256 MiB moves: its clients wait for', ...WAIT },
     { what: 'Durable puts to a class over HTTP, by 32 clients', ...PUTS },
     { what: 'A class makes and sorts 50,000 objects, with JSON', ...SORTING },
   ],
+  servers: Object.entries({ 'application host': 'The application host', PostgreSQL: 'PostgreSQL' }).flatMap(([name, title]) => [
+    { what: `${title} over ${SLOW}`, ...serverOf(name, SLOW), metric: 'time' },
+    { what: '… bytes sent', ...serverOf(name, SLOW), metric: 'bytes' },
+    { what: "… the client's longest wait", ...serverOf(name, SLOW), metric: 'longest wait' },
+    { what: `${title} over ${FAST}`, ...serverOf(name, FAST), metric: 'time' },
+    { what: "… the client's longest wait", ...serverOf(name, FAST), metric: 'longest wait' },
+  ]),
   machines: [
     { what: '512 MiB over 100 Mbit/s and 40 ms', ...MACHINE, metric: 'first move: time' },
     { what: '… bytes sent', ...MACHINE, metric: 'first move: bytes' },
@@ -59,9 +74,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       ...MACHINE_TIME,
       case: "disk with Debian's files, 100 Mbit/s and 40 ms",
     },
-    { what: '512 MiB over 1 Gbit/s and 0.5 ms', ...MACHINE_LAN, metric: 'first move: time' },
-    { what: "… the client's longest wait", ...MACHINE_LAN, metric: 'first move: longest wait' },
-    { what: '… the way back, 10 s later', ...MACHINE_LAN, metric: "way back, against QEMU's first move: time" },
     { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
     { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
     { what: '1.5 GiB by TLS over loopback', suite: 'machines', case: '1.5 GiB by TLS over loopback', metric: 'time' },

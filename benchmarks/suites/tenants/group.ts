@@ -60,7 +60,7 @@ export class Group implements AsyncDisposable {
 
   async [Symbol.asyncDispose](): Promise<void> {
     await this.#client?.close()
-    await Promise.all([...this.#processes.values()].map((child) => child.kill('SIGKILL') && once(child, 'exit')))
+    for (const child of this.#processes.values()) if (child.kill('SIGKILL')) await once(child, 'exit')
     this.#removeNow()
     this.#atExit[Symbol.dispose]()
   }

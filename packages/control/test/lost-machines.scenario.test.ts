@@ -165,7 +165,9 @@ test('the disks of a lost machine can be given up, which frees its name', OPTION
 
 test('the disks on the silent host that a machine has failed over from do not bring it back once it is deleted', OPTIONS, async () => {
   const members = new Members('a', 'b', 'c')
-  const [a, b, c] = [await startHost(members, 'a'), await startHost(members, 'b'), await startHost(members, 'c')]
+  const a = await startHost(members, 'a')
+  const b = await startHost(members, 'b')
+  const c = await startHost(members, 'c')
   for (const host of [a, b, c]) host.define({ disks: [{ size: '1MiB' }] })
   await eventually(() => c.node.run({ machine: 'db' }, { id: 'db', durable: true }))
   await eventually(() => expect(a.node.ownership.known('db')?.keepers).toHaveLength(2))

@@ -109,6 +109,12 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: 'Making and sorting 50,000 objects, with JSON', ...SORTING },
     { what: '3 million steps of integer arithmetic', ...SORTING, case: 'arithmetic' },
   ],
+  crypto: [
+    ...['RS256', 'ES256', 'Ed25519'].flatMap((name) =>
+      ['verify', 'sign'].map((metric) => ({ what: `${name}: ${metric}`, suite: 'crypto', case: name, metric })),
+    ),
+    { what: 'PBKDF2, 100,000 iterations', suite: 'crypto', case: 'PBKDF2', metric: 'derive' },
+  ],
   sockets: [
     { what: 'Messages from 100 sockets to one room', case: '100 sockets send', metric: 'messages' },
     { what: 'An event has reached 1,000 sockets after', case: 'an event to 1,000 sockets', metric: 'last arrival' },

@@ -18,6 +18,7 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   choice: () => import('../suites/choice.js'),
   consensus: () => import('../suites/consensus.js'),
   crowd: () => import('../suites/crowd.js'),
+  crypto: () => import('../suites/crypto.js'),
   fleet: () => import('../suites/fleet.js'),
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),

@@ -1,7 +1,5 @@
 import type { Suite } from '../harness/suite.js'
 import { answerCases } from './durable/answer-cases.js'
-import { backgroundCases } from './durable/background-cases.js'
-import { checksCase } from './durable/checks-case.js'
 import { killsCase } from './durable/kills-case.js'
 import { outageCases } from './durable/outage-cases.js'
 
@@ -13,7 +11,7 @@ export const suite: Suite = {
   purpose: 'Whether durable workloads keep every answer through kill -9, what that costs, and how long their clients wait after a failure.',
   tools: [],
   async cases(context) {
-    const all = [...answerCases, ...backgroundCases, checksCase, ...outageCases, killsCase]
+    const all = [...answerCases, ...outageCases, killsCase]
     return context.short && all.every(({ name }) => context.wanted(name)) ? all.filter(({ name }) => SHORT.includes(name)) : all
   },
 }

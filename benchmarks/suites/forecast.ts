@@ -1,6 +1,5 @@
 import type { Case, Suite, SuiteContext } from '../harness/suite.js'
 import { labObstacle } from '../wanlab/host.js'
-import { costCase } from './forecast/cost.js'
 import { migrationsCase } from './forecast/migrations.js'
 import { mobileTraces, NO_TRACES } from './forecast/recorded-rates.js'
 import { sharingCase } from './forecast/sharing.js'
@@ -9,9 +8,9 @@ import { transfersCase } from './forecast/transfers.js'
 
 export const suite: Suite = {
   name: 'forecast',
-  purpose: 'What forecasts of links cost, and what they are good for: one link shared by deadlines, and when a transfer will end.',
+  purpose: 'What forecasts of links are good for: one link shared by deadlines, and when a transfer will end.',
   tools: [],
-  cases: async (context) => [costCase('10,000 links'), ...(await recordedCases(context)), ...(await labCases(context))],
+  cases: async (context) => [...(await recordedCases(context)), ...(await labCases(context))],
 }
 
 async function recordedCases(context: SuiteContext): Promise<readonly Case[]> {

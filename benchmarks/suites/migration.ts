@@ -3,10 +3,7 @@ import type { Case, Metric, OpenCase, Suite, SuiteContext } from '../harness/sui
 import { labObstacle } from '../wanlab/host.js'
 import { openWanLab } from '../wanlab/lab.js'
 import type { WanSettings } from '../wanlab/settings.js'
-import { carriersCase } from './migration/carriers.js'
 import { fleetContender } from './migration/fleet-contender.js'
-import { manyClientsCase } from './migration/many-clients.js'
-import { manyWorkloadsCase } from './migration/many-workloads.js'
 import { openCase } from './migration/open-case.js'
 import { thereAndBackCase } from './migration/there-and-back.js'
 import { rejectLate } from './wan/late.js'
@@ -39,9 +36,6 @@ export const suite: Suite = {
   cases: async (context) => [
     thereAndBackCase('there and back', (short) => optionsFor(short ? SHORT_BYTES : LARGE_BYTES), describe),
     thereAndBackCase('between new nodes', (short) => optionsFor(short ? SHORT_BYTES : LARGE_BYTES), describe, true),
-    carriersCase('1 GiB on one host', (short) => optionsFor(short ? SHORT_BYTES : 2 * LARGE_BYTES), describe),
-    manyWorkloadsCase('100 small workloads at once'),
-    manyClientsCase('clients that connect at once'),
     migrationCase('loopback', 10),
     ...(await wanCases(context)),
   ],

@@ -1,7 +1,5 @@
 import type { Suite } from '../harness/suite.js'
-import { labObstacle } from '../wanlab/host.js'
 import { latencyCase, primaryCase, switchCase, throughputCase, warmLatencyCase } from './pbft/loopback-cases.js'
-import { wanCase } from './pbft/wan-case.js'
 
 export const suite: Suite = {
   name: 'pbft',
@@ -11,9 +9,7 @@ export const suite: Suite = {
   async cases(context) {
     // Starting a group takes most of the time of a short case, so the short form has one load only.
     if (context.short) return [throughputCase(64), primaryCase('SIGKILL'), switchCase]
-    const obstacle = await labObstacle()
-    if (obstacle !== undefined) context.note(`without the WAN lab: ${obstacle.message}`)
     const loads = [throughputCase(1), throughputCase(64), latencyCase, warmLatencyCase]
-    return [...loads, primaryCase('SIGKILL'), primaryCase('SIGSTOP'), switchCase, ...(obstacle === undefined ? [wanCase] : [])]
+    return [...loads, primaryCase('SIGKILL'), primaryCase('SIGSTOP'), switchCase]
   },
 }

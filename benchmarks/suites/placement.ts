@@ -1,6 +1,5 @@
 import type { Case, Suite, SuiteContext } from '../harness/suite.js'
 import { clusterCase } from './placement/cluster.js'
-import { decisionsCase } from './placement/decisions.js'
 import { hasClouds, hasCluster, NO_CLOUDS, NO_CLUSTER } from './placement/recorded.js'
 import { threeCloudsCase } from './placement/three-clouds.js'
 
@@ -8,14 +7,9 @@ const WORKLOADS = ['default', 'gpuspec33', 'multigpu50', 'cpu250', 'gpushare40',
 
 export const suite: Suite = {
   name: 'placement',
-  purpose: 'How much of a cluster is allocated, how long a decision takes, and what services cost on three clouds.',
+  purpose: 'How much of a cluster is allocated, and what services cost on three clouds.',
   tools: [],
-  cases: async (context) => [
-    decisionsCase('1,000 nodes', 1000),
-    decisionsCase('5,000 nodes', 5000),
-    decisionsCase('100,000 nodes', 100_000),
-    ...(await recordedCases(context)),
-  ],
+  cases: recordedCases,
 }
 
 async function recordedCases(context: SuiteContext): Promise<readonly Case[]> {

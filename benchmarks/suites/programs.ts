@@ -1,18 +1,14 @@
 import type { Suite } from '../harness/suite.js'
 import { computeCase, objectsCase, workloadCase } from './programs/heap-cases.js'
-import { httpCase, moveCase, typedCase } from './programs/put-cases.js'
-import { streamCase } from './programs/stream-case.js'
+import { httpCase } from './programs/put-cases.js'
 
 export const suite: Suite = {
   name: 'programs',
-  purpose: 'Durable classes beside a durable object of workerd, the program kv and V8: puts of 100 bytes, moves, memory and computing.',
+  purpose: 'Durable classes beside a durable object of workerd, the program kv and V8: puts of 100 bytes, memory and computing.',
   tools: [],
   cases: async () => [
     httpCase('HTTP, 32 clients', 32),
     httpCase('HTTP, one client', 1),
-    typedCase,
-    streamCase,
-    moveCase,
     workloadCase,
     computeCase('sorting and JSON', 'sort', 50_000),
     computeCase('arithmetic', 'mix', 3_000_000),

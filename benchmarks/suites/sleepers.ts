@@ -1,5 +1,4 @@
 import type { Suite } from '../harness/suite.js'
-import { awakeCase } from './programs/put-cases.js'
 import { exportCases } from './sleepers/export-cases.js'
 import { httpCase } from './sleepers/http-case.js'
 import { millionCase } from './sleepers/million-case.js'
@@ -8,5 +7,5 @@ export const suite: Suite = {
   name: 'sleepers',
   purpose: 'Objects that have heaps of their own and sleep on the disk, beside the durable objects of workerd and beside a shared heap.',
   tools: [],
-  cases: async () => [httpCase, awakeCase, millionCase, ...exportCases],
+  cases: async () => [httpCase, millionCase, ...exportCases],
 }

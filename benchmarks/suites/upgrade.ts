@@ -9,14 +9,12 @@ import { QEMU } from './machines/plain-qemu.js'
 import { canGoOn, guestObstacle } from './machines.js'
 import { clusterCase } from './placement/cluster.js'
 import { hasCluster, NO_CLUSTER } from './placement/recorded.js'
-import { classCase, modeCase, stateCase } from './upgrade/fleet-cases.js'
 import { lossyCase, lower, memoryCase, tlsCase } from './upgrade/moves.js'
 import { flagsFile, VERSIONS } from './upgrade/pair.js'
+import { stateCase } from './upgrade/state-case.js'
 
 const MIB = 2 ** 20
 const LINK = { rttMs: 40, rateBitsPerSecond: 500e6, queueMs: 50, lossRatio: 0 } as const satisfies WanSettings
-/** A link under a gigabit is an internet link, however near it is. */
-const NEAR = { ...LINK, rttMs: 20, rateBitsPerSecond: 2e9 } as const satisfies WanSettings
 const PLACERS: Readonly<Record<string, string>> = { itp: 'v3', 'first fit (v1)': 'v1' }
 
 export const suite: Suite = {
@@ -25,13 +23,7 @@ export const suite: Suite = {
   tools: [QEMU],
   async cases(context) {
     const hasLab = canGoOn(context, 'the WAN lab', (await labObstacle())?.message)
-    const inLab = [
-      lossyCase('lossy link', { ...LINK, lossRatio: 0.01 }),
-      memoryCase('memory', LINK),
-      stateCase('state', LINK),
-      modeCase('mode', LINK),
-      classCase('class', NEAR, { ...NEAR, rttMs: 100 }),
-    ]
+    const inLab = [lossyCase('lossy link', { ...LINK, lossRatio: 0.01 }), memoryCase('memory', LINK), stateCase('state', LINK)]
     return [...(hasLab ? [...inLab, ...(await diskCases(context))] : []), tlsCase('TLS'), ...(await placementCases(context))]
   },
 }

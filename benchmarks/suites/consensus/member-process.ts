@@ -2,7 +2,6 @@ import { join } from 'node:path'
 import { deserialize, serialize } from 'node:v8'
 import { type Group, type GroupOptions, joinGroup, type Kv, openKv, openWal, operatorSigner } from '@dwcp/acp'
 import { createTransport, listen, type Session } from '@dwcp/amst'
-import type { TlsCredentials } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
 import { decodeKeyed, encodeKeyed, type Keyed } from './store.js'
 
@@ -14,8 +13,6 @@ export interface MemberSettings {
   readonly addresses: Readonly<Record<string, { readonly host: string; readonly port: number }>>
   readonly clientPort: number
   readonly electionTimeoutMs: number
-  /** Members need TLS unless they talk over loopback. */
-  readonly tls?: TlsCredentials
   readonly group?: Pick<GroupOptions, 'protocol' | 'commandsPerSignature' | 'operators'>
 }
 
@@ -25,18 +22,11 @@ export interface SwitchOrder {
   readonly operatorKey: string
 }
 
-let joined: Group | undefined
-
 answerParent({
-  /** Hands the leadership to the given member if this one has it. */
-  async letLead(id: string) {
-    if (joined && joined.id !== id && joined.status().role === 'leader') await joined.transferLeadership(id)
-  },
-
-  async start({ id, directory, addresses, clientPort, electionTimeoutMs, tls, group: options }: MemberSettings) {
+  async start({ id, directory, addresses, clientPort, electionTimeoutMs, group: options }: MemberSettings) {
     const transport = await createTransport({
       self: id,
-      ...(tls === undefined ? { plaintext: true } : { tls }),
+      plaintext: true,
       domainOf: () => 'trusted',
       listen: { ...addresses[id] },
       directory: { lookup: (node) => [addresses[node] ?? []].flat(), async *changes() {} },
@@ -50,7 +40,6 @@ answerParent({
       electionTimeoutMs,
       heartbeatMs: electionTimeoutMs / 10,
     })
-    joined = group
     const kv = await openKv(group)
     const server = await listen({ nodeId: id, plaintext: true, port: clientPort })
     void serve(server, group, kv)

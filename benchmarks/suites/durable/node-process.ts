@@ -6,16 +6,13 @@ import { answerParent } from '../../harness/process.js'
 
 export type Program = Parameters<typeof loadWorkload>[0]
 
-export interface Checkpoint {
+/** The pause of a migration, and the pages of its last round. */
+export interface Pause {
   readonly pages: number
   readonly pausedMs: number
 }
 
-/** The pause of a migration, and the pages of its last round. */
-export type Pause = Checkpoint
-
 let node: DwcpNode
-const checkpoints: Checkpoint[] = []
 
 /** Notes under which epochs this node runs workloads. The file outlives the process. */
 async function noteEpochs(file: string): Promise<void> {
@@ -29,11 +26,8 @@ async function noteEpochs(file: string): Promise<void> {
 answerParent({
   load: async () => undefined,
   async start({ epochFile, ...options }: NodeOptions & { readonly epochFile: string }) {
-    const debug = (fields: object): void => {
-      if ('pages' in fields && 'pausedMs' in fields) checkpoints.push({ pages: Number(fields.pages), pausedMs: Number(fields.pausedMs) })
-    }
     const error = (fields: object, message: string): void => console.error(options.id, message, fields)
-    node = await startNode({ ...options, logger: { ...silentLogger, debug, error } })
+    node = await startNode({ ...options, logger: { ...silentLogger, error } })
     void noteEpochs(epochFile)
   },
   run: async ({ program, ...options }: RunOptions & { readonly program: Program }) => node.run(await loadWorkload(program), options),
@@ -42,7 +36,5 @@ answerParent({
     const { pausedMs, rounds } = await node.migrate(id, to, { exceedDowntime: true })
     return { pausedMs, pages: (rounds.at(-1)?.rawBytes ?? 0) / 4096 }
   },
-  verify: (workload: string) => node.operations.call('copies.verify', { workload }),
   workloads: async () => node.workloads(),
-  checkpoints: async () => checkpoints.splice(0),
 })

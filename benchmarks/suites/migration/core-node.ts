@@ -22,7 +22,6 @@ export async function openCoreNode(
     listen: { host, port: 0 },
     flags,
     encodingChoice: style === 'v3 profile' ? 'profile' : 'learned',
-    ...(style === 'v3 tcp' && { carriers: [] }),
     plaintext: 'trusted-network',
     // Nodes store no baselines, because writing them after a migration would slow down the next contender.
     baselineStoreBytes: 0,
@@ -36,8 +35,8 @@ export async function openCoreNode(
   return {
     address: node.address,
     door: node.address,
-    async run(workload, program) {
-      await node.run(await loadWorkload(program), { id: workload, seed: 1 })
+    async run(workload) {
+      await node.run(await loadWorkload('simulation'), { id: workload, seed: 1 })
     },
     request: async (workload, payload) => here(workload).request({ client: `inside-${id}`, sequence: ++sequence, payload }),
     async move({ downtimeMs = 100, to, workload }) {
@@ -54,7 +53,7 @@ export async function openCoreNode(
         durationMs,
         leftBytes: rawBytes > 0 ? (remainingBytes * wireBytes) / rawBytes : remainingBytes,
       }))
-      return { ...report, carrier: node.links(report.to)[0]?.carrier, rounds: rounds.length, copying: { rounds: copied, stoppedAtMs } }
+      return { ...report, rounds: rounds.length, copying: { rounds: copied, stoppedAtMs } }
     },
     end: (workload) => node.end(workload),
   }

@@ -24,9 +24,6 @@ export interface FleetNode {
   readonly address: Address
   /** Resolves when the workload's memory is full. */
   run(workload: string, options: SimulationOptions): Promise<void>
-  /** Runs a small store, which does nothing until it is asked. */
-  runStore(workload: string): Promise<void>
-  checkStore(workload: string): Promise<void>
   move(order: MoveOrder): Promise<MoveReport>
   /** Compares every page with what it must hold. */
   check(workload: string, options: SimulationOptions): Promise<void>
@@ -75,8 +72,6 @@ function fleetNode(peer: Peer, address: Address): FleetNode {
     pid: peer.pid,
     address,
     run: (workload, options) => peer.ask({ method: 'run', argument: { workload, options } satisfies OnWorkload }),
-    runStore: (workload) => peer.ask({ method: 'runStore', argument: { workload } }),
-    checkStore: (workload) => peer.ask({ method: 'checkStore', argument: { workload } }),
     move: (argument) => peer.ask<MoveReport>({ method: 'move', argument }),
     check: (workload, options) => peer.ask({ method: 'check', argument: { workload, options } satisfies OnWorkload }),
     end: (workload) => peer.ask({ method: 'end', argument: { workload } }),

@@ -2,13 +2,10 @@ import type { Address } from '@dwcp/interface'
 import type { SimulationOptions } from '@dwcp/migration'
 
 /**
- * How a node moves workloads, in the order of the names: by @dwcp/core as it is, by @dwcp/core over TCP alone, with one encoding for the link's class, with
+ * How a node moves workloads, in the order of the names: by @dwcp/core as it is, with one encoding for the link's class, with
  * the link's last rate as its forecast, or under `forceV1Mode`, or in the plainest way.
  */
-export type MoveStyle = 'v3' | 'v3 tcp' | 'v3 profile' | 'v3 last value' | 'v1' | 'stop-and-copy'
-
-/** `simulation` writes all the time; `kv` does nothing until it is asked. */
-export type SuiteProgram = 'simulation' | 'kv'
+export type MoveStyle = 'v3' | 'v3 profile' | 'v3 last value' | 'v1' | 'stop-and-copy'
 
 export interface OpenNode {
   readonly id: string
@@ -43,7 +40,6 @@ export interface MoveReport {
   readonly rawBytes: number
   readonly wireBytes: number
   readonly rounds: number
-  readonly carrier?: string | undefined
   /** The rounds before the workload stopped, and the clock time when it did. Only nodes that copy while the workload runs have this. */
   readonly copying?: { readonly rounds: readonly CopyRound[]; readonly stoppedAtMs: number }
 }
@@ -57,7 +53,7 @@ export interface CopyRound {
 
 /** What a node can do, whether it is one of @dwcp/core or a plain one. */
 export interface SuiteNode extends OpenedNode {
-  run(workload: string, program: SuiteProgram): Promise<void>
+  run(workload: string): Promise<void>
   request(workload: string, payload: Uint8Array): Promise<Uint8Array>
   move(order: MoveOrder): Promise<MoveReport>
   end(workload: string): Promise<void>

@@ -23,8 +23,8 @@ export async function openPlainNode(id: string, host: string): Promise<SuiteNode
   return {
     address: { host, port: copies.port },
     door: { host, port: door.port },
-    async run(workload, program) {
-      const started = await driver.run({ id: workload, module: await loadWorkload(program), seed: 1 })
+    async run(workload) {
+      const started = await driver.run({ id: workload, module: await loadWorkload('simulation'), seed: 1 })
       await started.start()
       running.set(workload, started)
     },

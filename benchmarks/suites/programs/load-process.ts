@@ -1,14 +1,10 @@
 import { Agent, request } from 'node:http'
 import { answerParent } from '../../harness/process.js'
 import { quantileOf } from '../../harness/statistics.js'
-import type TextStore from './classes/store.js'
 
 export interface Load {
-  readonly kind: 'class' | 'dwcp' | 'node:http'
   readonly port: number
   readonly clients: number
-  /** How many requests each client keeps open. */
-  readonly openEach: number
   readonly values: Uint8Array
   readonly valueBytes: number
 }
@@ -18,36 +14,14 @@ interface Store {
   get(key: string): Promise<Uint8Array>
 }
 
-/** One entry for each request that is open at a time. */
 const senders: Store[] = []
 const values: Uint8Array[] = []
 /** What was last put under each key. A key belongs to one sender, so that the order of its puts is certain. */
 const written = new Map<string, Uint8Array>()
-const decoder = new TextDecoder()
 let turn = 0
 
-async function dwcpStore({ port }: Load): Promise<Store> {
-  const { connectClient } = await import('@dwcp/core')
-  const { kv } = await import('@dwcp/core/samples')
-  const client = await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })
-  const send = async (payload: Uint8Array): Promise<Uint8Array> => (await client.request('store', payload)).payload
-  return {
-    async put(key, value) {
-      const { status } = kv.decode(await send(kv.put(key, value)))
-      if (status !== 'done') throw new Error(`a put was answered with "${status}"`)
-    },
-    get: async (key) => kv.decode(await send(kv.get(key))).value,
-  }
-}
-
-async function classStore({ port }: Load): Promise<Store> {
-  const { connectClient } = await import('@dwcp/core')
-  const store = (await connectClient({ nodes: [`127.0.0.1:${port}`], plaintext: true })).program<TextStore>('store')
-  return { put: (key, value) => store.put(key, decoder.decode(value)), get: async (key) => Buffer.from((await store.get(key)) ?? '') }
-}
-
-function httpStore({ port, openEach }: Load): Store {
-  const agent = new Agent({ keepAlive: true, maxSockets: openEach })
+function httpStore({ port }: Load): Store {
+  const agent = new Agent({ keepAlive: true, maxSockets: 1 })
   const ask = (method: string, path: string, body?: Uint8Array): Promise<Uint8Array> =>
     new Promise((resolve, reject) => {
       request({ host: '127.0.0.1', port, agent, method, path: `/${path}` }, (response) => {
@@ -64,10 +38,7 @@ function httpStore({ port, openEach }: Load): Store {
 answerParent({
   async open(load: Load) {
     for (let at = 0; at < load.values.length; at += load.valueBytes) values.push(load.values.subarray(at, at + load.valueBytes))
-    for (let count = 0; count < load.clients; count++) {
-      const store = load.kind === 'class' ? await classStore(load) : load.kind === 'node:http' ? httpStore(load) : await dwcpStore(load)
-      senders.push(...Array.from({ length: load.openEach }, () => store))
-    }
+    for (let count = 0; count < load.clients; count++) senders.push(httpStore(load))
   },
   async put(durationMs: number) {
     const latenciesMs: number[] = []

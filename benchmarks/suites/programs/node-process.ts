@@ -15,7 +15,7 @@ let node: DwcpNode
 
 answerParent({
   async start(options: { readonly id: string; readonly dataDirectory: string }) {
-    node = await startNode({ ...options, plaintext: true, allowFetch: ['127.0.0.1'] })
+    node = await startNode({ ...options, plaintext: true })
     return node.address.port
   },
   run: ({ id, module }: Program) => node.run(module, { id, durable: true }),

@@ -6,15 +6,7 @@ import { buildProgram } from '@dwcp/program'
 import { type Peer, startPeer } from '../../harness/process.js'
 import type Store from './classes/store.js'
 
-export type ProgramName =
-  | 'kv'
-  | 'store'
-  | 'cart'
-  | 'next-cart'
-  | 'computer'
-  | 'relay'
-  | `sleeping-${'store' | 'cart'}`
-  | 'next-sleeping-cart'
+export type ProgramName = 'kv' | 'store' | 'cart' | 'next-cart' | 'computer' | 'signer' | 'sleeping-cart' | 'next-sleeping-cart'
 
 export interface StagedNode extends Peer {
   readonly port: number

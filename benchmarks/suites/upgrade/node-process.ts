@@ -1,6 +1,6 @@
 import { setTimeout as delay } from 'node:timers/promises'
 import { type DwcpNode, type NodeOptions, startNode } from '@dwcp/core'
-import { loadWorkload, simulation } from '@dwcp/core/samples'
+import { loadWorkload } from '@dwcp/core/samples'
 import { answerParent } from '../../harness/process.js'
 import type { OnWorkload } from '../migration/node-messages.js'
 import { checkMemory, fillMemory } from '../migration/simulated-memory.js'
@@ -21,9 +21,6 @@ answerParent({
   check: ({ workload, options }: OnWorkload) => checkMemory(asking(workload), options),
   move: ({ workload, to }: { workload: string; to: string }) => node.migrate(workload, to, { exceedDowntime: true }),
   end: (workload: string) => node.end(workload),
-  call: (operation: string) => node.operations.call(operation),
-  classOf: async (peer: string) => node.links(peer)[0]?.mode,
-  ask: async (workload: string) => void (await node.request(workload, simulation.status())),
   async set(entries: Readonly<Record<string, string>>) {
     for (const [key, value] of Object.entries(entries)) node.state.map('entries').set(key, value)
   },

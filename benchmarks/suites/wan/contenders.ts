@@ -22,8 +22,8 @@ export interface WanTransfer {
 }
 
 /** Sends one object by @dwcp/amst with its defaults and TLS, over a new session for each run. */
-export async function amstContender(lab: WanLab, transfer: WanTransfer, hold: Hold, options: EndOptions = {}): Promise<Contender> {
-  const { sender, receiver, target } = await startEnds(lab, hold, options)
+export async function amstContender(lab: WanLab, transfer: WanTransfer, hold: Hold): Promise<Contender> {
+  const { sender, receiver, target } = await startEnds(lab, hold)
   const run = async (): Promise<Measurement> => {
     const bytes = Math.ceil(transfer.limitBytesPerSecond * transfer.seconds)
     const lost = await lossCounter(lab)
@@ -130,23 +130,18 @@ async function lossCounter(lab: WanLab): Promise<() => Promise<number>> {
 }
 
 export interface EndOptions {
-  /** More paths of the lab. The listener announces an address on each, besides its first. */
-  readonly paths?: readonly number[]
   /** Words that come before the sender's own command line. */
   readonly sendWith?: readonly string[]
 }
 
-export interface Ends {
+interface Ends {
   readonly sender: Peer
   readonly receiver: Peer
   readonly target: WanConnect
 }
 
-/** Gives the addresses of the two sides, and the command lines that run there. */
-export type Place = Pick<WanLab, 'address' | 'command'>
-
 /** Starts a process on each side. The one on side b listens. */
-export async function startEnds(lab: Place, hold: Hold, { paths = [], sendWith = [] }: EndOptions = {}): Promise<Ends> {
+async function startEnds(lab: WanLab, hold: Hold, { sendWith = [] }: EndOptions = {}): Promise<Ends> {
   const sender = hold(startPeer(END, (command) => lab.command('a', [...sendWith, ...command])))
   const receiver = hold(startPeer(END, (command) => lab.command('b', command)))
   const certificates = await certificatesFor(['sender', 'receiver'])
@@ -154,44 +149,9 @@ export async function startEnds(lab: Place, hold: Hold, { paths = [], sendWith =
   const ours = certificates.get('sender')
   if (theirs === undefined || ours === undefined) throw new TypeError('two certificates were asked for')
   const host = lab.address('b')
-  const listening: WanListen = { host, tls: theirs, addresses: paths.map((path) => lab.address('b', path)) }
+  const listening: WanListen = { host, tls: theirs }
   const { port } = await receiver.ask<{ readonly port: number }>({ method: 'listen', argument: listening })
   return { sender, receiver, target: { host, port, tls: ours } }
-}
-
-/** Times one object in two ways: from `connect()` to its receipt, and from `send()` on a session that has been open for a second. */
-export async function startContenders(lab: WanLab, bytes: number, hold: Hold): Promise<readonly Contender[]> {
-  const { sender, target } = await startEnds(lab, hold)
-  const sendMs = async (): Promise<number> => {
-    const startMs = performance.now()
-    await sender.ask<WanSent>({ method: 'send', argument: { bytes } })
-    return performance.now() - startMs
-  }
-  const fromConnect = async (): Promise<Measurement> => {
-    await sender.ask({ method: 'close', argument: undefined })
-    const startMs = performance.now()
-    await sender.ask({ method: 'connect', argument: target })
-    await sendMs()
-    return { rate: (bytes * 8) / 1000 / (performance.now() - startMs) }
-  }
-  const fromSend = async (): Promise<Measurement> => {
-    await sender.ask({ method: 'connect', argument: target })
-    await sleep(1000)
-    return { rate: (bytes * 8) / 1000 / (await sendMs()) }
-  }
-  return [
-    { name: 'amst, TLS, from connect()', ours: true, run: fromConnect },
-    { name: 'amst, TLS, from send()', ours: true, run: fromSend },
-  ]
-}
-
-/** Measures the start as iperf3 counts it: on open connections, from the first byte to the last one that it has sent. */
-export function iperfStartContender(lab: WanLab, streams: number, bytes: number): Contender {
-  const run = async (): Promise<Measurement> => {
-    const { end } = await iperf(lab, ['-C', 'bbr', '-P', String(streams), '-n', String(bytes)])
-    return { rate: end.sum_received.bits_per_second / 1e6 }
-  }
-  return { name: `iperf3 bbr ×${streams}`, ours: false, run }
 }
 
 export type CongestionControl = 'bbr' | 'cubic'

@@ -1,6 +1,4 @@
-import { setTimeout as sleep } from 'node:timers/promises'
 import { connect, listen, type Session, type SessionMode } from '@dwcp/amst'
-import { createEncoder } from '@dwcp/hde'
 import type { TlsCredentials } from '@dwcp/interface'
 import { answerParent } from '../../harness/process.js'
 import { pattern, patternAt } from '../transport/carrier.js'
@@ -26,15 +24,10 @@ export interface WanSent {
   readonly congestionControl: string
 }
 
-const QUESTION = new Uint8Array(200)
 /** This is more than any link carries during a run. */
 const ENDLESS_BYTES = 2 ** 36
 
-const ENCODED_BYTES = 64 * 2 ** 20
-
 let received = 0
-let lastMs = 0
-let silentMs = 0
 let session: Session | undefined
 let stopping = new AbortController()
 
@@ -49,10 +42,6 @@ answerParent({
     await session?.close()
     session = await connect({ host, port }, { nodeId: 'sender', tls })
     void takeObjects(session)
-  },
-  async close() {
-    await session?.close()
-    session = undefined
   },
   /** Sends an object to the other end, whichever end has opened the session. */
   async send({ bytes }: { bytes: number }): Promise<WanSent> {
@@ -72,42 +61,16 @@ answerParent({
       if (!signal.aborted) throw error
     })
   },
-  /** Encodes object after object at the fastest level until `stop` is called, and discards the result. */
-  async encodeOn(): Promise<void> {
-    const bytes = Buffer.concat([...pattern(ENCODED_BYTES / 2), Buffer.alloc(ENCODED_BYTES / 2, 'what is said again packs well; ')])
-    const encoder = createEncoder({ level: 'fast' })
-    const { signal } = stopping
-    // Nobody keeps the frames, so they can be lent, as they are to callers that write them out.
-    while (!signal.aborted)
-      for await (const frame of encoder.encode(bytes, { lends: true })) if (signal.aborted || frame.byteLength === 0) break
-  },
   async stop(): Promise<WanSent | undefined> {
     const sent = session && sentBy(session)
     stopping.abort()
     return sent
   },
-  /** Sends requests at a fixed interval, and returns the milliseconds until each was answered. */
-  async ask({ everyMs, seconds }: { everyMs: number; seconds: number }): Promise<readonly number[]> {
-    const asked: Promise<number>[] = []
-    for (const endMs = performance.now() + seconds * 1000; performance.now() < endMs; await sleep(everyMs)) asked.push(askOnce())
-    return Promise.all(asked)
-  },
   async streams() {
     return session?.stats().streams.length
   },
-  /** Returns the bytes that came from the sockets, including parts of chunks. */
-  async arrived() {
-    return session?.stats().receivedBytes
-  },
   async received() {
     return received
-  },
-  /** Returns the longest time without bytes of an object since the last call, in milliseconds. */
-  async silence() {
-    const longestMs = Math.max(silentMs, performance.now() - lastMs)
-    lastMs = performance.now()
-    silentMs = 0
-    return longestMs
   },
 })
 
@@ -123,20 +86,11 @@ function sentBy(one: Session): WanSent {
   return { retransmittedRatio, streams: streams.length, congestionControl: streams.at(-1)?.congestionControl ?? 'unknown' }
 }
 
-async function askOnce(): Promise<number> {
-  const startMs = performance.now()
-  await session?.request('echo', QUESTION)
-  return performance.now() - startMs
-}
-
 async function takeObjects(from: Session): Promise<void> {
-  from.handle('echo', async (payload) => payload)
   const { incoming } = from
   // Bytes are counted as they arrive, in any order. A transfer that is stopped rejects, which is no error here.
   const write = (_offset: number, bytes: Uint8Array): void => {
     received += bytes.byteLength
-    silentMs = Math.max(silentMs, performance.now() - lastMs)
-    lastMs = performance.now()
   }
   for await (const transfer of incoming) await transfer.saveTo({ write }).catch(() => undefined)
 }

@@ -2,6 +2,7 @@
 import { join } from 'node:path'
 import { startControl } from '@dwcp/control'
 import { type DwcpNode, kv, loadWorkload, type NodeOptions, startNode } from '@dwcp/core'
+import { inspectHost } from '@dwcp/core/machines'
 import { reservePort } from '@dwcp/sim'
 import { expect, onTestFinished, test } from 'vitest'
 import { type Run, run } from './command-line.ts'
@@ -127,4 +128,35 @@ test('recover refuses for a PBFT group, and names the other way', LONG, async ()
   await node('a').kv
   await stop('c', 'd')
   expect((await dwcp('a', 'cluster', 'recover', '--yes')).stderr).toMatch(/ERR_CORE_RECOVERY: under PBFT .*--successor-of/)
+})
+
+test.skipIf((await inspectHost()).problem)('replace warns of lost snapshots, and of a new host without machines', LONG, async () => {
+  const { home, node, start, stop, dwcp } = await openGroup(['a'], ['old', 'fit', 'unfit'])
+  for (const id of ['old', 'fit']) await start(id, { machines: home })
+  await start('unfit')
+  await expect
+    .poll(
+      () =>
+        node('a')
+          .fleet.nodes()
+          .filter(({ kinds }) => kinds),
+      WAIT,
+    )
+    .toHaveLength(4)
+  expect((await dwcp('a', 'cluster', 'add', 'old', '--learner')).status).toBe(0)
+  await stop('old')
+  await expect
+    .poll(
+      () =>
+        node('a')
+          .fleet.nodes()
+          .find(({ id }) => id === 'old')?.state,
+      WAIT,
+    )
+    .toBe('gone')
+  expect((await dwcp('a', 'cluster', 'replace', 'old', 'fit', '--dry-run')).stderr).toBe('dwcp: any snapshots on old are lost with it\n')
+  expect(await dwcp('a', 'cluster', 'replace', 'old', 'unfit')).toMatchObject({
+    status: 0,
+    stderr: expect.stringContaining('start it with --machines'),
+  })
 })

@@ -1,3 +1,4 @@
+import type { FleetMember } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Command } from '../command.js'
 import { type ConfirmFlags, confirm, confirmLoss } from '../confirm.js'
@@ -95,10 +96,12 @@ async function replace(
       const message = `the group has no majority: ${quorumText(status)}. Start them, or if they are lost for good, use "dwcp cluster recover"`
       throw cliError('ERR_CLI_NO_ANSWER', message)
     }
-    if (flags.dryRun) await requireJoined(next, status, question)
+    const { nodes } = answerWith<{ readonly nodes: readonly FleetMember[] }>(await question('fleet', {}), 'nodes')
+    if (flags.dryRun) requireJoined(next, status, nodes)
     const survey = await surveyOf(question, 'group.survey', { without: [old] })
     output.tell(surveyLines(survey), survey)
     await requireBurial(old, next, () => question('group.bury', { node: old, ...forced, dryRun: true }))
+    warnOfMachines(old, next, nodes)
     return { change: changeOf(old, next, status), identity: survey.identity, hasLosses: lossLines(survey).length > 0 }
   })
   const authority = await authorityIn(flags.identity ?? (flags.dir.some(isApi) ? undefined : identity))
@@ -123,10 +126,17 @@ async function replace(
 }
 
 /** The change itself waits for the new node, and refuses without it. A dry run must not promise more. */
-async function requireJoined(next: string, { members }: MemberStatus, question: Question): Promise<void> {
-  const { nodes } = answerWith<{ readonly nodes: readonly { readonly id: string }[] }>(await question('fleet', {}), 'nodes')
+function requireJoined(next: string, { members }: MemberStatus, nodes: readonly FleetMember[]): void {
   if (members.incoming.includes(next) || nodes.some(({ id }) => id === next)) return
   throw usageError(`no node is called ${next}: start the new one first, with --group - and --join`)
+}
+
+function warnOfMachines(old: string, next: string, nodes: readonly FleetMember[]): void {
+  const runsMachines = (name: string): boolean | undefined => nodes.find(({ id }) => id === name)?.kinds?.includes('qemu')
+  if (!runsMachines(old)) return
+  printNotice(`dwcp: any snapshots on ${old} are lost with it`)
+  if (runsMachines(next) === false)
+    printNotice(`dwcp: unlike ${old}, ${next} takes no machines and no replicas of them: start it with --machines`)
 }
 
 /** A member that runs can hand everything over, which is better than to be buried. */

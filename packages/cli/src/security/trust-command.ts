@@ -191,7 +191,8 @@ async function revoke(who: string, flags: IdentityFlag, { output }: Command): Pr
   const { revokeMember } = await import('@dwcp/core')
   const directory = identityDirectory(flags)
   const statements = await revokeMember(directory, who)
-  const limit = statements.length > 0 ? '' : ` only in ${directory}, which does not hold the authority. ${findAuthority(directory)}`
+  const limit =
+    statements.length > 0 ? `. ${PASS_ON}` : ` only in ${directory}, which does not hold the authority. ${findAuthority(directory)}`
   if (!output.json) printNotice(`${who} is revoked${limit}`)
   output.tell(statements, { revoked: who, statements })
 }
@@ -207,6 +208,8 @@ async function share(who: string, flags: IdentityFlag, { output }: Command): Pro
   const authority = await shareAuthority(identityDirectory(flags), who)
   output.tell(authority, { sharedWith: who, authority })
 }
+
+const PASS_ON = 'A node that runs here tells the others. If none does, give this signed statement to "dwcp trust add" on another host:'
 
 const findAuthority = (directory: string): string =>
   `Run this on a host that does. If those are lost, take it from a backup: dwcp backup restore --from PLACE --identity ${directory} --passphrase-file FILE (docs/guides/recovery.md)`

@@ -2,10 +2,11 @@
 import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
-import type { Health } from '@dwcp/core'
-import { expect, test } from 'vitest'
+import { enroll, foundCluster, type Health, installBundle, openIdentity, openTrustStore, revokeMember } from '@dwcp/core'
+import { expect, onTestFinished, test } from 'vitest'
 import { timeOf } from '../src/backup/manifest.ts'
-import { LIVE } from '../src/store/store.ts'
+import { givenUpDisks, giveUpDisks } from '../src/loop/known-disks.ts'
+import { LIVE, Store } from '../src/store/store.ts'
 import { call, type Host, OPTIONS, openMonitor, startHost } from './machine-hosts.ts'
 import { Members } from './members.ts'
 
@@ -161,6 +162,40 @@ test('the disks of a lost machine can be given up, which frees its name', OPTION
   expect(a.node.fleet.off()).toEqual([])
   await a.node.run({ machine: 'db' }, { id: 'db' })
   expect(a.read('db', DISK)[0]).toBe(0)
+})
+
+test('the disks of a stopped machine on a silent host can be given up once its key is revoked', OPTIONS, async () => {
+  const members = new Members('a')
+  const identityOf = (id: string) => join(members.home, `${id}.identity`)
+  await foundCluster(identityOf('a'), { cluster: 'lab', nodeId: 'a' })
+  using request = await openIdentity(identityOf('b'), { nodeId: 'b' })
+  await installBundle(identityOf('b'), (await enroll(identityOf('a'), await request.request())).bundle)
+  const start = async (id: string) =>
+    startHost(members, id, {}, { plaintext: false, tls: await openIdentity(identityOf(id)), trust: await openTrustStore(identityOf(id)) })
+  const a = await start('a')
+  const b = await start('b')
+  for (const host of [a, b]) host.define({ disks: [{ size: '1MiB' }] })
+  await eventually(() => a.node.group.reconfigure({ addLearners: ['b'] }))
+  await eventually(() => b.node.run({ machine: 'db' }, { id: 'db' }))
+  await b.node.operations.call('stop', { workload: 'db', timeoutMs: 0 })
+  await eventually(() => expect(a.node.fleet.off()).toMatchObject([{ node: 'b' }]))
+  await silence(b, a)
+  const deleteDisks = () => a.node.operations.call('delete-disks', { workload: 'db' })
+  await expect(deleteDisks()).rejects.toThrow('are on b, which does not answer')
+  await revokeMember(identityOf('a'), 'b')
+  expect(await eventually(deleteDisks)).toMatchObject({ deleted: [{ node: 'b', isGivenUp: true }], kept: [] })
+  await a.node.run({ machine: 'db' }, { id: 'db' })
+})
+
+test('two deletions of one name at the same moment both keep their notes', async () => {
+  const members = new Members('a')
+  const { node } = await members.start('a')
+  const closing = new AbortController()
+  onTestFinished(() => closing.abort())
+  const store = new Store(() => node.kv, members.clock, closing.signal)
+  void store.mirror(() => undefined)
+  await Promise.all(['b', 'c'].map((disks) => giveUpDisks(store, 'db', [disks])))
+  expect(givenUpDisks(store, 'db').toSorted()).toEqual(['b', 'c'])
 })
 
 test('the disks on the silent host that a machine has failed over from do not bring it back once it is deleted', OPTIONS, async () => {

@@ -5,6 +5,7 @@ import { existsSync, mkdirSync, readdirSync, readFileSync, writeFileSync } from 
 import { connect } from 'node:net'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
+import type { NodeOptions } from '@dwcp/core'
 import { inspectHost, machineDirectory } from '@dwcp/core/machines'
 import { onTestFinished, type TestOptions } from 'vitest'
 import type { BackupReport } from '../src/index.ts'
@@ -23,11 +24,16 @@ export interface Host extends TestMember {
   define(keys?: object): void
 }
 
-export async function startHost(members: Members, id: string, labels: Readonly<Record<string, string>> = {}): Promise<Host> {
+export async function startHost(
+  members: Members,
+  id: string,
+  labels: Readonly<Record<string, string>> = {},
+  options: Partial<NodeOptions> = {},
+): Promise<Host> {
   const folder = join(members.home, `${id}-machines`)
   const disks = join(members.home, id, 'machines')
   mkdirSync(folder, { recursive: true })
-  const member = await members.start(id, { machines: folder, labels })
+  const member = await members.start(id, { machines: folder, labels, ...options })
   onTestFinished(async () => {
     await member.control.close()
     await member.node.close()

@@ -2,7 +2,7 @@
 // marks each machine whose disks matter, because it is durable or in a backup. Only an order to give them up takes the mark away.
 import type { TransactionStep } from '@dwcp/core/consensus'
 import * as v from 'valibot'
-import { deleteLive, NEW_VERSION, putLive, type Store } from '../store/store.js'
+import { deleteLive, isAtRevision, LIVE, NEW_VERSION, putLive, type Store } from '../store/store.js'
 import type { Parts } from './parts.js'
 
 type DiskParts = Pick<Parts, 'node' | 'store'>
@@ -41,8 +41,13 @@ export function givenUpDisks(store: Store, name: string): readonly string[] {
 }
 
 export async function giveUpDisks(store: Store, name: string, disks: readonly string[]): Promise<void> {
-  await write(store, [putLive(GIVEN_UP + name, [...new Set([...givenUpDisks(store, name), ...disks])].slice(-GIVEN_UP_MAX))])
-  await store.sync(undefined)
+  const key = GIVEN_UP + name
+  // A try fails only because another deletion has written its own note, which must stay.
+  for (let isNoted = false; !isNoted; await store.sync(undefined)) {
+    const note = putLive(key, [...new Set([...givenUpDisks(store, name), ...disks])].slice(-GIVEN_UP_MAX))
+    const unchanged = isAtRevision(LIVE + key, store.get(key)?.revision)
+    isNoted = (await store.use(undefined, (kv, options) => kv.txn([note, NEW_VERSION], { ...options, if: [unchanged] }))).succeeded
+  }
 }
 
 /** Marks the durable machines, and forgets a machine whose name a program has taken. */

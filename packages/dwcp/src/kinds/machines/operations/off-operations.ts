@@ -173,8 +173,10 @@ const silentError = ({ id, node }: NodeDisks): DwcpError =>
 /** Has the group note the chosen disks of silent nodes. This comes first, so that a crash never leaves an old copy as the newest. */
 async function giveUpSilent(workload: WorkloadId, silent: readonly Chosen[], { context }: OperationContext): Promise<boolean> {
   const keys = silent.map(({ disks }) => keyOfDisks(disks))
-  const isNoted = keys.length > 0 && (await context.rules.giveUpDisks(workload, keys).catch(() => false))
   const newest = silent.find(({ isNewest }) => isNewest)
+  const noting = keys.length > 0 ? context.rules.giveUpDisks(workload, keys) : Promise.resolve(false)
+  // A silent node with only an old copy holds up no deletion, even if the group cannot note it.
+  const isNoted = await (newest === undefined ? noting.catch(() => false) : noting)
   if (newest !== undefined && !isNoted) throw silentError(newest.disks)
   return isNoted
 }

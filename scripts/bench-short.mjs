@@ -9,7 +9,6 @@ const SLOW = [
   'wan',
   'placement',
   'choice',
-  'forecast',
   'consensus',
   'migration',
   'machines',

@@ -23,7 +23,6 @@ const SUITES: Readonly<Record<string, () => Promise<{ readonly suite: Suite }>>>
   pbft: () => import('../suites/pbft.js'),
   delta: () => import('../suites/delta.js'),
   rdma: () => import('../suites/rdma.js'),
-  forecast: () => import('../suites/forecast.js'),
   placement: () => import('../suites/placement.js'),
   state: () => import('../suites/state.js'),
   streams: () => import('../suites/streams.js'),

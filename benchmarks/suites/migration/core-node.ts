@@ -15,7 +15,7 @@ export async function openCoreNode(
   directory: string,
 ): Promise<SuiteNode> {
   const flags = join(directory, `${id}-flags.json`)
-  await writeFile(flags, JSON.stringify({ forceV1Mode: style === 'v1', enableV3Prediction: style !== 'v3 last value' }))
+  await writeFile(flags, JSON.stringify({ forceV1Mode: style === 'v1' }))
   const node = await startNode({
     id,
     dataDirectory: join(directory, id),
@@ -41,19 +41,8 @@ export async function openCoreNode(
     request: async (workload, payload) => here(workload).request({ client: `inside-${id}`, sequence: ++sequence, payload }),
     async move({ downtimeMs = 100, to, workload }) {
       // The workload moves even if the link cannot keep the downtime budget, because the suite measures the real downtime.
-      let stoppedAtMs = 0
-      const { rounds, ...report } = await node.migrate(workload, to, {
-        downtimeMs,
-        exceedDowntime: true,
-        onProgress: ({ phase }) => {
-          if (phase === 'stopped') stoppedAtMs = Date.now()
-        },
-      })
-      const copied = rounds.slice(0, -1).map(({ durationMs, rawBytes, remainingBytes, wireBytes }) => ({
-        durationMs,
-        leftBytes: rawBytes > 0 ? (remainingBytes * wireBytes) / rawBytes : remainingBytes,
-      }))
-      return { ...report, rounds: rounds.length, copying: { rounds: copied, stoppedAtMs } }
+      const { rounds, ...report } = await node.migrate(workload, to, { downtimeMs, exceedDowntime: true })
+      return { ...report, rounds: rounds.length }
     },
     end: (workload) => node.end(workload),
   }

@@ -2,10 +2,10 @@ import type { Address } from '@dwcp/interface'
 import type { SimulationOptions } from '@dwcp/migration'
 
 /**
- * How a node moves workloads, in the order of the names: by @dwcp/core as it is, with one encoding for the link's class, with
- * the link's last rate as its forecast, or under `forceV1Mode`, or in the plainest way.
+ * How a node moves workloads, in the order of the names: by @dwcp/core as it is, with one encoding for the link's class, under
+ * `forceV1Mode`, or in the plainest way.
  */
-export type MoveStyle = 'v3' | 'v3 profile' | 'v3 last value' | 'v1' | 'stop-and-copy'
+export type MoveStyle = 'v3' | 'v3 profile' | 'v1' | 'stop-and-copy'
 
 export interface OpenNode {
   readonly id: string
@@ -40,15 +40,6 @@ export interface MoveReport {
   readonly rawBytes: number
   readonly wireBytes: number
   readonly rounds: number
-  /** The rounds before the workload stopped, and the clock time when it did. Only nodes that copy while the workload runs have this. */
-  readonly copying?: { readonly rounds: readonly CopyRound[]; readonly stoppedAtMs: number }
-}
-
-/** One round of copying while the workload ran. */
-export interface CopyRound {
-  readonly durationMs: number
-  /** The estimated packed size of what was left after the round. */
-  readonly leftBytes: number
 }
 
 /** What a node can do, whether it is one of @dwcp/core or a plain one. */

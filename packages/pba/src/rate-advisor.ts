@@ -51,7 +51,7 @@ const WAITING_MS = 2500
 const HORIZON_MS = 1000
 /**
  * This time is subtracted from a deadline for data of others that is already on its way, for round trips, and for verification at the
- * receiver. The benchmark suite `forecast` measured it.
+ * receiver. It was measured on a busy link with 200 Mbit/s and a round trip of 20 ms.
  */
 const LATENCY_MS = 300
 

@@ -1,5 +1,5 @@
 // Machines whose only disks are gone, on real QEMUs that run only their firmware.
-import { readdirSync, readFileSync, rmSync, truncateSync } from 'node:fs'
+import { readdirSync, readFileSync, renameSync, truncateSync } from 'node:fs'
 import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { enroll, foundCluster, type Health, installBundle, openIdentity, openTrustStore, revokeMember } from '@dwcp/core'
@@ -21,7 +21,8 @@ interface Machine {
   readonly isStopped?: boolean
 }
 
-const wipe = (host: Host): void => rmSync(host.fileOf('db', '.'), { recursive: true })
+// One step, since a running node may write into a folder that is being emptied.
+const wipe = (host: Host): void => renameSync(host.fileOf('db', '.'), join(host.folder, 'wiped'))
 
 /** Backs up a machine, cuts the power of its host, and starts that again after `harm`. */
 async function harmed(members: Members, { durable = true, isDeclared, isStopped }: Machine, harm: (host: Host) => void): Promise<Host> {

@@ -29,7 +29,7 @@ const PUTS = { suite: 'programs', case: 'HTTP, 32 clients', metric: 'answers' } 
 const SORTING = { suite: 'programs', case: 'sorting and JSON', metric: 'time' } as const
 const OBJECTS = { suite: 'programs', case: '100,000 small objects' } as const
 const SLEEPING_CART = { suite: 'sleepers', case: 'HTTP to a sleeping cart' } as const
-const MILLION = { suite: 'sleepers', case: 'a million carts with one keeper' } as const
+const MANY_CARTS = { suite: 'sleepers', case: '100,000 carts with one replica' } as const
 const SILENCE = { suite: 'durable', metric: 'longest silence' } as const
 const LOOPBACK = { suite: 'transport', metric: 'goodput' } as const
 const LARGE_WRITES = { suite: 'rdma', metric: 'throughput' } as const
@@ -123,9 +123,9 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
   sleepers: [
     { what: 'A call over HTTP to a sleeping cart', ...SLEEPING_CART, metric: 'time of a call' },
     { what: 'Disk for each of 4,000 carts', ...SLEEPING_CART, metric: 'disk for a cart' },
-    { what: 'A million carts, 1,000 in use: memory of the largest node', ...MILLION, metric: 'memory of the largest node' },
-    { what: '… disk for each', ...MILLION, metric: 'disk for a cart' },
-    { what: '… first answer after a failover', ...MILLION, metric: 'first answer after a take-over' },
+    { what: '100,000 carts, 1,000 in use: memory of the largest node', ...MANY_CARTS, metric: 'memory of the largest node' },
+    { what: '… disk for each', ...MANY_CARTS, metric: 'disk for a cart' },
+    { what: '… first answer after a failover', ...MANY_CARTS, metric: 'first answer after a take-over' },
     { what: 'Memory for each of 1,000 idle workloads', suite: 'idle', case: '1,000 idle workloads', metric: 'memory for each' },
   ],
   durable: [

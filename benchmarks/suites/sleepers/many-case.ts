@@ -16,19 +16,19 @@ const PAUSE = 'pause of an upgrade'
 const RESTART = 'first answer after a restart'
 const TAKE_OVER = 'first answer after a take-over'
 const PATIENCE_MS = 120_000
+const CARTS = Number(process.env['DWCP_SLEEPING_CARTS'] ?? 100_000)
+const NAME = `${CARTS.toLocaleString('en-US')} carts with one replica`
 
-export const millionCase: Case = {
-  name: 'a million carts with one keeper',
+export const manyCase: Case = {
+  name: NAME,
   metrics: [lower(MEMORY, 'MiB'), lower(DISK, 'B'), lower(RESTART, 'ms'), lower(TAKE_OVER, 'ms'), lower(PAUSE, 'ms')],
   async open(context) {
     const { short } = context
-    const count = short ? 50 : Number(process.env['DWCP_SLEEPING_CARTS'] ?? 1_000_000)
+    const count = short ? 50 : CARTS
     context.note(
-      'a million carts: a take-over counts from the SIGKILL of the owner, and a restart from that of all three nodes. Each time is the median of three',
+      `${NAME}: a take-over counts from the SIGKILL of the owner, and a restart from that of all three nodes. Each time is the median of three`,
     )
-    context.note(
-      'a million carts: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use',
-    )
+    context.note(`${NAME}: the pause is the longest call of a client during the upgrade, and the memory is the most while 1,000 are in use`)
     const run = (): Promise<Measurement> => measure(count, short ? [1, 1] : [20, 3])
     return opened({ kind: `${count} carts, each ${KIND}`, bytes: 0 }, [
       { name: 'dwcp', ours: true, slow: true, timeoutMs: 600_000 + 10 * count, run },

@@ -75,7 +75,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
       case: "disk with Debian's files, 100 Mbit/s and 40 ms",
     },
     { what: '512 MiB over loopback', ...MACHINE_LOOPBACK },
-    { what: '… without shared memory', ...MACHINE_TIME, case: '512 MiB, loopback, TCP only' },
     { what: '1.5 GiB by TLS over loopback', suite: 'machines', case: '1.5 GiB by TLS over loopback', metric: 'time' },
     { what: 'A disk with 4 GiB over loopback', suite: 'machines', case: 'disk with 4 GiB', metric: 'time' },
     { what: 'A guest that writes 2 Gbit/s moves over 1 Gbit/s', suite: 'machines', case: 'a guest that outruns 1 Gbit/s', metric: 'time' },
@@ -190,7 +189,6 @@ const HEADLINES: Readonly<Record<string, readonly Headline[]>> = {
     { what: '500 Mbit/s and 100 ms, with 1 % lost', ...LOSSY },
     { what: '… and a kernel without BBR', ...LOSSY, case: `only cubic: ${LOSSY.case}` },
     { what: 'Writes of 1 MiB by libfabric over TCP', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, tcp;ofi_rxm' },
-    { what: '… in shared memory', ...LARGE_WRITES, case: '1 MiB writes, 16 under way, shm' },
   ],
   consensus: [
     { what: 'Writes, 1 client', suite: 'consensus', case: 'put, 1 client', metric: 'commits' },

@@ -5,8 +5,6 @@ import type { SuiteResult } from './run-suite.js'
 
 /** The rows that the text of a page quotes, besides those of the headlines. */
 const QUOTED: Readonly<Record<string, (row: Row) => boolean>> = {
-  // docs/decisions/011-placement.md
-  placement: (row) => row.metric === 'GPUs allocated' || row.case === 'three clouds',
   // docs/decisions/005-sealed-data-streams.md
   transport: () => true,
 }

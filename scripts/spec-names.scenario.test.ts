@@ -154,7 +154,7 @@ test('each operation does so too, and a tenant learns only of its own', LONG, as
     'copies.list': {},
     'copies.verify': {},
   }
-  const needed = { to: 'b', name: 'one', as: 'twin', sizeBytes: 1, data: 'eA==', digest: '0'.repeat(64) }
+  const needed = { to: 'b', name: 'one', as: 'twin', sizeBytes: 1, data: 'eA==', digest: '0'.repeat(64), inline: {}, command: ['true'] }
   const as = (who: string) => createApiClient(api.url, { token: tokens[who] ?? '' })
   const operations = node.operations.list().filter(({ args }) => 'workload' in ((args as { entries?: object }).entries ?? {}))
   // The commands have tried backups, and `revive` has a test of its own.

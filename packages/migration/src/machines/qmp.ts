@@ -30,6 +30,10 @@ export class Qmp {
   /** @param describeEnd - Makes the error of commands that QEMU can no longer answer. */
   constructor(socket: Socket, describeEnd: () => Error) {
     this.#socket = socket
+    // A failed write would destroy the socket with QEMU's last events unread, and a guest's shutdown would count as a crash.
+    const write = socket._write.bind(socket)
+    socket._write = (chunk, encoding, done) => write(chunk, encoding, () => done())
+    Reflect.set(socket, '_writev', undefined)
     socket.on('close', () => {
       this.#closing.abort(describeEnd())
       for (const answer of this.#asked.values()) answer.reject(this.closed.reason)

@@ -83,8 +83,9 @@ export async function serveImage(
     }
     throw new Error('qemu-nbd has ended')
   } catch (error) {
-    child.kill()
-    await close()
+    // A qemu-nbd that is still starting forgets the signal, and SIGKILL would leave the image's bitmaps marked as in use.
+    const asking = setInterval(() => child.kill(), POLL_MS)
+    await close().finally(() => clearInterval(asking))
     signal.throwIfAborted()
     throw machineError('ERR_MACHINE_DISKS', `${filename} cannot be opened: ${complaint.trim()}`, error)
   }

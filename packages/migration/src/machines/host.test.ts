@@ -6,7 +6,7 @@ import { join } from 'node:path'
 import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { prepareFirmware } from './disks/built-in-drives.ts'
 import { inspectHost, qemuProgram, runTool } from './host.ts'
-import { hugePageBytesFor } from './running/huge-pages.ts'
+import { hugePageBytesFor } from './move/target/huge-pages.ts'
 
 const { problem } = await inspectHost()
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-host-'))

@@ -2,7 +2,6 @@ import { mkdirSync } from 'node:fs'
 import { resolve } from 'node:path'
 import { disposable } from '@dwcp/base'
 import type { HostTraits, WorkloadId } from '@dwcp/interface'
-import { BaselineFiles } from './baseline-files.js'
 import type { MachineDefinition } from './definition.js'
 import { differs, machineError } from './errors.js'
 import { inspectHost, isBefore, type MachineHost } from './host.js'
@@ -22,7 +21,6 @@ const CORRUPTED_MULTIPLE_BYTES = 256 << 10
 export class MachineSite {
   readonly directory: string
   readonly network: MachineSwitch
-  readonly baselines: BaselineFiles
   /** Gives all stored secrets of a machine. A driver that is used without a node has none. */
   secretsOf: ((id: WorkloadId) => Promise<Readonly<Record<string, { readonly value: string | null }>>>) | undefined
   readonly #definitions: string
@@ -30,11 +28,10 @@ export class MachineSite {
   #host: Promise<MachineHost> = inspectHost()
   #offer: Promise<HostTraits> | undefined
 
-  constructor(definitions: string, directory: string, baselineSpaceBytes?: number, allow: readonly string[] = []) {
+  constructor(definitions: string, directory: string, allow: readonly string[] = []) {
     this.network = new MachineSwitch(async (name) => (await this.read(name)).ports ?? [], allow)
     this.#definitions = resolve(definitions)
     this.directory = resolve(directory)
-    this.baselines = new BaselineFiles(this.directory, baselineSpaceBytes)
     mkdirSync(this.directory, { recursive: true, mode: 0o700 })
   }
 

@@ -16,10 +16,10 @@ import { parseVolumes } from '../image-volumes.js'
 import { MAX_DISK_IMAGE_BYTES } from '../inline/disk-image.js'
 import { InlineStart } from '../inline/inline-start.js'
 import { MachineFiles } from '../machine-files.js'
-import { MachineSite } from '../machine-site.js'
-import { Arrival } from '../off/arrival.js'
-import { MachineDisks } from '../off/machine-disks.js'
-import { OffMachine } from '../off/off-machine.js'
+import { MoveSite } from '../move/move-site.js'
+import { Arrival } from '../move/off/arrival.js'
+import { MachineDisks } from '../move/off/machine-disks.js'
+import { OffMachine } from '../move/off/off-machine.js'
 import { removeLinks } from '../primary/linked-disks.js'
 import { QemuProcess } from '../qemu-process.js'
 import { planDurability, prepareDurability, requireReplicatedDrives } from '../replica/durable-start.js'
@@ -60,7 +60,7 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
   checkString('directory', directory)
   checkNumber('baselineSpaceBytes', baselineSpaceBytes ?? 0, { min: 0, max: Number.POSITIVE_INFINITY })
   checkArray('allow', allow)
-  const site = new MachineSite(definitions, directory, baselineSpaceBytes, allow)
+  const site = new MoveSite(definitions, directory, baselineSpaceBytes, allow)
   site.secretsOf = secretsOf && ((id) => secretsOf(id, {}))
   const durability = machineDurability(site, (spec, isFromCopy) => run(site, spec, isFromCopy ? undefined : secretsOf))
   return {
@@ -91,7 +91,7 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
   }
 }
 
-async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf): Promise<HostedWorkload> {
+async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): Promise<HostedWorkload> {
   await using image = (await InlineStart.of(site, spec)) ?? new ImageStart(site, spec)
   const inline = image instanceof InlineStart ? image : undefined
   await image.prepare()
@@ -151,7 +151,7 @@ async function run(site: MachineSite, spec: WorkloadSpec, secretsOf?: SecretsOf)
   }
 }
 
-async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
+async function recover(site: MoveSite): Promise<readonly HostedWorkload[]> {
   const machines: (Machine | OffMachine)[] = []
   try {
     for (const name of await readdir(site.directory)) {
@@ -175,7 +175,7 @@ async function recover(site: MachineSite): Promise<readonly HostedWorkload[]> {
 }
 
 /** Disks that were changing hands are settled by the ownership record, as those of a machine that still runs. */
-async function unsettledIn(site: MachineSite, files: MachineFiles): Promise<readonly OffMachine[]> {
+async function unsettledIn(site: MoveSite, files: MachineFiles): Promise<readonly OffMachine[]> {
   const [mark, lineage] = await Promise.all([files.readMark(), readLineage(files).catch(() => undefined)])
   if (mark?.run === undefined || lineage === undefined || site.filesOf(lineage.id).directory !== files.directory) return []
   return [new OffMachine(site, lineage.id, site.claim(lineage.id))]

@@ -7,10 +7,10 @@ import { createRequestClient } from '../../engine/request-client.js'
 import type { CopyStore, Keeping } from '../../replication/keeping.js'
 import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
-import { writeHints } from '../hints.js'
 import { MachineFiles } from '../machine-files.js'
-import type { MachineSite } from '../machine-site.js'
-import { Arrival } from '../off/arrival.js'
+import type { MoveSite } from '../move/move-site.js'
+import { Arrival } from '../move/off/arrival.js'
+import { writeHints } from '../move/reuse/hints.js'
 import { CATCH_UP_BYTE } from '../primary/changes.js'
 import { readCopyRecord } from '../primary/copy-record.js'
 import { BlocksQuestionSchema } from '../primary/disk-blocks.js'
@@ -31,7 +31,7 @@ const POLL_MS = 10
 const Question = v.object({ workload: v.string(), token: v.string(), step: v.optional(v.string()), next: v.optional(v.string()) })
 
 /** How machines are durable. It also is the driver's `keeping`. */
-export function machineDurability(site: MachineSite, run: Run): Durability & Keeping {
+export function machineDurability(site: MoveSite, run: Run): Durability & Keeping {
   return {
     open: (parts: OpenParts) => openCopies(site, run, parts),
     async settingsOf(id) {
@@ -44,7 +44,7 @@ export function machineDurability(site: MachineSite, run: Run): Durability & Kee
   }
 }
 
-async function openCopies(site: MachineSite, run: Run, { clock, transport }: OpenParts): Promise<CopyStore & ReplicaStore> {
+async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenParts): Promise<CopyStore & ReplicaStore> {
   const copies = new Map<string, MachineCopy>()
   /** The machines that run on their copies. */
   const primaries = new Map<string, ReplicatedDisks>()

@@ -10,10 +10,10 @@ import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
 import { machineError } from '../errors.js'
-import { Hints } from '../hints.js'
-import { beginningsOf, NO_BEGINNING, openBeginning } from '../lacking/beginning.js'
-import { areAscending } from '../lacking/notes.js'
 import type { MachineFiles } from '../machine-files.js'
+import { Hints } from '../move/reuse/hints.js'
+import { areAscending } from '../move/reuse/notes.js'
+import { NO_SEED_IMAGE, openSeedImage, seedImagesOf } from '../move/reuse/seed-image.js'
 import { type DiskWrite, decodeBatch } from '../primary/changes.js'
 import { type CopyRecord, readCopyRecord, writeCopyRecord } from '../primary/copy-record.js'
 import { type BlockHashes, type BlocksQuestion, hashBlocks } from '../primary/disk-blocks.js'
@@ -218,8 +218,8 @@ export class OpenCopy {
     for (const range of data) for await (const part of client.parts(range)) if (!hasData(part.flags)) holes.push(part)
     if (holes.length === 0) return
     const { definition } = await this.#files.readRecord()
-    await using image = await openBeginning(beginningsOf(definition, disk, []), new AbortController().signal)
-    if (((await image?.copy(holes, (pieces) => client.write(pieces))) ?? NO_BEGINNING) === NO_BEGINNING) this.#filled.add(disk)
+    await using image = await openSeedImage(seedImagesOf(definition, disk, []), new AbortController().signal)
+    if (((await image?.copy(holes, (pieces) => client.write(pieces))) ?? NO_SEED_IMAGE) === NO_SEED_IMAGE) this.#filled.add(disk)
   }
 
   async #openReader(disk: number): Promise<NbdClient> {

@@ -19,7 +19,6 @@ import {
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { LiveBackups } from '../backup/live-backups.js'
-import type { BaselineFiles } from '../baseline-files.js'
 import { noteCommandEnd } from '../containers/command-end.js'
 import { RestartWatch } from '../containers/restart-watch.js'
 import { VersionWatch } from '../containers/version-watch.js'
@@ -38,10 +37,17 @@ import { SerialConsole } from '../guest/serial-console.js'
 import { isImageName, restartOf } from '../image-definition.js'
 import { NextDefinition } from '../inline/next-definition.js'
 import { isInlineName } from '../inline-definition.js'
-import { EXTENSION, noneReused, targetWith } from '../lacking/notes.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
-import type { MachineSite } from '../machine-site.js'
 import { portsOf } from '../machine-switch.js'
+import { describeMachine } from '../move/describe-machine.js'
+import type { MoveSite } from '../move/move-site.js'
+import { requirementsOf } from '../move/requirements.js'
+import type { BaselineFiles } from '../move/reuse/baseline-files.js'
+import { EXTENSION, noneReused, targetWith } from '../move/reuse/notes.js'
+import { DiskExport } from '../move/source/disk-export.js'
+import { ExportWatch } from '../move/source/export-watch.js'
+import { exportMachine } from '../move/source/machine-export.js'
+import { MemoryExport } from '../move/source/memory-export.js'
 import type { Cable } from '../network/cable.js'
 import { activateDisks, stopOwnServer } from '../own-server.js'
 import { removeLinks } from '../primary/linked-disks.js'
@@ -53,13 +59,7 @@ import { readProcessor } from '../read-processor.js'
 import { readAhead } from '../stream/read-ahead.js'
 import { PAGE_BYTES, regionOf } from '../stream/stream-format.js'
 import { createTransferDigest } from '../stream/transfer-digest.js'
-import { describeMachine } from './describe-machine.js'
-import { DiskExport } from './disk-export.js'
 import { causeOf, shutdownText } from './end-causes.js'
-import { ExportWatch } from './export-watch.js'
-import { exportMachine } from './machine-export.js'
-import { MemoryExport } from './memory-export.js'
-import { requirementsOf } from './requirements.js'
 
 export const KIND = 'qemu'
 export const FORMAT_VERSION = 1
@@ -110,7 +110,7 @@ export class Machine implements HostedWorkload {
   /** The end as the guest of an image has told it. */
   #told: HostedEnd | undefined
 
-  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, site: MachineSite) {
+  constructor(record: MachineRecord, files: MachineFiles, qemu: QemuProcess, site: MoveSite) {
     const { baselines, network } = site
     const { definition, id, run } = record
     this.cable = network.cableOf(record, qemu)

@@ -1,0 +1,56 @@
+import { randomBytes } from 'node:crypto'
+import { expect, test } from 'vitest'
+import { BoundedImage } from '../source/bounded-image.ts'
+import { LookingBudget } from './looking-budget.ts'
+import { encodeHints, WantedPages } from './wanted-pages.ts'
+
+const MIB_PAGES = 256
+const noteOf = (pages: number[], hints: Uint8Array[], after: number) =>
+  Buffer.concat(encodeHints(Uint32Array.from(pages), Buffer.concat(hints), after))
+
+test('each wanted page is found once, at the first place that has its hint and lies in the file', () => {
+  const one = randomBytes(6)
+  const two = randomBytes(6)
+  const three = randomBytes(6)
+  const wanted = new WantedPages([noteOf([4, 9], [one, two], 0), noteOf([70_000, 70_001], [one, three], 9)])
+  const found: number[][] = []
+  wanted.match(
+    Buffer.concat([two, randomBytes(6), one, two, one]),
+    (index) => (index === 0 ? undefined : index * 4096),
+    (index, offset) => found.push([wanted.pages[index] as number, offset]),
+  )
+  expect(found).toEqual([
+    [70_000, 8192],
+    [4, 8192],
+    [9, 12_288],
+  ])
+  expect(() => new WantedPages([Buffer.alloc(11)])).toThrow('cut off')
+})
+
+test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {
+  const lookAt = (linkMibPerSecond: number, diskMibPerSecond: number): number => {
+    const budget = new LookingBudget(linkMibPerSecond * 2 ** 20)
+    let mib = 0
+    for (; mib < 4096 && budget.isLeft; mib++) {
+      budget.spend(MIB_PAGES, 1000 / diskMibPerSecond)
+      budget.save(MIB_PAGES)
+    }
+    return mib
+  }
+  expect([lookAt(100, 200), lookAt(1000, 200)]).toEqual([4096, 128])
+})
+
+test("the encoder's image takes a small guest whole, of a large one only small rounds, and never more than 384 MiB", () => {
+  const keptMib = (image: BoundedImage, firstMib: number, roundMib: number): number => {
+    if (firstMib > 0) image.expect(roundMib * 2 ** 20)
+    const chunks = Array.from({ length: roundMib }, (_, mib) =>
+      new Uint32Array(MIB_PAGES).map((__, page) => (firstMib + mib) * MIB_PAGES + page),
+    )
+    return chunks.filter((pages) => !image.passes(pages)).length
+  }
+  const small = new BoundedImage(1 << 20, 600 * 2 ** 20)
+  const large = new BoundedImage(1 << 20, 2 ** 31)
+  expect([keptMib(small, 0, 300), keptMib(small, 1, 200), small.isWhole]).toEqual([300, 200, true])
+  expect([keptMib(small, 300, 100), keptMib(small, 400, 60), keptMib(small, 500, 60), small.isWhole]).toEqual([20, 60, 4, false])
+  expect([keptMib(large, 0, 2000), keptMib(large, 1, 500), keptMib(large, 600, 60), large.isWhole]).toEqual([0, 0, 60, false])
+})

@@ -1,0 +1,211 @@
+// The source's side of naming memory. It gives the target a hint for each page, and learns which pages the target has put in place.
+
+import { randomBytes } from 'node:crypto'
+import { open } from 'node:fs/promises'
+import { setImmediate as nextTurn } from 'node:timers/promises'
+import { ByteReader, ByteWriter } from '@dwcp/base'
+import type { ExportTarget, PageSource, StateChunk } from '@dwcp/interface'
+import { type Hash, loadHash } from '@dwcp/native-rdma/hash'
+import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processSource } from '@dwcp/native-rdma/pipe'
+import { pageRange } from '../../../engine/pages/page-lists.js'
+import { protocolError } from '../../../replication/messages.js'
+import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../stream/stream-format.js'
+import { hintsOf } from './hints.js'
+import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
+import { bytesOf, noteOf, numbersOf, type Reused, releaseRun } from './notes.js'
+import { REPLY } from './place-memory.js'
+import { encodeHints } from './wanted-pages.js'
+
+/** A link that has not been measured is taken for one on which packing no longer pays. */
+const UNPACKED_BYTES_PER_SECOND = 400e6
+/** A slower link carries pages at about this multiple of its rate. */
+const PACKING_RATIO = 2
+const STEP_PAGES = 1 << 15
+/** The bits in the last byte of an entry of `pagemap` that say that a page is in memory, or in swap. */
+const HAS_CONTENT = 0xc0
+/** In anonymous memory, only the kernel's huge page of zeros has this last byte. All that QEMU has only read is mapped to it. */
+const HUGE_ZEROS = 0xa0
+const KEY_BYTES = 16
+const REPLIED_BYTES = 4 + 16
+/**
+ * So many of the last hinted pages wait until the target has placed all. They are more than QEMU's socket holds, so its first pass does not
+ * end before that: it would count what is left too early, and one that cannot be held would stop its guest.
+ */
+const HELD_PAGES = 256
+/** One chunk is asked for at most so many of the owed pages, since the list is copied for it. */
+const OWED_PAGES = 1 << 14
+
+/** The pages of a guest's main memory that its target has found by itself. */
+export class NamedMemory implements Disposable {
+  readonly placed: PlacedPages
+  /** How many pages the target has placed. Some of them may turn out to differ. */
+  placedPages = 0
+  /** Whether the target has said which pages it lacks, and takes them. */
+  hasBegun = false
+  readonly #key = randomBytes(KEY_BYTES)
+  readonly #block: RamBlock
+  readonly #mapped: MappedBlock
+  readonly #target: ExportTarget
+  readonly #replies: ReturnType<Hash['stream']>
+  readonly #memory: PageSource
+  #next: Promise<Uint8Array> | undefined
+  #heldFrom = 0
+  #expectedPages = 0
+  #owed: Uint32Array = new Uint32Array(0)
+  #isConfirmed = false
+  #hasEnded = false
+
+  constructor(target: ExportTarget, { block, mapped }: { readonly block: RamBlock; readonly mapped: MappedBlock }, hash: Hash) {
+    this.#target = target
+    this.#replies = hash.stream()
+    this.#block = block
+    this.#mapped = mapped
+    this.#memory = processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES)
+    this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
+  }
+
+  /** Yields the hints, and has the target begin. */
+  async *begin(signal: AbortSignal): AsyncGenerator<StateChunk> {
+    const linkRate = this.#target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
+    const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
+    let last: readonly number[] = []
+    for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
+      yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), last.at(-1) ?? 0))
+      this.placed.expect(pages)
+      this.#expectedPages += pages.length
+      last = [...last, ...pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
+    }
+    this.#heldFrom = last[0] ?? 0
+    // The pages of an earlier block could not be read again.
+    if (this.#block.firstPage === 0) this.placed.holdFrom(this.#heldFrom)
+    yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
+  }
+
+  /** Whether the target seems to have any of the pages. */
+  get hasFound(): boolean {
+    return this.placedPages > 0 || (this.hasBegun && !this.#hasEnded && this.#expectedPages > 0)
+  }
+
+  /**
+   * Takes the replies that have come, waits for more while the reader does, and yields the pages that are owed. After the last it yields the
+   * note that confirms the replies, since a page that was placed without this side knowing would stay. Nothing may read with `placed`
+   * meanwhile.
+   *
+   * @param send - Makes a chunk of the first of these pages. QEMU has given them, so it gives each again that has changed since. They can
+   * therefore be read while the guest runs.
+   * @param isDue - Whether to wait for the last reply.
+   */
+  async *follow(send: (memory: PageSource, pages: Uint32Array) => Promise<PagesChunk>, isDue: boolean): AsyncGenerator<StateChunk> {
+    while (!this.#isConfirmed) {
+      const waits = this.#owed.length === 0 && (isDue || this.placed.isAwaited())
+      const next = this.#hasEnded ? undefined : (this.#next ??= this.#target.reply())
+      const reply = next && (await (waits ? next : Promise.race([next, nextTurn()])))
+      if (reply !== undefined) this.#take(reply)
+      else if (this.#owed.length > 0) {
+        const chunk = await send(this.#memory, this.#owed.subarray(0, OWED_PAGES))
+        this.#owed = this.#owed.subarray(chunk.pages.length)
+        yield chunk
+      } else if (this.#hasEnded) {
+        this.#isConfirmed = true
+        yield noteOf('placed', this.#replies.digest())
+      } else return
+    }
+  }
+
+  /** Adds the pages that have been left out. */
+  count(reused: Reused): void {
+    const [fromDisks = 0, fromBaseline = 0] = this.placed.counts()
+    reused.memoryFromDisks = fromDisks * PAGE_BYTES
+    reused.memoryFromBaseline = fromBaseline * PAGE_BYTES
+  }
+
+  [Symbol.dispose](): void {
+    this.placed[Symbol.dispose]()
+  }
+
+  #take(reply: Uint8Array): void {
+    const [kind = REPLY.end] = reply
+    const count = (reply.length - 1) / REPLIED_BYTES
+    this.#next = undefined
+    if (kind === REPLY.end) return this.#settle(true)
+    this.#replies.update(reply)
+    if (kind === REPLY.begun) return this.#settle(false)
+    if (kind === REPLY.lacking) return this.#withdraw(new ByteReader(reply, protocolError, 1))
+    const isWhole = kind <= REPLY.baseline && Number.isInteger(count)
+    if (!isWhole || !this.placed.add(numbersOf(reply.subarray(1, 1 + 4 * count)), reply.subarray(1 + 4 * count), kind))
+      throw protocolError('a reply with the names of pages is malformed, or has one that was not asked for')
+    this.placedPages += count
+  }
+
+  #withdraw(from: ByteReader): void {
+    for (let page = 0; !from.isAtEnd; ) {
+      page += from.varint()
+      const count = from.varint()
+      if (count > this.#expectedPages) throw protocolError('the target lacks more pages than it has hints for')
+      this.placed.withdraw(pageRange(page, count))
+      this.#expectedPages -= count
+      page += count
+    }
+  }
+
+  #settle(isLast: boolean): void {
+    this.hasBegun = true
+    this.#hasEnded = isLast
+    this.placed.holdFrom(this.#heldFrom)
+    const owed = this.placed.takeOwed(isLast)
+    this.#owed = this.#owed.length === 0 ? owed : numbersOf(Buffer.concat([bytesOf(this.#owed), bytesOf(owed)])).sort()
+  }
+
+  /** Hashes the pages with content while the guest runs, for as long as that is much quicker than the link. */
+  async *#hashes(
+    bytesPerSecond: number,
+    signal: AbortSignal,
+  ): AsyncGenerator<{ readonly pages: Uint32Array; readonly hashes: Uint8Array }> {
+    const { address, name, pid } = this.#mapped
+    const { firstPage, pages: blockPages } = this.#block
+    const zeros = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
+    const budget = new LookingBudget(bytesPerSecond)
+    try {
+      await using map = await open(`/proc/${pid}/pagemap`)
+      const entries = Buffer.alloc(8 * STEP_PAGES)
+      for (let first = 0; first < blockPages && budget.isLeft; first += STEP_PAGES) {
+        const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
+        const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, name === MAIN_BLOCK ? HUGE_ZEROS : 0)
+        for await (const run of copyRuns(this.#memory, undefined, { pages, isUrgent: true, signal })) {
+          budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
+          budget.risk(run.pages.length)
+          yield withoutZeros(run.pages, new Uint32Array(run.hashes.buffer, run.hashes.byteOffset, 4 * run.pages.length), zeros)
+          releaseRun(run)
+        }
+      }
+    } catch {
+      // The system may forbid reading another process. Its pages are then sent.
+      signal.throwIfAborted()
+    }
+  }
+}
+
+function presentPages(entries: Uint8Array, firstPage: number, leftOut: number): Uint32Array {
+  const pages = new Uint32Array(entries.length >> 3)
+  let count = 0
+  for (let index = 0; index < pages.length; index++) {
+    const flags = entries[8 * index + 7] ?? 0
+    if (flags & HAS_CONTENT && flags !== leftOut) pages[count++] = firstPage + index
+  }
+  return pages.subarray(0, count)
+}
+
+function withoutZeros(
+  pages: Uint32Array,
+  hashes: Uint32Array,
+  zeros: Uint32Array,
+): { readonly pages: Uint32Array; readonly hashes: Uint8Array } {
+  let kept = 0
+  for (let index = 0; index < pages.length; index++) {
+    if (hashes[4 * index] === zeros[0] && hashes[4 * index + 1] === zeros[1]) continue
+    pages[kept] = pages[index] ?? 0
+    hashes[4 * kept] = hashes[4 * index] ?? 0
+    hashes[4 * kept++ + 1] = hashes[4 * index + 1] ?? 0
+  }
+  return { pages: pages.subarray(0, kept), hashes: new Uint8Array(hashes.buffer, hashes.byteOffset, 16 * kept) }
+}

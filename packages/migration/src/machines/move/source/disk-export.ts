@@ -1,0 +1,199 @@
+import type { Socket } from 'node:net'
+import type { Digest, ExportControl, ExportTarget, PagePipe, StateChunk } from '@dwcp/interface'
+import { nbdSource } from '@dwcp/native-rdma/pipe'
+import { pipeAll } from '../../../engine/pages/pipe-all.js'
+import type { MachineDefinition } from '../../definition.js'
+import { addBitmap, BITMAP, type DiskStatus, readDisks } from '../../disks/disk-bitmaps.js'
+import { TRIMMED_BYTES } from '../../disks/written-data.js'
+import type { MachineFiles } from '../../machine-files.js'
+import { exportDisk, openExport, openExportForPipe } from '../../own-server.js'
+import type { QemuProcess } from '../../qemu-process.js'
+import { type DiskRange, diskRefusal, hasData, type NbdClient } from '../../stream/nbd-client.js'
+import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
+import { Hints } from '../reuse/hints.js'
+import { EXTENSION, encodeRanges, noteOf, type Reused, targetWith } from '../reuse/notes.js'
+import { FILL_BYTES, lackingOf, piecesOf } from '../reuse/seed-image.js'
+
+interface DiskParts {
+  readonly qemu: QemuProcess
+  readonly files: MachineFiles
+  /** It lists the disks that are sent. */
+  readonly definition: MachineDefinition
+  /** Gets what the target turns out to have. */
+  readonly reused: Reused
+  readonly signal: AbortSignal
+}
+
+type Chunks = AsyncGenerator<StateChunk, void, undefined>
+type Send = (ranges: AsyncIterable<DiskRange> | readonly DiskRange[]) => AsyncGenerator<PagesChunk>
+
+/** Which parts of a disk a pass sends: those whose flags in a context of NBD pass a test. */
+interface Selection {
+  readonly context: string
+  readonly isSent: (flags: number) => boolean
+}
+
+const WITH_DATA: Selection = { context: 'base:allocation', isSent: hasData }
+const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth) => depth === 1 }
+const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
+
+const CHUNK_BYTES = 1 << 20
+const ZEROS_AT_ONCE = 4096
+/** A pipe is given so many pages at a time, which is as many as one of its runs can take. */
+const PIPED_PAGES = 1 << 16
+
+/**
+ * Reads the disks of a running guest in passes, each with what was written since the one before began. It reads through QEMU's NBD server
+ * only as fast as the link carries, so the guest never waits for the link and no disk is held in memory.
+ */
+export class DiskExport {
+  readonly #parts: DiskParts
+  readonly #pipe: PagePipe | undefined
+  /** Absent if the target takes no notes. */
+  readonly #target: ExportTarget | undefined
+  /** The engine encodes one while the other is read. */
+  #buffers: readonly [Buffer, Buffer] = [Buffer.allocUnsafeSlow(CHUNK_BYTES), Buffer.allocUnsafeSlow(CHUNK_BYTES)]
+
+  constructor(parts: DiskParts, control: ExportControl) {
+    this.#parts = parts
+    this.#pipe = control.pipe
+    this.#target = targetWith(control, EXTENSION.notes)
+  }
+
+  /** Yields all that the target lacks: what was written since its state, or else what the disks have beyond their bases. */
+  async *firstPass(since: Digest | undefined): Chunks {
+    await addBitmap(this.#parts.qemu.qmp, this.#parts.definition, BITMAP.live)
+    await addBitmap(this.#parts.qemu.qmp, this.#parts.definition, BITMAP.pass, true)
+    yield* this.#pass(since)
+  }
+
+  nextPass(): Chunks {
+    return this.#pass(BITMAP.live)
+  }
+
+  /** How many bytes the next pass would send now. */
+  async writtenBytes(): Promise<number> {
+    const disks = await readDisks(this.#parts.qemu.qmp, this.#parts.definition)
+    return disks.reduce((sum, { writtenBytes }) => sum + (writtenBytes.get(BITMAP.live) ?? 0), 0)
+  }
+
+  async *#pass(bitmap: string | undefined): Chunks {
+    const { qmp } = this.#parts.qemu
+    for (const [index, disk] of (await readDisks(qmp, this.#parts.definition)).entries()) {
+      if (bitmap !== undefined && disk.writtenBytes.get(bitmap) === 0) continue
+      const { node } = disk
+      const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
+      const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: BITMAP.pass, bitmaps: [bitmap] } }
+      const shown = bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [BITMAP.pass] }
+      // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
+      if (bitmap !== undefined) await qmp.call('transaction', { actions: [clear(BITMAP.pass), merge, clear(BITMAP.live)] })
+      await using _export = await exportDisk(this.#parts.qemu, { id: node, node, ...shown })
+      yield* this.#read(index, disk, bitmap !== undefined ? WRITTEN : disk.base === undefined ? WITH_DATA : ABOVE_BASE)
+    }
+  }
+
+  async *#read(disk: number, { node, sizeBytes }: DiskStatus, selection: Selection): Chunks {
+    const { files, qemu, signal } = this.#parts
+    const pipe = this.#pipe
+    using client = await openExport(qemu, node, signal, selection.context)
+    let allocation: NbdClient | undefined
+    let sockets: readonly Socket[] | undefined
+    const zeros: DiskRange[] = []
+    const hasNotes = this.#target !== undefined
+    // A trim marks whole file systems as written, and reading their zeros would take as long as reading a full disk.
+    async function* chosen(): AsyncGenerator<DiskRange> {
+      for await (const part of client.parts({ offsetBytes: 0, lengthBytes: sizeBytes }, selection === WRITTEN)) {
+        if (!selection.isSent(part.flags)) continue
+        if (!hasNotes || selection === WITH_DATA || part.lengthBytes < TRIMMED_BYTES) yield part
+        else
+          for await (const each of (allocation ??= await openExport(qemu, node, signal)).parts(part))
+            if (hasData(each.flags)) yield each
+            else zeros.push(each)
+      }
+    }
+    const send = async function* (this: DiskExport, ranges: AsyncIterable<DiskRange> | readonly DiskRange[]): AsyncGenerator<PagesChunk> {
+      for await (const pages of pagesOf(ranges, pipe ? PIPED_PAGES : CHUNK_BYTES / PAGE_BYTES)) {
+        if (pipe === undefined) yield await this.#readChunk(client, disk + 1, pages)
+        else {
+          sockets ??= await openExportForPipe(qemu, node, signal, pipe.threads)
+          yield* pipeAll(pipe, disk + 1, nbdSource(sockets, diskRefusal), pages)
+        }
+      }
+    }.bind(this)
+    try {
+      for await (const chunk of selection === WRITTEN ? send(chosen()) : this.#lacking(disk, client, chosen(), send)) {
+        if (chunk.kind === 'pages') await Hints.of(files, disk).notePages(chunk)
+        yield chunk
+        if (zeros.length >= ZEROS_AT_ONCE) yield noteOf('zeros', encodeRanges(disk, zeros.splice(0)))
+      }
+      if (zeros.length > 0) yield noteOf('zeros', encodeRanges(disk, zeros))
+    } finally {
+      allocation?.[Symbol.dispose]()
+      for (const socket of sockets ?? []) socket.destroy()
+    }
+  }
+
+  /** Has the target copy from the best that it has, and sends the rest. It copies each part while the one before is compared here. */
+  async *#lacking(disk: number, client: NbdClient, all: AsyncGenerator<DiskRange>, send: Send): Chunks {
+    const { files, reused } = this.#parts
+    const target = this.#target
+    if (target === undefined) return yield* send(all)
+    const read = async (ranges: readonly DiskRange[], buffer: Buffer): Promise<void> => {
+      await client.read(ranges, buffer)
+      for (const { bytes, offsetBytes } of piecesOf(ranges, buffer)) await Hints.of(files, disk).noteBytes(offsetBytes, bytes)
+    }
+    let hasMore = true
+    const compared = async (ranges: readonly DiskRange[]): Promise<readonly DiskRange[]> => {
+      const { lacking, origin, sameBytes } = await lackingOf(ranges, await target.reply(), read)
+      if (origin === undefined) hasMore = false
+      else reused[origin] += sameBytes
+      return lacking
+    }
+    let asked: readonly DiskRange[] | undefined
+    for await (const pages of pagesOf(all, FILL_BYTES / PAGE_BYTES)) {
+      const former = asked
+      const ranges = rangesOf(pages)
+      const asks = hasMore
+      asked = asks ? ranges : undefined
+      if (asks) yield noteOf('fill', encodeRanges(disk, ranges))
+      if (former) yield* send(await compared(former))
+      if (!asks) yield* send(ranges)
+    }
+    if (asked) yield* send(await compared(asked))
+  }
+
+  async #readChunk(client: NbdClient, region: number, pages: Uint32Array): Promise<PagesChunk> {
+    const [buffer, other] = this.#buffers
+    this.#buffers = [other, buffer]
+    await client.read(rangesOf(pages), buffer)
+    return { kind: 'pages', region, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
+  }
+}
+
+function rangesOf(pages: Uint32Array): readonly DiskRange[] {
+  const ranges: DiskRange[] = []
+  for (let first = 0, end = 1; first < pages.length; first = end++) {
+    const page = pages[first] ?? 0
+    while (pages[end] === page + end - first) end++
+    ranges.push({ offsetBytes: page * PAGE_BYTES, lengthBytes: (end - first) * PAGE_BYTES })
+  }
+  return ranges
+}
+
+/** Yields the numbers of the pages that ascending ranges touch, up to `most` at a time. */
+async function* pagesOf(ranges: AsyncIterable<DiskRange> | readonly DiskRange[], most: number): AsyncGenerator<Uint32Array> {
+  let pages = new Uint32Array(most)
+  let count = 0
+  let nextPage = 0
+  for await (const { lengthBytes, offsetBytes } of ranges) {
+    const endPage = Math.ceil((offsetBytes + lengthBytes) / PAGE_BYTES)
+    for (nextPage = Math.max(nextPage, Math.floor(offsetBytes / PAGE_BYTES)); nextPage < endPage; ) {
+      pages[count++] = nextPage++
+      if (count < most) continue
+      yield pages
+      pages = new Uint32Array(most)
+      count = 0
+    }
+  }
+  if (count > 0) yield pages.subarray(0, count)
+}

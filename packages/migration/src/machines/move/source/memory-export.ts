@@ -1,0 +1,121 @@
+import { setTimeout as sleep } from 'node:timers/promises'
+import type { ExportControl, LeftMemory, StateChunk } from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
+import type { MachineRecord } from '../../machine-files.js'
+import type { QemuProcess } from '../../qemu-process.js'
+import { PAGE_BYTES } from '../../stream/stream-format.js'
+import type { StreamReader } from '../../stream/stream-reader.js'
+import { findMainMemory, freeMemoryBytes } from '../guest-memory.js'
+import type { BaselineFiles } from '../reuse/baseline-files.js'
+import { NamedMemory } from '../reuse/name-memory.js'
+import { EXTENSION, type Reused, targetWith } from '../reuse/notes.js'
+import { BoundedImage } from './bounded-image.js'
+
+/** The guest's answers wait until this node has caught up as a replica, and a baseline would compete with that. */
+const REPLICA_FIRST_MS = 1_000
+/** The zstd of one lane keeps up with this rate. */
+const PACKED_BYTES_PER_SECOND = 200e6
+
+/** What one export does with a guest's memory beside reading it: it leaves out what the target has, and keeps what the way back needs. */
+export class MemoryExport implements Disposable {
+  readonly #qemu: QemuProcess
+  readonly #record: MachineRecord
+  readonly #control: ExportControl
+  #reader: StreamReader | undefined
+  #named: NamedMemory | undefined
+  /** Absent with a pipe, and for a target of an earlier version, whose image has all pages. */
+  #image: BoundedImage | undefined
+
+  constructor(qemu: QemuProcess, record: MachineRecord, control: ExportControl) {
+    this.#qemu = qemu
+    this.#record = record
+    this.#control = control
+  }
+
+  /** Yields what the target must get between the head of QEMU's stream and its first page. */
+  async *begin(reader: StreamReader, signal: AbortSignal): AsyncGenerator<StateChunk> {
+    const control = this.#control
+    this.#reader = reader
+    const target = control.prefetchAs === undefined && pipeBackend().kind === 'native' ? targetWith(control, EXTENSION.names) : undefined
+    const main = target && (await this.#findMain(reader))
+    if (target && main) {
+      const named = new NamedMemory(target, main, await loadHash())
+      this.#named = named
+      reader.placed = named.placed
+      yield* named.begin(signal)
+    }
+    if (control.pipe !== undefined || targetWith(control, EXTENSION.notes) === undefined) return
+    this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
+  }
+
+  /** Takes each chunk of the export on its way to the engine. */
+  async *pass(chunk: StateChunk): AsyncGenerator<StateChunk> {
+    if (this.#reader && (chunk.kind === 'round' || chunk.kind === 'stopped'))
+      for await (const owed of this.#follow(this.#reader, true)) yield* this.pass(owed)
+    if (chunk.kind === 'round') this.#image?.expect(chunk.remainingBytes)
+    if (chunk.kind !== 'pages' || chunk.region > 0 || chunk.placed !== undefined) return yield chunk
+    if (this.#named?.hasFound) this.#image?.noteGap()
+    yield { ...chunk, isPassing: this.#image?.passes(chunk.pages) ?? false }
+  }
+
+  /** Yields the next pages, if there are any. Those that are owed come first. */
+  async *next(reader: StreamReader, until: AbortSignal): AsyncGenerator<StateChunk> {
+    const { pipe } = this.#control
+    yield* this.#follow(reader, false)
+    // Until the target has begun all pages are left out, and it may take no run.
+    if (pipe !== undefined && this.#named?.hasBegun !== false) yield await reader.run(pipe, { until, packsWell: this.#packsWell })
+    else yield* reader.placed ? reader.gather(until) : reader.section()
+  }
+
+  /** How many bytes the target has placed by itself. */
+  get placedBytes(): number {
+    return (this.#named?.placedPages ?? 0) * PAGE_BYTES
+  }
+
+  /** Adds what has been left out. */
+  count(reused: Reused): void {
+    this.#named?.count(reused)
+  }
+
+  /** The memory for a baseline, unless the encoder's image is one. Only a source of this version can use one that is a file. */
+  async left(baselines: BaselineFiles): Promise<Omit<LeftMemory, typeof Symbol.asyncDispose> | undefined> {
+    const reader = this.#reader
+    const isFile = targetWith(this.#control, EXTENSION.notes) !== undefined && baselines.isWanted
+    const isNeeded = this.#control.pipe !== undefined || (isFile && this.#image?.isWhole === false)
+    if (reader === undefined || !isNeeded || pipeBackend().kind !== 'native') return undefined
+    const main = await this.#findMain(reader)
+    if (main === undefined) return undefined
+    const { block, mapped } = main
+    const pages = reader.pagesWithContent().filter((page) => page >= block.firstPage && page < block.firstPage + block.pages)
+    const memory = { pages, source: processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES) }
+    if (!isFile) return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : memory
+    const keep = async (signal: AbortSignal): Promise<void> => {
+      if (this.#record.definition.durable) await sleep(REPLICA_FIRST_MS, undefined, { signal })
+      await baselines.keep(this.#record.id, memory, signal)
+    }
+    return { ...memory, keep }
+  }
+
+  [Symbol.dispose](): void {
+    this.#named?.[Symbol.dispose]()
+  }
+
+  /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
+  get #packsWell(): boolean {
+    return this.#named?.hasFound === true && (this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY) <= PACKED_BYTES_PER_SECOND
+  }
+
+  async *#follow(reader: StreamReader, isDue: boolean): AsyncGenerator<StateChunk> {
+    const { pipe } = this.#control
+    const send: Parameters<NamedMemory['follow']>[0] = (memory, pages) =>
+      pipe ? pipe.send(0, memory, { pages, packsWell: this.#packsWell }) : reader.read(memory, { pages })
+    if (this.#named) yield* this.#named.follow(send, isDue)
+  }
+
+  async #findMain({ head }: StreamReader) {
+    const mapped = await findMainMemory(this.#qemu)
+    const block = head.blocks.find(({ name }) => name === mapped?.name)
+    return mapped && block && { mapped, block }
+  }
+}

@@ -8,6 +8,7 @@ import type { WanSettings } from '../wanlab/settings.js'
 import { fullDiskCase, programFilesCase } from './machines/bare-cases.js'
 import { debianDisk, debianFiles } from './machines/debian-files.js'
 import { dwcpMover } from './machines/dwcp-mover.js'
+import { idleCase } from './machines/idle-case.js'
 import { largeDiskCase } from './machines/large-disk-case.js'
 import { largeMemoryCase } from './machines/large-memory-case.js'
 import type { Mover } from './machines/mover.js'
@@ -34,7 +35,7 @@ const METRICS: readonly Metric[] = [
   ...['first move', 'way back'].flatMap((move) => [
     metric(`${move}: bytes`, 'MiB'),
     metric(`${move}: time`, 'ms'),
-    metric(`${move}: longest wait`, 'ms'),
+    ...['longest wait', 'stopped', 'all processor time'].map((figure) => metric(`${move}: ${figure}`, 'ms')),
   ]),
   ...['bytes', 'time'].map((figure) => metric(`way back, of the first move: ${figure}`, '%')),
   metric("way back, against QEMU's first move: time", 'ms'),
@@ -88,6 +89,7 @@ export const suite: Suite = {
         ? [...(await slowCases(context, guest)), lan, rewriting, ...(await serverCases(context)), ...largeMemoryCases(context)]
         : []),
       loopback,
+      idleCase('an idle machine with 16 GiB', short ? 256 : 16_384),
       ...(await programFilesCases(context)),
       fullDiskCase('disk with 4 GiB', (short ? 32 : 4096) * MIB, [dwcpMover('dwcp', TCP_ONLY), qemuMover('mirror')]),
       thinDiskCase('thin disk of 8 TiB'),
@@ -98,7 +100,7 @@ export const suite: Suite = {
 
 async function slowCases(context: SuiteContext, guest: { readonly memoryMiB: number; readonly records: number }): Promise<readonly Case[]> {
   const { short } = context
-  const slow = { metrics: METRICS, link: SLOW_LINK, movers: [dwcpMover('dwcp'), qemuMover('multifd with zstd')] }
+  const slow = { metrics: METRICS, link: SLOW_LINK, movers: [dwcpMover('dwcp'), ...released(), qemuMover('multifd with zstd')] }
   const cases = [movesCase({ ...slow, name: `512 MiB there and back, ${SLOW}`, machine: guest, comesBack: 'all' })]
   const large = `2 GiB with program files, ${SLOW}`
   const withDisk = `disk with Debian's files, ${SLOW}`

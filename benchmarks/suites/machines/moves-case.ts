@@ -7,6 +7,7 @@ import type { WanSide } from '../../wanlab/place.js'
 import type { WanSettings } from '../../wanlab/settings.js'
 import { peakMemoryBytes } from '../migration/peak-memory.js'
 import { rejectLate } from '../wan/late.js'
+import { type MoveMeter, openMoveMeter } from './move-meter.js'
 import type { MovableMachine, Mover, Stage } from './mover.js'
 import { CHECK_HELD_FILES, type MachineRecipe, type SavedMachine, savedMachine } from './saved-machine.js'
 
@@ -68,15 +69,15 @@ export function movesCase({ name, metrics, machine: recipe, movers, dataDisk, li
 export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measurement> {
   const { machine, dataDisk, short } = plan
   await using lab = await openGuestLab()
-  const stage = { ...plan, lab }
-  await using moving = await mover.start(stage)
+  using meter = await openMoveMeter(lab)
+  await using moving = await mover.start({ ...plan, lab: meter.lab })
   const bootId = await lab.bootId()
   if (machine.diskBytes.length > 0) await lab.writeFiles(FILE_KIB)
   if (plan.work !== undefined) await lab.shell(plan.work.begin)
   using client = await startGuestClient(lab.redisPort, machine)
   const move = async (name: string, from: WanSide, to: WanSide, afterMs: number): Promise<Measurement> => {
     await delay(short ? SHORT_MS : afterMs)
-    const figures = await measureMove(stage, client, () => moving.move(from, to))
+    const figures = await measureMove({ ...plan, client, meter }, () => moving.move(from, to))
     return Object.fromEntries(Object.entries(figures).map(([figure, value]) => [`${name}: ${figure}`, value]))
   }
   const there = { ...(await move('first move', 'a', 'b', SETTLE_MS)), ...(await moving.stages?.('a', 'b')) }
@@ -107,16 +108,20 @@ export async function measureMoves(mover: Mover, plan: RunPlan): Promise<Measure
   return measurement
 }
 
-async function measureMove({ wan, short }: RunPlan, client: GuestClient, move: () => Promise<Measurement>): Promise<Measurement> {
+async function measureMove(
+  { client, meter, short, wan }: RunPlan & { readonly client: GuestClient; readonly meter: MoveMeter },
+  move: () => Promise<Measurement>,
+): Promise<Measurement> {
   const beforeMiB = await linkMiB(wan)
   await client.answers(1)
   client.takeLongestWaitMs()
+  const metered = meter.begin()
   const beganMs = performance.now()
   const own = await move()
   const time = performance.now() - beganMs
   await Promise.all([client.answers(1), delay(short ? SHORT_MS : SETTLE_MS)])
   const waitMs = client.takeLongestWaitMs()
-  return { ...own, ...(wan && { bytes: (await linkMiB(wan)) - beforeMiB }), time, 'longest wait': waitMs }
+  return { ...own, ...(wan && { bytes: (await linkMiB(wan)) - beforeMiB }), time, 'longest wait': waitMs, ...metered() }
 }
 
 /** Returns all that has entered the link in both directions. */

@@ -1,3 +1,4 @@
+import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import type * as Core from '@dwcp/core'
 import { answerParent } from '../../harness/process.js'
@@ -23,6 +24,10 @@ answerParent({
   },
   run: async (machine: string) => void (await node.run({ machine }, { id: machine })),
   runDurable: async (machine: string) => void (await node.run({ machine }, { id: machine, durable: true })),
+  async runFromImage({ image, ...spec }: { readonly machine: string; readonly image: string }) {
+    await node.run({ ...spec, diskImage: await readFile(image) }, { id: spec.machine })
+  },
+  runs: (workload: string) => node.workloads().some(({ id, state }) => id === workload && state === 'running'),
   async letLead(leader: string) {
     while (node.group.status().leader !== leader) {
       // The other member may not have caught up yet.

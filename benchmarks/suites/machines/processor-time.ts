@@ -1,4 +1,4 @@
-import { readFileSync } from 'node:fs'
+import { readdirSync, readFileSync } from 'node:fs'
 import { setTimeout as delay } from 'node:timers/promises'
 
 /** The processor time of a mover, with all its threads, also those that have ended. */
@@ -23,6 +23,23 @@ export const processMs = (pid: number): number => statMs(pid, 14)
 /** Returns the time of the children that a process has waited for. */
 export const reapedChildrenMs = (pid: number): number => statMs(pid, 16)
 
+/** Returns the time of this process and of all that descend from it, also those that have ended. */
+export function processTreeMs(): number {
+  const pids = readdirSync('/proc').filter((name) => /^\d+$/.test(name))
+  const all = pids.flatMap((pid) => {
+    try {
+      const field = statOf(Number(pid))
+      return { pid: Number(pid), parent: field(4), ms: (field(14) + field(15) + field(16) + field(17)) * TICK_MS }
+    } catch {
+      // The process has just ended.
+      return []
+    }
+  })
+  const tree = all.filter(({ pid }) => pid === process.pid)
+  for (const { pid } of tree) tree.push(...all.filter(({ parent }) => parent === pid))
+  return tree.reduce((sum, { ms }) => sum + ms, 0)
+}
+
 /** Returns the time of a process's first thread, which runs the main loop in Node. */
 export const mainThreadMs = (pid: number): number => Number.parseInt(readFileSync(`/proc/${pid}/task/${pid}/schedstat`, 'utf8'), 10) / 1e6
 
@@ -44,8 +61,14 @@ export async function whenQuiet(read: () => Promise<ProcessorTime>, windowMs: nu
 
 /** Adds up a user time and the system time that follows it. `field` is its number in proc(5). */
 function statMs(pid: number, field: number): number {
+  const read = statOf(pid)
+  return (read(field) + read(field + 1)) * TICK_MS
+}
+
+/** Returns the fields of a process's `stat`, by their numbers. */
+function statOf(pid: number): (field: number) => number {
   const line = readFileSync(`/proc/${pid}/stat`, 'utf8')
   // The name is field 2 and may hold any character, so the fields are counted from behind it.
   const fields = line.slice(line.lastIndexOf(')') + 2).split(' ')
-  return (Number(fields[field - 3]) + Number(fields[field - 2])) * TICK_MS
+  return (field) => Number(fields[field - 3])
 }

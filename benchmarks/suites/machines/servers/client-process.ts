@@ -1,9 +1,9 @@
-// The client of a guest's service. It reads on one connection and writes on another, and checks each answer.
+// The client of a guest's service. It reads, writes and pings on a connection each, and checks each answer.
 import { readFile } from 'node:fs/promises'
 import { setTimeout as delay } from 'node:timers/promises'
 import { randomIntegers } from '../../../harness/data.js'
 import { answerParent } from '../../../harness/process.js'
-import { READS_PER_SECOND, SHELL_PORT, WRITES_PER_SECOND } from './client.js'
+import { PING_MS, READS_PER_SECOND, SHELL_PORT, WRITES_PER_SECOND } from './client.js'
 import { askByHttp, type Connection, SERVICES, type ServiceName } from './services.js'
 
 /** A prime, so that records that are written one after the other lie far apart. */
@@ -13,6 +13,7 @@ let host = ''
 let service = SERVICES.redis
 let reader: Connection
 let writer: Connection
+let pinger: Connection
 let below: (bound: number) => number
 /** The counters, as far as their writes have been answered. */
 const counts = new Map<number, number>()
@@ -41,8 +42,10 @@ answerParent({
     while (writes < earlierWrites) countWrite(nextWritten())
     reader = service.connect(host, service.port)
     writer = service.connect(host, service.port)
+    pinger = service.connect(host, service.port)
     await read()
     await write()
+    await pinger.ping()
   },
   async warm(untilWrites: number) {
     while (writes < untilWrites) {
@@ -51,7 +54,7 @@ answerParent({
     }
   },
   begin() {
-    working = Promise.all([repeat(read, READS_PER_SECOND), repeat(write, WRITES_PER_SECOND)])
+    working = Promise.all([repeat(read, READS_PER_SECOND), repeat(write, WRITES_PER_SECOND), keepPinging()])
     // `finish` reports the failure.
     working.catch(() => openSinceMs.clear())
   },
@@ -68,7 +71,7 @@ answerParent({
     isOver = true
     await working
     if (readsBack) for (const record of written) await read(record)
-    for (const connection of [reader, writer]) connection.close()
+    for (const connection of [reader, writer, pinger]) connection.close()
   },
 })
 
@@ -76,13 +79,22 @@ answerParent({
 async function repeat(step: () => Promise<void>, perSecond: number): Promise<void> {
   for (let dueMs = performance.now(); !isOver; dueMs += 1000 / perSecond) {
     await delay(Math.max(0, dueMs - performance.now()))
-    const beganMs = performance.now()
-    openSinceMs.set(step, beganMs)
-    await step()
-    openSinceMs.delete(step)
+    await timed(step)
     answers++
-    longestMs = Math.max(longestMs, performance.now() - beganMs)
   }
+}
+
+/** A ping that is late is not made up for, since that would only load the guest. */
+async function keepPinging(): Promise<void> {
+  while (!isOver) await Promise.all([timed(pinger.ping), delay(PING_MS)])
+}
+
+async function timed(step: () => Promise<void>): Promise<void> {
+  const beganMs = performance.now()
+  openSinceMs.set(step, beganMs)
+  await step()
+  openSinceMs.delete(step)
+  longestMs = Math.max(longestMs, performance.now() - beganMs)
 }
 
 async function read(record = below(service.records)): Promise<void> {

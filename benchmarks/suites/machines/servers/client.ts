@@ -5,6 +5,8 @@ import type { ServiceName } from './services.js'
 /** An ordinary mix, at about half of what the slower guest can answer on an emulated processor. */
 export const READS_PER_SECOND = 15
 export const WRITES_PER_SECOND = 3
+/** How often the client asks the cheapest question besides, so that the rates above do not blur its longest wait. */
+export const PING_MS = 10
 /** The guest's web server on this port runs scripts. */
 export const SHELL_PORT = 80
 const SCRIPT_TIMEOUT_MS = 1_800_000
@@ -21,7 +23,7 @@ export interface Client extends AsyncDisposable {
   begin(): Promise<void>
   /** Resolves to the longest time that a request has waited for its answer since the last call. */
   takeLongestWaitMs(): Promise<number>
-  /** Resolves to the number of answers since `begin`. */
+  /** Resolves to the number of answers to reads and writes since `begin`. */
   answers(): Promise<number>
   /** Ends the work, and may read each of its writes back. @throws an error if an answer was wrong, or a connection has ended. */
   finish(readsBack: boolean): Promise<void>

@@ -9,10 +9,11 @@ import { joinByVxlan } from '../../ports/networks.js'
 import { LateWatch } from '../../wan/late.js'
 import { contendersOf, randomImage } from '../bare-cases.js'
 import { type MachineFolder, openMachineFolder } from '../machine-folder.js'
+import { type MoveMeter, openMoveMeter } from '../move-meter.js'
 import type { MovableMachine, Mover, Stage } from '../mover.js'
 import { linkMiB } from '../moves-case.js'
 import { disksIn } from '../saved-machine.js'
-import { type Client, READS_PER_SECOND, startClient, WRITES_PER_SECOND } from './client.js'
+import { type Client, PING_MS, READS_PER_SECOND, startClient, WRITES_PER_SECOND } from './client.js'
 import { GUEST_ADDRESS, type SavedServer, savedServer } from './saved-server.js'
 import type { ServerRecipe } from './server-recipes.js'
 
@@ -22,6 +23,8 @@ export interface ServerPlan {
   readonly isDurable?: boolean
   /** How many random bytes the disk has behind the guest's file system. */
   readonly extraBytes?: number
+  /** Whether the link's rate is limited only when the replica is made. The nodes then expect too much of it. @defaultValue false */
+  readonly isLimitedLate?: boolean
 }
 
 interface Run extends ServerPlan {
@@ -35,12 +38,13 @@ const LOWER: readonly Metric[] = Object.entries({
   time: 'ms',
   'time until all copies are current': 'ms',
   'longest wait': 'ms',
+  stopped: 'ms',
+  'all processor time': 'ms',
 }).map(([name, unit]) => ({ name, unit, better: 'lower', exact: false }))
 /** The answers show whether the guest has kept up with its client, and so whether all movers had the same work. */
 const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }]
 /** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
-/** While a run is set up and checked, only the round trip time of the link applies. */
 const UNLIMITED = { rateBitsPerSecond: 0 } as const satisfies WanSettings
 
 /** Moves a server while its client works. Both nodes have the image as which its disk began. */
@@ -51,7 +55,8 @@ export function serverCase(name: string, plan: ServerPlan, movers: readonly Move
 /** Compares the move of a server with the plan's `extraBytes` with the same move without them. */
 export function fullerDiskCase(name: string, plan: ServerPlan, mover: Mover): Case {
   const movers = [mover, { ...mover, name: 'without them', ours: false }]
-  return caseOf(name, plan, movers, (one, run) => measureRun(one, one.ours ? run : { ...run, extraBytes: 0 }))
+  // The extra bytes would take minutes to cross the link.
+  return caseOf(name, { ...plan, isLimitedLate: true }, movers, (one, run) => measureRun(one, one.ours ? run : { ...run, extraBytes: 0 }))
 }
 
 function caseOf(name: string, plan: ServerPlan, movers: readonly Mover[], measure: typeof measureRun): Case {
@@ -63,7 +68,7 @@ function caseOf(name: string, plan: ServerPlan, movers: readonly Mover[], measur
     async open(context) {
       const { recipe, extraBytes = 0 } = plan
       const run = { ...plan, server: await savedServer(recipe), late: new LateWatch(context), short: context.short }
-      const client = `a client reads ${READS_PER_SECOND} records each second, and writes ${WRITES_PER_SECOND}`
+      const client = `a client reads ${READS_PER_SECOND} records each second, writes ${WRITES_PER_SECOND}, and pings every ${PING_MS} ms`
       const kind = [recipe.description, client, ...(extraBytes > 0 ? ['its disk has further random bytes'] : [])].join('; ')
       return {
         data: { kind, bytes: recipe.memoryMiB * 2 ** 20 + extraBytes },
@@ -77,10 +82,12 @@ function caseOf(name: string, plan: ServerPlan, movers: readonly Mover[], measur
 async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   const { extraBytes = 0, late, link, recipe, server, short } = run
   const beganMs = performance.now()
-  await using wan = await openWanLab({ ...link, ...UNLIMITED })
+  await using wan = await openWanLab({ ...link, ...(run.isLimitedLate && UNLIMITED) })
   await joinByVxlan(wan)
   using temporary = await openMachineFolder()
-  await using moving = await mover.start(stageOf(run, temporary, wan))
+  const stage = stageOf(run, temporary, wan)
+  using meter = await openMoveMeter(stage.lab)
+  await using moving = await mover.start({ ...stage, lab: meter.lab })
   await moving.replicaOn?.('b')
   // The copies of the disk must not be written out during the move.
   await runProgram('sync', ['--file-system', temporary.directory])
@@ -91,7 +98,7 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   await client.begin()
   await delay(short ? WATCH_MS.short : WATCH_MS.before)
   const setUp = secondsSince(beganMs)
-  const measurement = await late.during(wan, () => measureMove(moving, client, wan, short))
+  const measurement = await late.during(wan, () => measureMove(moving, { client, meter, short, wan }))
 
   const movedMs = performance.now()
   await wan.set({ ...UNLIMITED, rttMs: 0 })
@@ -115,10 +122,14 @@ function secondsSince(ms: number): string {
   return ((performance.now() - ms) / 1000).toFixed(0)
 }
 
-async function measureMove(moving: MovableMachine, client: Client, wan: WanLab, short: boolean): Promise<Measurement> {
+async function measureMove(
+  moving: MovableMachine,
+  { client, meter, short, wan }: { readonly client: Client; readonly meter: MoveMeter; readonly short: boolean; readonly wan: WanLab },
+): Promise<Measurement> {
   await client.takeLongestWaitMs()
   const beforeMiB = await linkMiB(wan)
   const answersBefore = await client.answers()
+  const metered = meter.begin()
   const beganMs = performance.now()
   await moving.move('a', 'b')
   const time = performance.now() - beganMs
@@ -128,7 +139,14 @@ async function measureMove(moving: MovableMachine, client: Client, wan: WanLab, 
   const currentMs = performance.now() - beganMs
   await watched
   const bytes = (await linkMiB(wan)) - beforeMiB
-  return { bytes, time, answers, 'time until all copies are current': currentMs, 'longest wait': await client.takeLongestWaitMs() }
+  return {
+    bytes,
+    time,
+    answers,
+    ...metered(),
+    'time until all copies are current': currentMs,
+    'longest wait': await client.takeLongestWaitMs(),
+  }
 }
 
 function stageOf(run: Run, { directory, folder }: MachineFolder, wan: WanLab): Stage {

@@ -12,6 +12,8 @@ export interface Connection {
   read(record: number): Promise<string>
   /** Raises the record's counter, and answers as `read` does. */
   raise(record: number): Promise<string>
+  /** Asks the question that costs the server least. @throws an error unless the answer is right. */
+  readonly ping: () => Promise<void>
   close(): void
 }
 
@@ -42,6 +44,7 @@ const accounts: Service = {
     return {
       read: (record) => askByHttp({ agent, method: 'GET', path: `/${record}` }),
       raise: (record) => askByHttp({ agent, method: 'POST', path: `/${record}` }),
+      ping: () => expectAnswer(askByHttp({ agent, method: 'GET', path: '/' }), ''),
       close: () => agent.destroy(),
     }
   },
@@ -67,6 +70,7 @@ const postgresql: Service = {
           history AS (INSERT INTO pgbench_history VALUES (${teller}, ${branch}, ${account}, 1, now()))
           UPDATE pgbench_accounts SET abalance = abalance + 1 WHERE aid = ${account} RETURNING aid, bid, abalance;`)
       },
+      ping: () => expectAnswer(ask('SELECT 1;'), '1'),
       close: () => psql.stdin.end(),
     }
   },
@@ -79,7 +83,12 @@ const redis: Service = {
   connect(host, port) {
     const socket = connect({ host, port, noDelay: true })
     const ask = lineByLine(socket, socket)
-    return { read: (record) => ask(`INCRBY ${record} 0`), raise: (record) => ask(`INCR ${record}`), close: () => socket.end() }
+    return {
+      read: (record) => ask(`INCRBY ${record} 0`),
+      raise: (record) => ask(`INCR ${record}`),
+      ping: () => expectAnswer(ask('PING'), '+PONG'),
+      close: () => socket.end(),
+    }
   },
 }
 
@@ -89,6 +98,11 @@ export const SERVICES: Readonly<Record<ServiceName, Service>> = { accounts, post
 export async function askByHttp(options: RequestOptions, body?: Uint8Array): Promise<string> {
   const [response] = await once(request(options).end(body), 'response')
   return text(response)
+}
+
+async function expectAnswer(asked: Promise<string>, expected: string): Promise<void> {
+  const answer = await asked
+  if (answer !== expected) throw new Error(`the guest has answered ${answer}, and not ${expected}`)
 }
 
 function branchOf(record: number): number {

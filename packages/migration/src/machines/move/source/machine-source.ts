@@ -1,0 +1,241 @@
+import { Deferred, LinkedAbort, messageOf } from '@dwcp/base'
+import {
+  type Digest,
+  type ExportControl,
+  type HostedEnd,
+  isDwcpError,
+  type LeftMemory,
+  type Region,
+  type ReusedBytes,
+  type StateChunk,
+  type Workload,
+  type WorkloadManifest,
+} from '@dwcp/interface'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import type { LiveBackups } from '../../backup/live-backups.js'
+import type { MachineDefinition } from '../../definition.js'
+import { addBitmap, firstPassBytes, readDisks, removeBitmaps, removeExportBitmaps } from '../../disks/disk-bitmaps.js'
+import { requireStillMovable } from '../../disks/movable.js'
+import type { Drive } from '../../disks/open-drives.js'
+import { machineError } from '../../errors.js'
+import { CONSOLE_EXTENSION, withConsole } from '../../guest/console-transfer.js'
+import { requireSentSizes } from '../../guest/disk-growth.js'
+import type { GuestCondition } from '../../guest/guest-condition.js'
+import { activateDrives, GuestPause, letGuestRun } from '../../guest/guest-pause.js'
+import { restoreActions } from '../../guest/guest-power.js'
+import type { MachineFiles, MachineRecord } from '../../machine-files.js'
+import type { Cable } from '../../network/cable.js'
+import { activateDisks, stopOwnServer } from '../../own-server.js'
+import type { ReplicatedDisks } from '../../primary/replicated-disks.js'
+import type { QemuProcess } from '../../qemu-process.js'
+import { readAhead } from '../../stream/read-ahead.js'
+import { PAGE_BYTES, regionOf } from '../../stream/stream-format.js'
+import { createTransferDigest } from '../../stream/transfer-digest.js'
+import { describeMachine } from '../describe-machine.js'
+import type { BaselineFiles } from '../reuse/baseline-files.js'
+import { EXTENSION, noneReused, targetWith } from '../reuse/notes.js'
+import { DiskExport } from './disk-export.js'
+import { ExportWatch } from './export-watch.js'
+import { exportMachine } from './machine-export.js'
+import { MemoryExport } from './memory-export.js'
+
+interface SourceParts {
+  readonly files: MachineFiles
+  readonly qemu: QemuProcess
+  readonly baselines: BaselineFiles
+  readonly backups: LiveBackups
+  readonly condition: GuestCondition
+  readonly cable: Cable | undefined
+  readonly replica: ReplicatedDisks | undefined
+  readonly finished: Promise<HostedEnd>
+}
+
+/** Each known state costs a bitmap for each disk, which every write of the guest updates. */
+const MAX_KNOWN_STATES = 4
+
+/** The source's side of the moves of one running machine: it describes the machine, exports it, and undoes an export that has failed. */
+export class MachineSource {
+  knownStates: readonly Digest[] = []
+  reusedBytes: ReusedBytes | undefined
+  /** The digest of the export that the guest is paused after. */
+  leftAs: Digest | undefined
+  readonly #parts: SourceParts
+  readonly #exports: ExportWatch
+  #isExporting = false
+  #pendingBytes: number | undefined
+  #memory: Region = regionOf(0)
+  /** The drives as they were described to the target. */
+  #drives: readonly Drive[] = []
+  #pause: GuestPause | undefined
+  /** The memory of the last export, which knows the pages that have content. */
+  #pages: MemoryExport | undefined
+  /** Present while the guest's memory is read for a baseline. It resolves when that is over. */
+  #reading: Promise<void> | undefined
+
+  constructor(parts: SourceParts) {
+    this.#parts = parts
+    this.#exports = new ExportWatch(() => parts.condition)
+  }
+
+  get isMoving(): boolean {
+    return this.#isExporting || this.leftAs !== undefined
+  }
+
+  /** Whether QEMU waits for the engine. */
+  get isHeld(): boolean {
+    return this.#exports.isHeld
+  }
+
+  /** Resolves when the last export is undone. */
+  get undone(): Promise<unknown> {
+    return this.#exports.undone
+  }
+
+  get pendingBytes(): number | undefined {
+    return this.#pendingBytes === undefined ? undefined : Math.max(0, this.#pendingBytes - this.#sparedBytes)
+  }
+
+  get standstill(): Workload['standstill'] {
+    return this.#pause?.standstill
+  }
+
+  get #sparedBytes(): number {
+    return Object.values(this.reusedBytes ?? {}).reduce((sum, bytes) => sum + bytes, this.#pages?.placedBytes ?? 0)
+  }
+
+  async describe(record: MachineRecord): Promise<Pick<WorkloadManifest, 'regions' | 'requires'>> {
+    const { drives, knownStates, memory, regions, requires } = await describeMachine(this.#parts.qemu, this.#parts.files, record)
+    this.#drives = drives
+    this.#memory = memory
+    this.knownStates = knownStates
+    return { regions, requires }
+  }
+
+  export(record: MachineRecord, control: ExportControl): AsyncGenerator<StateChunk, void, undefined> {
+    return this.#exports.follow(control, (...watched) => this.#export(record, ...watched))
+  }
+
+  async readMemory(): Promise<LeftMemory | undefined> {
+    const memory = await this.#pages?.left(this.#parts.baselines)
+    if (memory === undefined) return undefined
+    const reading = new Deferred()
+    this.#reading = reading.promise
+    const dispose = async (): Promise<void> => {
+      if (this.#reading === reading.promise) this.#reading = undefined
+      reading.resolve()
+      await this.#parts.qemu.lingering
+    }
+    return { ...memory, [Symbol.asyncDispose]: dispose }
+  }
+
+  resume(definition: MachineDefinition): Promise<void> {
+    return this.#exports.undo(() => {
+      this.leftAs = undefined
+      return this.#undoExport(definition, [])
+    })
+  }
+
+  /** A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again, so it may end later. */
+  async endQemu(): Promise<void> {
+    const { qemu } = this.#parts
+    if (this.#reading === undefined) await qemu.end()
+    else qemu.endAfter(this.#reading)
+  }
+
+  async *#export(record: MachineRecord, control: ExportControl, hang: AbortSignal): AsyncGenerator<StateChunk, void, undefined> {
+    const { backups, cable, files, qemu, replica } = this.#parts
+    const { definition } = record
+    const { prefetchAs, since } = control
+    const linked = targetWith(control, EXTENSION.replica)
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, linked && replica?.linkTo(linked.node))
+    using pages = new MemoryExport(qemu, record, control)
+    this.#pages = pages
+    const reused = noneReused()
+    this.reusedBytes = reused
+    const digest = createTransferDigest(await loadHash())
+    const pause = new GuestPause(qemu, files, record.run)
+    this.#pause = pause
+    let unusedState = prefetchAs
+    try {
+      this.#isExporting = true
+      await backups.giveWay()
+      over.signal.throwIfAborted()
+      await activateDrives(qemu.qmp, this.#drives)
+      if (prefetchAs !== undefined) {
+        const oldest = this.knownStates.slice(MAX_KNOWN_STATES - 1).filter((state) => state !== since)
+        await removeBitmaps(qemu.qmp, definition, oldest)
+        await addBitmap(qemu.qmp, definition, prefetchAs)
+      }
+      const found = await readDisks(qemu.qmp, definition)
+      const diskBytes = firstPassBytes(found, undefined)
+      if (linked) reused.disksFromReplica = diskBytes
+      else reused.disksFromOldCopy = diskBytes - firstPassBytes(found, since)
+      const sent = linked ? { ...definition, disks: [] } : definition
+      const disks = new DiskExport({ qemu, files, definition: sent, reused, signal: over.signal }, control)
+      this.#pendingBytes = diskBytes + Math.min(definition.memory, qemu.residentBytes)
+      const chunks = exportMachine({ qemu, disks, memory: this.#memory, pause, pages, signal: over.signal }, control)
+      const all = control.extensions?.includes(CONSOLE_EXTENSION) ? withConsole(chunks, files.directory) : chunks
+      // A pipe sends its pages as it reads them, so it must not get ahead of the chunks before them.
+      for await (const chunk of control.pipe ? all : readAhead(all, () => over.abort())) {
+        digest.add(chunk)
+        if (chunk.kind === 'stopped') cable?.hold(pause.standstill?.stoppedForMs ?? 0)
+        if (chunk.kind === 'pages') this.#pendingBytes -= chunk.pages.length * PAGE_BYTES
+        if (chunk.kind === 'round') [this.#pendingBytes, unusedState] = [chunk.remainingBytes + this.#sparedBytes, undefined]
+        yield chunk
+        control.signal.throwIfAborted()
+      }
+      await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
+      await replica?.handOver(digest.value(), control.signal)
+      pages.count(reused)
+      this.leftAs = digest.value()
+      yield { kind: 'final', digest: this.leftAs }
+    } catch (error) {
+      control.signal.throwIfAborted()
+      throw await this.#causeOf(record.id, over.signal.aborted && isDwcpError(over.signal.reason) ? over.signal.reason : error)
+    } finally {
+      over.abort()
+      this.#pendingBytes = undefined
+      await pause.close()
+      const unused = unusedState === undefined ? [] : [unusedState]
+      const undone = this.leftAs === undefined ? this.#undoExport(definition, unused) : Promise.resolve()
+      await undone.finally(() => (this.#isExporting = false))
+    }
+  }
+
+  /** Why an export has failed. A socket that ends says little, but QEMU knows why, or has ended itself. */
+  async #causeOf(id: string, error: unknown): Promise<unknown> {
+    const { qmp } = this.#parts.qemu
+    const reason = await qmp.call('query-migrate').then(
+      (answer) => (typeof answer === 'object' && answer !== null && 'error-desc' in answer ? answer['error-desc'] : undefined),
+      () => undefined,
+    )
+    if (qmp.closed.aborted) {
+      const end = await this.#parts.finished
+      const why = end.kind === 'exited' ? end.reason : end.kind === 'failed' ? end.error.message : 'it was ended'
+      return machineError('ERR_MACHINE_QEMU', `${id} has ended while it was moving: ${why}`, error)
+    }
+    if (isDwcpError(error)) return error
+    const why = typeof reason === 'string' ? reason : messageOf(error)
+    return machineError('ERR_MACHINE_QEMU', `${id} could not be read, and runs on here: ${why}`, error)
+  }
+
+  /** Leaves QEMU as it was before an export, also one of an earlier process. The machine belongs to this node. */
+  async #undoExport(definition: MachineDefinition, states: readonly Digest[]): Promise<void> {
+    const { cable, condition, files, qemu } = this.#parts
+    const { qmp } = qemu
+    this.#pages = undefined
+    try {
+      await cable?.open()
+      if ((await files.readMark())?.disks === 'arrived') await activateDisks(qemu, definition.disks.length)
+      await letGuestRun(qmp, files)
+      if (!condition.isRebooting) await restoreActions(qmp, definition)
+      await stopOwnServer(qemu)
+      await removeExportBitmaps(qmp, definition, states)
+    } catch (error) {
+      // `finished` reports a QEMU that has ended. One that was only detached keeps its mark for the next process.
+      if (!qmp.closed.aborted) throw error
+      if (qemu.isAlive) return
+    }
+    await files.removeMark()
+  }
+}

@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
-import type { HostingDriver, HostingTarget } from '@dwcp/interface'
+import type { Durability, HostingDriver, HostingTarget, ReplicaDisk } from '@dwcp/interface'
 import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/migration/qemu'
 import { expect, onTestFinished } from 'vitest'
 import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
@@ -45,7 +45,11 @@ export interface Site {
   readonly definitions: string
   readonly directory: string
   readonly disk: string
-  readonly hooks: { wrap?: (target: HostingTarget) => Partial<HostingTarget> }
+  readonly hooks: {
+    wrap?: (target: HostingTarget) => Partial<HostingTarget>
+    /** Replaces methods of the copy that this node keeps for another owner. */
+    wrapCopy?: (copy: ReplicaDisk) => Partial<ReplicaDisk>
+  }
   define(definition: NonNullable<SiteOptions['definition']>): Promise<void>
   monitor(execute: string, values?: object): Promise<unknown>
   /** The process of its QEMU, or 0. */
@@ -67,6 +71,12 @@ interface SiteOptions {
   readonly isRestless?: boolean
 }
 
+/** Returns an object that is `inner`, apart from these members. */
+function overriding<Inner extends object>(inner: Inner, members: Partial<Inner> = {}): Inner {
+  const valueOf = (key: keyof Inner) => members[key] ?? (typeof inner[key] === 'function' ? inner[key].bind(inner) : inner[key])
+  return new Proxy(inner, { get: (_, key) => valueOf(key as keyof Inner) })
+}
+
 /** A node whose definition `vm` is that guest. The test talks to its QEMU through a monitor of its own, as a user could. */
 export async function openSite(id: string, { definition = {}, node: options, isRestless = false }: SiteOptions = {}): Promise<Site> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-vm-'))
@@ -85,14 +95,18 @@ export async function openSite(id: string, { definition = {}, node: options, isR
   const hooks: Site['hooks'] = {}
   const start = () => {
     const plain = createQemuDriver({ definitions, directory: machines, baselineSpaceBytes: options?.baselineStoreBytes })
+    const durability = plain.durability as Durability
+    const wrapped = (target: HostingTarget) => overriding(target, hooks.wrap?.(target))
     const driver: HostingDriver = {
       ...plain,
-      target() {
-        const target = plain.target()
-        const own = hooks.wrap?.(target) ?? {}
-        const valueOf = (key: keyof HostingTarget) =>
-          own[key] ?? (typeof target[key] === 'function' ? target[key].bind(target) : target[key])
-        return new Proxy(target, { get: (_, key) => valueOf(key as keyof HostingTarget) })
+      target: () => wrapped(plain.target()),
+      durability: {
+        ...durability,
+        async open(parts) {
+          const store = await durability.open(parts)
+          const disk = (name: string) => overriding(store.disk(name), hooks.wrapCopy?.(store.disk(name)))
+          return { ...store, disk, target: async (name) => wrapped(await store.target(name)) }
+        },
       },
     }
     return startNode({ id, dataDirectory: join(root, 'data'), plaintext: true, drivers: [driver], ...options })

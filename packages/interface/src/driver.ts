@@ -123,6 +123,11 @@ export interface ReplicaStore extends AsyncDisposable {
   target(id: WorkloadId): Promise<HostingTarget>
   /** Records that a workload writes this node's copy from this epoch on. It precedes each `open` of the workload's replica. */
   own?(workload: HostedWorkload, epoch: number): Promise<void>
+  /**
+   * Shortens the pause of a migration in a group. An arriving workload then starts while its grant is activated, and its replica gets its
+   * keepers while `own` is under way. Its `open` waits for both.
+   */
+  readonly overlapsArrival?: boolean
   /** Gives up this node's copy, if it has one. `isOwner` says that this node has owned the workload last. */
   retire(id: WorkloadId, isOwner: boolean): Promise<void>
   /** Gives `sink` the state of a workload that runs here, for a backup. */

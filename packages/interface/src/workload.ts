@@ -139,6 +139,8 @@ export interface Workload {
         readonly throttled: { readonly stops: number; readonly totalMs: number }
       }
     | undefined
+  /** Ownership is transferred only when this has resolved, and a rejection fails the migration. It is read when the export has ended. */
+  readonly readyToLeave?: Promise<void> | undefined
   describe(): Promise<WorkloadManifest>
   /** Whether an export would send its pages through `ExportControl.pipe`. This is asked after `describe`. */
   canPipe?(): Promise<boolean>

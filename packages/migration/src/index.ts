@@ -1,9 +1,10 @@
 export type {
+  DurableArrivalTarget,
   /** @deprecated Use {@link IncomingWorkload}. */
   IncomingWorkload as Arrived,
   IncomingWorkload,
 } from './engine/incoming-migration.js'
-export type { Arrival, DurableArrivalTarget } from './engine/incoming-migrations.js'
+export type { Arrival } from './engine/incoming-migrations.js'
 export { checkMigrateOptions, resolveLimits } from './engine/migration-arguments.js'
 export { MIGRATION_LIMITS, type MigrationLimits } from './engine/migration-context.js'
 export type { Whereabouts } from './engine/migration-messages.js'

@@ -186,6 +186,20 @@ describe.skipIf(problem !== undefined)("a keeper's copy", { timeout: 60_000 }, (
     expect(await isBehind()).toBe(true)
   })
 
+  test('that answers have waited for all along gets its position with its catch-up, whose receipt lets them go out', async () => {
+    const { booted, contentOf, filesOf, io, keeper, link, replica } = await openOwner()
+    await link('k')
+    const failed = new Deferred()
+    await link('k', { disk: { append: () => failed.promise } })
+    await io('write -P 1 0 64k')
+    const answered = replica.gate()
+    failed.reject(new Error('the link has failed'))
+    await link('k', { disk: { append: () => new Deferred().promise } })
+    await answered
+    expect((await keeper('k').read())?.position?.index).toBeGreaterThan((await readCopyRecord(filesOf('owner')))?.position?.index ?? 0)
+    expect(await booted('k')).toBe(await contentOf('owner'))
+  })
+
   test('is refused without room, and is not given up because its disk is full', async ({ skip }) => {
     const { booted, contentOf, drop, filesOf, io, keeper, link, root } = await openOwner()
     const filler = join(root, 'k', 'filler')

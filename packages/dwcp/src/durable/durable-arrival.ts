@@ -7,7 +7,9 @@ interface ArrivalParts extends DurableParts {
   readonly target: HostingTarget
   /** Whether this node, as a keeper, has waited long enough for the source. */
   readonly isOwnerOverdue: () => boolean
-  readonly run: (workload: HostedWorkload, grant: Grant) => Promise<void>
+  /** Whether the workload may start while its grant is activated. */
+  readonly startsEarly: boolean
+  readonly run: (workload: HostedWorkload, grant: Grant, activation?: Promise<unknown>) => Promise<void>
   /** Called when the workload runs, or when this migration no longer touches its files. */
   readonly onOver: () => void
 }
@@ -19,7 +21,7 @@ const CHECK_MS = 100
  * owner, so the migration is abandoned as soon as one of these may be needed.
  */
 export function durableArrival(parts: ArrivalParts, source: Grant): DurableArrivalTarget {
-  const { clock, group, isOwnerOverdue, onOver, run, self, target } = parts
+  const { clock, group, isOwnerOverdue, onOver, run, self, startsEarly, target } = parts
   const { workload: id, owner: from } = source
   const over = new AbortController()
   const abandoned = new AbortController()
@@ -38,6 +40,12 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
   }
   if (group !== undefined) watch().catch((error: unknown) => over.signal.aborted || abandoned.abort(error))
   const discard = (): Promise<void> => target.discard().finally(() => over.abort())
+  const start = async (grant: Grant, activation?: Promise<unknown>): Promise<HostedWorkload> => {
+    const workload = await target.start(grant)
+    await run(workload, grant, activation)
+    over.abort()
+    return workload
+  }
 
   return {
     abandoned: abandoned.signal,
@@ -64,12 +72,8 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
     ...(target.memory && { memory: target.memory.bind(target) }),
     ...(target.sink && { sink: target.sink.bind(target) }),
     sync: async () => target.sync?.(),
-    async start(grant) {
-      const workload = await target.start(grant)
-      await run(workload, grant)
-      over.abort()
-      return workload
-    },
+    start,
+    ...(startsEarly && { startEarly: start }),
     discard,
   }
 }

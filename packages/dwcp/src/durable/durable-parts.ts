@@ -4,12 +4,14 @@ import type {
   CopyCheck,
   CopyVerdict,
   DurableOwnership,
+  HostedWorkload,
   Logger,
   MessageTransport,
   NodeId,
   OwnershipLedger,
   Principal,
   WorkloadId,
+  WorkloadSpec,
 } from '@dwcp/interface'
 import type { Journal } from '@dwcp/migration'
 import type { Activity } from '../activity.js'
@@ -73,4 +75,14 @@ export interface DurableParts {
   readonly onChange: (workload: WorkloadId) => void
   readonly clock: Clock
   readonly logger: Logger
+}
+
+/** What hand-overs between clusters and upgrades add to the life cycle. */
+export interface LifeCycleHooks {
+  /** Throws if a new workload may not have the name of this spec. */
+  requireName(spec: WorkloadSpec): Promise<void>
+  /** Whether a workload stays paused until somebody else starts it. */
+  isHeld(workload: HostedWorkload): boolean
+  /** Called when a workload may have moved or ended. */
+  review(id: WorkloadId): void
 }

@@ -20,7 +20,7 @@ import { withBackupHead, withoutBackupHead } from './backup-head.js'
 import { CopyChecks } from './copy-checks.js'
 import { DowngradeRepair } from './downgrade-repair.js'
 import { durableArrival } from './durable-arrival.js'
-import type { DurableParts } from './durable-parts.js'
+import type { DurableParts, LifeCycleHooks } from './durable-parts.js'
 import { endOwned } from './end-owned.js'
 import { keeperOptions } from './keeper-options.js'
 import { LoadedWorkloads, type Primary, waitsForKeeper } from './loaded-workloads.js'
@@ -29,16 +29,6 @@ import { needsIn } from './settings.js'
 import { untilKnown } from './until-known.js'
 import { isOldCopy, WorkloadMarks } from './workload-marks.js'
 
-/** What hand-overs between clusters and upgrades add to the life cycle. */
-export interface LifeCycleHooks {
-  /** Throws if a new workload may not have the name of this spec. */
-  requireName(spec: WorkloadSpec): Promise<void>
-  /** Whether a workload stays paused until somebody else starts it. */
-  isHeld(workload: HostedWorkload): boolean
-  /** Called when a workload may have moved or ended. */
-  review(id: WorkloadId): void
-}
-
 interface Run {
   readonly kind: string
   readonly grant: Grant
@@ -46,6 +36,8 @@ interface Run {
   readonly found?: DiskContent | undefined
   /** Lets the workload run. One that has arrived runs already. */
   readonly start?: () => Promise<void>
+  /** Present if it has arrived, and has started before its grant was activated. */
+  readonly activation?: Promise<unknown> | undefined
 }
 
 /** How long a start that has failed waits until its name is free again. */
@@ -209,13 +201,14 @@ export class DurableWorkloads implements AsyncDisposable {
     await this.#started
     const turn = new Deferred<DurableArrivalTarget>()
     const over = new Deferred()
-    const run = (workload: HostedWorkload, grant: Grant): Promise<void> =>
-      this.#run(workload, { kind, grant }).catch((error: unknown) => workload.release(grant).then(() => Promise.reject(error)))
+    const run = (workload: HostedWorkload, grant: Grant, activation?: Promise<unknown>): Promise<void> =>
+      this.#run(workload, { kind, grant, activation }).catch((error: unknown) => workload.release(grant).then(() => Promise.reject(error)))
     const isOwnerOverdue = (): boolean => this.keepers?.isOwnerOverdue(id) ?? false
     this.inTurn(id, async () => {
       await this.#repair?.beforeArrival(id)
       const target = await this.stores.of(kind).target(id)
-      turn.resolve(durableArrival({ ...this.#parts, target, isOwnerOverdue, run, onOver: () => over.resolve() }, source))
+      const startsEarly = this.keepers !== undefined && this.stores.of(kind).overlapsArrival === true
+      turn.resolve(durableArrival({ ...this.#parts, target, startsEarly, isOwnerOverdue, run, onOver: () => over.resolve() }, source))
       await over.promise
     }).then(
       () => this.review(id),
@@ -377,11 +370,14 @@ export class DurableWorkloads implements AsyncDisposable {
   }
 
   /** Each durable workload begins to run here, however it has come. Its gate opens last, when its keepers are required. */
-  async #run(workload: HostedWorkload, { found, grant, kind, start }: Run): Promise<void> {
+  async #run(workload: HostedWorkload, { activation, found, grant, kind, start }: Run): Promise<void> {
     if (!isPrimary(workload)) throw new DwcpError('ERR_CORE_UNSUPPORTED', `the driver has made ${workload.id} without a "replica"`)
     invariant(this.#parts.group === undefined || this.keepers !== undefined, 'a member of a group runs a workload only when it has keepers')
     const { replica } = workload
-    await this.stores.of(kind).own?.(workload, grant.epoch)
+    const owned = this.stores.of(kind).own?.(workload, grant.epoch)
+    if (activation) this.keepers?.lead(replica, grant)
+    await owned
+    await activation
     this.closing.throwIfAborted()
     if (!this.#hooks.isHeld(workload)) await start?.()
     const oldCopy = this.#marks.begin(replica, grant, found)
@@ -389,7 +385,7 @@ export class DurableWorkloads implements AsyncDisposable {
       await this.#marks.keepFailed(replica)
       throw oldCopy
     }
-    this.keepers?.lead(replica, grant)
+    if (!activation) this.keepers?.lead(replica, grant)
     this.loaded.add(workload, grant, kind)
     replica.open()
     this.loaded.releaseIfLost(workload.id)

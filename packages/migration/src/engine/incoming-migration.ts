@@ -28,12 +28,23 @@ export interface IncomingWorkload {
   readonly from: NodeId
 }
 
+/** Receives a durable workload, and has it on the disk when `import` resolves. */
+export interface DurableArrivalTarget extends WorkloadTarget {
+  /** Cancels the migration, unless this node owns the workload already. */
+  readonly abandoned?: AbortSignal
+  /**
+   * Takes the place of `start`, and is called as soon as this node owns the workload. A durable workload is never taken back, so it may run
+   * while its grant is activated. Nothing that it says goes out before `activation` has resolved.
+   */
+  readonly startEarly?: (grant: Grant, activation: Promise<unknown>) => Promise<Workload>
+}
+
 /** What the target has prepared for a migration. */
 export interface IncomingParts {
   readonly migration: string
   readonly from: NodeId
   readonly manifest: WorkloadManifest
-  readonly target: WorkloadTarget
+  readonly target: DurableArrivalTarget
   /** The migration takes it over. */
   readonly pipe?: PipeReceiver | undefined
 }
@@ -52,7 +63,7 @@ export class IncomingMigration {
   readonly finished: Promise<void>
   readonly #context: MigrationContext
   readonly #manifest: WorkloadManifest
-  readonly #target: WorkloadTarget
+  readonly #target: DurableArrivalTarget
   readonly #pipe: PipeReceiver | undefined
   readonly #abort = new AbortController()
   readonly #verified = new Deferred<boolean>()
@@ -169,6 +180,7 @@ export class IncomingMigration {
     const { ownership } = this.#context
     const { workload, from } = this
     let active: Grant
+    let activation: Promise<Grant>
     try {
       const { signal } = this.#abort
       const consent = (): Promise<boolean> => unlessAborted(signal, this.#verified.promise)
@@ -176,7 +188,10 @@ export class IncomingMigration {
       this.#granted = true
       if (!(await this.#verified.promise))
         throw new DwcpError('ERR_MIGRATION_PROTOCOL', `${workload} was granted before its state was verified`)
-      active = await this.#activate(grant)
+      activation = this.#activate(grant)
+      // An early start awaits it, unless it fails before.
+      activation.catch(() => undefined)
+      active = this.#target.startEarly ? { ...grant, active: true } : await activation
     } catch (error) {
       return await this.#discard(error)
     } finally {
@@ -186,7 +201,7 @@ export class IncomingMigration {
       this.#idleTimer[Symbol.dispose]()
       this.#pipe?.[Symbol.dispose]()
     }
-    return this.#run(active, onIncoming)
+    return this.#run(active, activation, onIncoming)
   }
 
   async #discard(error: unknown): Promise<Outcome> {
@@ -214,11 +229,11 @@ export class IncomingMigration {
    * Starts the workload. After the activation no other node can run it, so a failure ends it here. That end is recorded before the
    * source gets its answer. A durable workload does not end, since it can go on from the disk.
    */
-  async #run(active: Grant, onIncoming: (incoming: IncomingWorkload) => Promise<void>): Promise<Outcome> {
+  async #run(active: Grant, activation: Promise<Grant>, onIncoming: (incoming: IncomingWorkload) => Promise<void>): Promise<Outcome> {
     const { ownership, logger } = this.#context
     let workload: Workload | undefined
     try {
-      workload = await this.#target.start(active)
+      workload = await (this.#target.startEarly?.(active, activation) ?? this.#target.start(active))
       if (this.#pipe?.isUsed) this.#context.pipedFrom.set(workload, this.from)
       await onIncoming({ workload, grant: active, from: this.from })
       return { outcome: 'running' }

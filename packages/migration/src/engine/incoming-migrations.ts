@@ -9,7 +9,7 @@ import {
   type WorkloadManifest,
   type WorkloadTarget,
 } from '@dwcp/interface'
-import { heldBy, IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
+import { type DurableArrivalTarget, heldBy, IncomingMigration, type IncomingWorkload, type StateReceiver } from './incoming-migration.js'
 import { IncomingPrefetch } from './incoming-prefetch.js'
 import type { MigrationContext } from './migration-context.js'
 import {
@@ -23,12 +23,6 @@ import {
 import { PipeReceiver } from './pipe-receiver.js'
 import { UninformedSources } from './uninformed-sources.js'
 import { tellWhereabouts } from './workload-location.js'
-
-/** Receives a durable workload, and has it on the disk when `import` resolves. */
-export interface DurableArrivalTarget extends WorkloadTarget {
-  /** Cancels the migration, unless this node owns the workload already. */
-  readonly abandoned?: AbortSignal
-}
 
 /** What a source wants to send. A prefetch takes no room, since nothing of it runs. */
 export interface Arrival {

@@ -16,8 +16,9 @@ import {
   type WorkloadDriver,
   type WorkloadId,
 } from '@dwcp/interface'
+import type { DurableArrivalTarget } from './incoming-migration.js'
 import { type IncomingWorkload, openStateStream } from './incoming-migration.js'
-import { type Arrival, type DurableArrivalTarget, IncomingMigrations } from './incoming-migrations.js'
+import { type Arrival, IncomingMigrations } from './incoming-migrations.js'
 import { InterruptedMigration } from './interrupted-migration.js'
 import { LeftBaselines } from './left-baselines.js'
 import { checkMigrateOptions, resolveLimits } from './migration-arguments.js'

@@ -238,7 +238,7 @@ export class OutgoingMigration {
       const state = await sender.finished
       const departure = { workload, regions: target.regions, hasLeft: this.#hasLeft.promise.then((has) => has && isMoved) }
       const held = (pipe ?? replier) && this.#context.leftBaselines.begin({ ...departure, link: pipe?.isLocal ? undefined : this.to })
-      if (!ownership.targetConsents) await receipt
+      await Promise.all([ownership.targetConsents ? undefined : receipt, workload.readyToLeave])
       isOffered = true
       const moved = await this.#handover.transfer(grant, ending.signal)
       isMoved = true

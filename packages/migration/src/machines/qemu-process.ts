@@ -3,6 +3,7 @@ import { once, setMaxListeners } from 'node:events'
 import { closeSync, fstatSync, openSync, readFileSync, readSync, rmSync, statSync } from 'node:fs'
 import { connect, createServer, Socket } from 'node:net'
 import { basename, dirname, join } from 'node:path'
+import type { Writable } from 'node:stream'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { onAbort, QEMU_COMMAND_MS, readStartSync, unlessAborted } from '@dwcp/base'
 import { CONSOLE_LOG, ConsoleHistory } from './console-history.js'
@@ -55,6 +56,8 @@ export class QemuProcess {
   lingering: Promise<void> | undefined
   readonly #files: MachineFiles
   #descriptor: number | undefined
+  /** The input of the shell that kills a lingering QEMU if this process dies. */
+  #guard: Writable | undefined
 
   private constructor(files: MachineFiles, pid: number, descriptor: number, socket: Socket) {
     this.#files = files
@@ -177,22 +180,40 @@ export class QemuProcess {
     this.disconnect()
   }
 
+  /** Does the part of {@link endAfter} that holds the event loop, so that a pause need not wait for it. */
+  prepareToLinger(): void {
+    if (this.#guard !== undefined) return
+    // The first line arms the shell. It then kills QEMU if its input ends without a second one.
+    const script = `read armed || exit; read ended || kill -9 ${this.pid}`
+    const guard = spawn('/bin/sh', ['-c', script], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
+    for (const part of [guard, guard.stdin]) part?.on('error', () => undefined)
+    this.#guard = guard.stdin
+  }
+
+  /** Undoes {@link prepareToLinger}. */
+  cancelLingering(): void {
+    if (this.lingering !== undefined) return
+    this.#guard?.end()
+    this.#guard = undefined
+  }
+
   /** Ends QEMU when `done` resolves, or when another one is launched in its place. From now on it no longer counts as having its directory. */
   endAfter(done: Promise<void>): void {
     const { directory } = this.#files
     lingering.set(directory, this)
-    // Its directory may be gone soon, so no later process of the node would find it. This shell kills it if its input ends without a line.
-    const guard = spawn('/bin/sh', ['-c', `read line || kill -9 ${this.pid}`], { detached: true, stdio: ['pipe', 'ignore', 'ignore'] })
-    for (const part of [guard, guard.stdin]) part?.on('error', () => undefined)
+    // Its directory may be gone soon, so no later process of the node would find it.
+    this.prepareToLinger()
+    this.#guard?.write('\n')
     this.lingering = done
       .then(() => this.end())
       .finally(() => {
-        guard.stdin?.end('\n')
+        this.#guard?.end('\n')
         if (lingering.get(directory) === this) lingering.delete(directory)
       })
   }
 
   disconnect(): void {
+    this.cancelLingering()
     this.qmp.close()
     if (this.#descriptor !== undefined) closeSync(this.#descriptor)
     this.#descriptor = undefined

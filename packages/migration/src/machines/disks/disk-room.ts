@@ -36,23 +36,24 @@ export class DiskRoom implements Disposable {
   reserve(moreBytes: number, advice?: string): Promise<void> {
     const disposals = this.#disposals
     return turns.run(async () => {
-      const folder = dirname(this.#directories[0])
-      const { dev: device } = await stat(folder)
-      let reservedBytes = 0
-      for (const [other, { device: theirs, finalBytes }] of [...account])
-        if (other !== this && theirs === device) reservedBytes += Math.max(0, finalBytes - (await other.#heldBytes()))
-      const heldBytes = await this.#heldBytes()
-      // This comes last, so that what is written meanwhile counts twice rather than not at all.
-      const { bavail, bsize } = await statfs(folder)
-      if (moreBytes > Math.max(0, bavail * bsize - reservedBytes)) {
+      const { device, folder, freeBytes, heldBytes, reservedBytes } = await this.#look()
+      if (moreBytes > Math.max(0, freeBytes - reservedBytes)) {
         const reserved = reservedBytes > 0 ? `, of which ${mib(reservedBytes)} are reserved for other disks that are being written` : ''
-        const message = `it needs ${mib(moreBytes)} more, and ${mib(bavail * bsize)} are free in ${folder}${reserved}`
+        const message = `it needs ${mib(moreBytes)} more, and ${mib(freeBytes)} are free in ${folder}${reserved}`
         throw machineError('ERR_MACHINE_NO_ROOM', `there is no room for ${this.#what}: ${message}${advice ? `. ${advice}` : ''}`)
       }
       if (disposals !== this.#disposals) return
       // A peer may have named no number.
       this.#untakenBytes = moreBytes || 0
       account.set(this, { device, finalBytes: heldBytes + this.#untakenBytes })
+    })
+  }
+
+  /** The most that `reserve` would grant now. */
+  availableBytes(): Promise<number> {
+    return turns.run(async () => {
+      const { freeBytes, reservedBytes } = await this.#look()
+      return Math.max(0, freeBytes - reservedBytes)
     })
   }
 
@@ -67,6 +68,18 @@ export class DiskRoom implements Disposable {
     this.#disposals++
     this.#untakenBytes = 0
     account.delete(this)
+  }
+
+  async #look(): Promise<{ device: number; folder: string; freeBytes: number; heldBytes: number; reservedBytes: number }> {
+    const folder = dirname(this.#directories[0])
+    const { dev: device } = await stat(folder)
+    let reservedBytes = 0
+    for (const [other, { device: theirs, finalBytes }] of [...account])
+      if (other !== this && theirs === device) reservedBytes += Math.max(0, finalBytes - (await other.#heldBytes()))
+    const heldBytes = await this.#heldBytes()
+    // This comes last, so that what is written meanwhile counts twice rather than not at all.
+    const { bavail, bsize } = await statfs(folder)
+    return { device, folder, freeBytes: bavail * bsize, heldBytes, reservedBytes }
   }
 
   async #heldBytes(): Promise<number> {

@@ -1,14 +1,16 @@
+import type { LogPosition } from '@dwcp/interface'
 import { announcedRuns, type PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { encodePipeRun } from '../../engine/pages/pipe-frame.js'
 import { frameHeader } from '../../engine/pages/state-framing.js'
+import type { StateDisk } from '../../replication/state-disk.js'
 import { firstPassBytes, knownStates, readDisks } from '../disks/disk-bitmaps.js'
 import { lineageRequirements } from '../disks/lineage.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
-import { CATCH_UP_BYTE, encodeChange } from './changes.js'
+import { CATCH_UP_BYTE, type Change, encodeChange } from './changes.js'
 import { type MissingParts, missingWrites } from './missing-writes.js'
 
-interface CatchUpParts extends Pick<MissingParts, 'askHashes' | 'pipe' | 'qemu' | 'signal'> {
+export interface SentParts extends Pick<MissingParts, 'askHashes' | 'qemu' | 'signal'> {
   readonly record: MachineRecord
   readonly files: MachineFiles
   readonly requirements: () => Promise<Readonly<Record<string, string>>>
@@ -20,6 +22,29 @@ interface CatchUpParts extends Pick<MissingParts, 'askHashes' | 'pipe' | 'qemu' 
   /** Takes the guest's changes since the last call. */
   readonly drain: () => readonly Uint8Array[]
   readonly mark: () => string
+  /** Gives the position that the keeper has with all changes so far, if it may claim one. */
+  readonly position: () => LogPosition | undefined
+}
+
+/** Sends the keepers of one machine what they lack. */
+export class CatchUps {
+  /** The keepers whose last catch-up has used a pipe and failed. Their next one goes without. */
+  readonly #failedPipes = new Set<string>()
+
+  /** Resolves when the keeper has stored the catch-up. */
+  async send(keeper: string, disk: StateDisk, parts: SentParts): Promise<void> {
+    let opening: Promise<PeerPipe | undefined> | undefined
+    const pipe = async (): Promise<PeerPipe | undefined> => (this.#failedPipes.has(keeper) ? undefined : (opening ??= disk.openPipe?.()))
+    try {
+      await disk.checkpoint(catchUp({ ...parts, pipe }), parts.signal)
+      this.#failedPipes.delete(keeper)
+    } catch (error) {
+      if (opening !== undefined) this.#failedPipes.add(keeper)
+      throw error
+    } finally {
+      void opening?.then((opened) => opened?.[Symbol.dispose]())
+    }
+  }
 }
 
 const framed = (batch: Uint8Array): readonly Uint8Array[] => [frameHeader(batch), batch]
@@ -34,7 +59,7 @@ const noting = (pipe: PeerPipe, hints: Hints): PeerPipe => ({
 })
 
 /** The stream with which a keeper catches up: docs/wire/durable-machines.md. */
-export async function* catchUp(parts: CatchUpParts): AsyncGenerator<Uint8Array> {
+async function* catchUp(parts: SentParts & Pick<MissingParts, 'pipe'>): AsyncGenerator<Uint8Array> {
   const { files, qemu, record, signal, token } = parts
   const disks = await readDisks(qemu.qmp, record.definition)
   const since = knownStates(disks).find((state) => state === parts.theirMark)
@@ -58,5 +83,8 @@ export async function* catchUp(parts: CatchUpParts): AsyncGenerator<Uint8Array> 
   await parts.admit(false)
   // A write that the tap has missed would be in no stream.
   signal.throwIfAborted()
-  yield* [...parts.drain().flatMap(framed), ...framed(encodeChange({ kind: 'mark', mark: parts.mark() }))]
+  // Only a whole copy holds a catch-up back until all of it is verified, so no other gets a position here.
+  const position = since === undefined ? undefined : parts.position()
+  const last: readonly Change[] = [{ kind: 'mark', mark: parts.mark() }, ...(position ? [{ kind: 'position' as const, ...position }] : [])]
+  yield* [...parts.drain(), Buffer.concat(last.map(encodeChange))].flatMap(framed)
 }

@@ -9,8 +9,10 @@ import { readCopyRecord } from './copy-record.js'
 export interface ReplicaDisks {
   /** Whether the owner keeps this copy current, by one of the links that its manifest lists. */
   isCurrent(links: string): Promise<boolean>
-  /** Puts all writes so far into the files. @param state - The digest of the move, if the copy must have each write of the stopped guest. */
-  settle(state?: string): Promise<void>
+  /** Puts all writes so far into the files. */
+  settle(): Promise<void>
+  /** Does the same once the copy has each write of the guest that has stopped in the move with the digest `state`. */
+  finish(state: string, signal: AbortSignal): Promise<void>
   /** Resolves when only the machine's QEMU has the files open. */
   close(): Promise<void>
 }

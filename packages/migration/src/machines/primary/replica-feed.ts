@@ -63,9 +63,13 @@ export class ReplicaFeed {
     return this.#queue.splice(0).map(({ bytes }) => bytes)
   }
 
-  /** Call this when the keeper has caught up. */
-  start(): void {
+  /** Call this when the keeper has caught up. @param caughtUpIndex - The position that its catch-up has carried, if any. */
+  start(caughtUpIndex?: number): void {
     this.#isStarted = true
+    if (caughtUpIndex !== undefined) {
+      this.syncedIndex = this.storedIndex = this.#sentIndex = caughtUpIndex
+      this.#parts.onSynced(undefined)
+    }
     this.hurry()
   }
 
@@ -92,7 +96,7 @@ export class ReplicaFeed {
     const batch = this.#queue.splice(0, count)
     const index = (this.#queue[0]?.index ?? this.#parts.index() + 1) - 1
     // A batch without changes costs the keeper no sync.
-    const position = count > 0 || this.#sequence === 0 ? this.#parts.position(index) : undefined
+    const position = count > 0 || (this.#sequence === 0 && this.storedIndex < 0) ? this.#parts.position(index) : undefined
     const data = Buffer.concat([...batch.map(({ bytes }) => bytes), ...(position ? [position] : [])])
     this.#queuedBytes -= lengthBytes
     this.#sentIndex = index

@@ -1,15 +1,14 @@
 import { randomUUID } from 'node:crypto'
 import { every, LinkedAbort, Notifier, onAbort, SerialQueue, sleep, unlessAborted } from '@dwcp/base'
-import type { AddDiskOptions, DiskContent, DurableSettings, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
+import type { AddDiskOptions, DiskContent, DurableSettings, LogPosition, PrimaryReplica, ReplicaStats } from '@dwcp/interface'
 import { DwcpError, type HostedEnd, systemClock } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
 import { readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
-import { catchUp } from './catch-up.js'
+import { CatchUps, type SentParts } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
 import { writeCopyRecord } from './copy-record.js'
 import { BlockHashesSchema } from './disk-blocks.js'
@@ -17,7 +16,7 @@ import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
 import { linkName } from './linked-disks.js'
 import { addMark, KeeperMarks, newMark } from './marks.js'
-import { CATCH_UP_PREFIX, type MissingParts } from './missing-writes.js'
+import { CATCH_UP_PREFIX } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import type { ReplicaParts } from './replica-parts.js'
 import { tapWrites } from './write-tap.js'
@@ -48,13 +47,14 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly settings: DurableSettings
   readonly finished: Promise<HostedEnd>
   readonly comparison: DiskComparison
+  /** Set by the target of a move, whose guest runs before `begin`. */
+  hasArrived = false
   readonly #parts: ReplicaParts
   readonly #definition: MachineDefinition
   readonly #closing = new AbortController()
   readonly #changed = new Notifier()
   readonly #stores = new SerialQueue()
-  /** The keepers whose last catch-up has used a pipe and failed. */
-  readonly #failedPipes = new Set<string>()
+  readonly #catchUps = new CatchUps()
   readonly #feeds = new Map<string, Link>()
   readonly #gate = new Gate(() => this.#changed.notify())
   /** The keepers that the gate waits for, each with the token of its last demand. */
@@ -159,6 +159,8 @@ export class ReplicatedDisks implements PrimaryReplica {
   requireDisk(name: string): void {
     this.#required.set(name, {})
     this.#gate.require(name)
+    // The tap is then ready when the keeper has answered.
+    if (this.hasArrived) this.#tapped()
   }
 
   async addDisk(name: string, disk: StateDisk, { content, onError }: AddDiskOptions): Promise<void> {
@@ -203,23 +205,20 @@ export class ReplicatedDisks implements PrimaryReplica {
       await tap.ready
       const mark = this.#mark
       using reading = new LinkedAbort(ending.signal, tap.signal)
-      let opening: Promise<PeerPipe | undefined> | undefined
-      // After a catch-up with a pipe has failed, the next one goes without.
-      const pipe = async (): Promise<PeerPipe | undefined> => (this.#failedPipes.has(name) ? undefined : (opening ??= disk.openPipe?.()))
-      try {
-        await disk.checkpoint(this.#catchUp(name, link, content, { pipe, signal: reading.signal }), reading.signal)
-        this.#failedPipes.delete(name)
-      } catch (error) {
-        if (opening !== undefined) this.#failedPipes.add(name)
-        throw error
-      } finally {
-        void opening?.then((opened) => opened?.[Symbol.dispose]())
+      let caughtUpIndex: number | undefined
+      // No answer can get ahead of a keeper that is required already, so the receipt of its catch-up counts as a sync.
+      const position = (): LogPosition | undefined => {
+        if (!this.#required.has(name)) return undefined
+        this.requireDisk(name)
+        caughtUpIndex = this.#index
+        return { term: this.#epoch, index: caughtUpIndex }
       }
+      await this.#catchUps.send(name, disk, { ...this.#catchUpParts(name, link, content, reading.signal), position })
       reading.signal.throwIfAborted()
       this.#marks.remember(name, mark)
       this.requireDisk(name)
-      requiredIndex = this.#index
-      feed.start()
+      requiredIndex = caughtUpIndex ?? this.#index
+      feed.start(caughtUpIndex)
       while (feed.syncedIndex < requiredIndex) await unlessAborted(ending.signal, this.#changed.wait())
       ending.signal.throwIfAborted()
       this.#gate.checkCaughtUp(name)
@@ -265,11 +264,10 @@ export class ReplicatedDisks implements PrimaryReplica {
     this.#gate.hold(isHeld)
   }
 
-  /** Gives the keepers the last writes of a guest that has stopped for a move, and the mark from which its target goes on. */
-  async handOver(digest: string, signal: AbortSignal): Promise<void> {
+  /** Gives the keepers the mark from which the target of a move goes on, behind the last writes of the guest. */
+  async handOver(digest: string): Promise<void> {
     this.#isHandingOver = true
     await this.#setMark(digest)
-    await unlessAborted(signal, Promise.resolve(this.gate()))
   }
 
   /** Lets the guest's writes go on without the keepers, so that QEMU can end. Nothing passes the gate any more. */
@@ -380,20 +378,20 @@ export class ReplicatedDisks implements PrimaryReplica {
     for (const { feed, tap } of this.#feeds.values()) if (!tap.aborted) feed.push(queued)
   }
 
-  #catchUp(name: string, { feed, token }: Link, content: DiskContent | undefined, parts: Pick<MissingParts, 'pipe' | 'signal'>) {
-    return catchUp({
+  #catchUpParts(name: string, { feed, token }: Link, content: DiskContent | undefined, signal: AbortSignal): Omit<SentParts, 'position'> {
+    return {
       ...this.#parts,
-      ...parts,
+      signal,
       token,
       theirMark: content?.checkpointDigest,
       admit: (isCompared) => this.comparison.requireTrusted({ name, isOverwritten: isCompared && content !== undefined }),
-      askHashes: async (question) => v.parse(BlockHashesSchema, await this.#ask(name, { token, ...question }, parts.signal)),
+      askHashes: async (question) => v.parse(BlockHashesSchema, await this.#ask(name, { token, ...question }, signal)),
       drain: () => {
         this.#changed.notify()
         return feed.drain()
       },
       mark: () => this.#mark,
-    })
+    }
   }
 
   #ask(name: string, question: object, signal: AbortSignal): Promise<unknown> {

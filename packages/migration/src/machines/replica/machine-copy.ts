@@ -1,20 +1,16 @@
 import { existsSync } from 'node:fs'
 import { rm } from 'node:fs/promises'
 import { join } from 'node:path'
-import { messageOf, SerialQueue } from '@dwcp/base'
+import { setTimeout as sleep } from 'node:timers/promises'
+import { messageOf, Notifier, SerialQueue, unlessAborted } from '@dwcp/base'
 import type { LogRecord } from '@dwcp/interface'
-import * as v from 'valibot'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
 import { decodePipeRun } from '../../engine/pages/pipe-frame.js'
-import { readFrames } from '../../engine/pages/state-framing.js'
-import { Count } from '../../engine/parser.js'
 import { protocolError } from '../../replication/messages.js'
 import type { StateDisk } from '../../replication/state-disk.js'
-import { createDisks, growDisks } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
 import { amendLineage, arrivingLineage, type Lineage, readLineage, writeLineage } from '../disks/lineage.js'
 import { inspectOldCopy } from '../disks/old-copy.js'
-import { hasBase } from '../durable-definition.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
@@ -25,16 +21,14 @@ import type { BlockHashes, BlocksQuestion } from '../primary/disk-blocks.js'
 import { isInputOutputError } from '../primary/disk-check.js'
 import { asideOf, linkName, type ReplicaDisks } from '../primary/linked-disks.js'
 import { livingPid } from '../qemu-process.js'
-import { sizeOfDisk } from '../recorded-settings.js'
+import { type CatchUpHead, catchUpFrames, parseHead } from './catch-up-frames.js'
 import { remove, replace, roomOf } from './copy-directories.js'
+import { beginEmptyCopy, hasLayoutOf, isAsLeft } from './copy-disks.js'
 import { KeptCheck } from './kept-check.js'
 import { JOURNAL_BYTES, OpenCopy } from './open-copy.js'
 
-const Head = v.pipe(
-  v.string(),
-  v.parseJson(),
-  v.object({ token: v.string(), since: v.optional(v.string()), fileBytes: Count, requires: v.record(v.string(), v.string()) }),
-)
+/** How long after its first write a backlog goes to the disks. The guest's first answers on its new node are out by then. */
+const SERVE_AFTER_MS = 1_000
 
 /**
  * This node's copy of one durable machine. Disks that have run here are in the machine's directory. Those that an owner writes to are in
@@ -55,7 +49,9 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   readonly #journal: string
   readonly #room: DiskRoom
   readonly #turns = new SerialQueue()
+  readonly #turnEnded = new Notifier()
   #open: OpenCopy | undefined
+  #isServingSoon = false
   /** The number of the last batch since a catch-up. Undefined while another catch-up is needed. */
   #sequence: number | undefined
   /** The room that the owner's disks took when the last catch-up began. */
@@ -158,10 +154,10 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
         await work(copy)
       })
     try {
-      for await (const frame of readFrames(withoutFirstByte(bytes), MAX_BATCH_BYTES)) {
+      for await (const frame of catchUpFrames(bytes)) {
         const run = decodePipeRun(frame)
         if (copy !== undefined) await step((open) => (run ? open.receive(run.region, receive) : open.stage(frame)))
-        else copy = await this.#inTurn(() => this.#prepare(v.parse(Head, Buffer.from(frame).toString())))
+        else copy = await this.#inTurn(() => this.#prepare(parseHead(frame)))
       }
       await step(async (open) => {
         // Once it is committed, the copy cannot boot until all of it fits into the disks.
@@ -197,18 +193,20 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     })
   }
 
-  settle(state?: string): Promise<void> {
-    return this.#inTurn(async () => {
-      await this.#look()
-      const open = this.#open
-      // Changes come in their order, so a copy with the mark of the move has each write before it.
-      if (open === undefined || !this.#isFollowing || (state !== undefined && open.record.mark !== state))
-        throw machineError('ERR_MACHINE_DISKS', `the replica of ${this.#id} on its target ${this.#damage ? 'is bad' : 'has fallen behind'}`)
-      if (state === undefined) return open.settleIfNeeded()
+  settle(): Promise<void> {
+    return this.#inTurn(async () => (await this.#followed()).settleIfNeeded())
+  }
+
+  async finish(state: string, signal: AbortSignal): Promise<void> {
+    // The mark travels beside the last chunk of the move.
+    while (this.#isFollowing && this.#open?.record.mark !== state) await unlessAborted(signal, this.#turnEnded.wait())
+    await this.#inTurn(async () => {
+      const open = await this.#followed(state)
       // The guest may write to these files next, and no bitmap of its former QEMU would have that.
       open.record = { ...open.record, mark: undefined }
       await open.settle()
     })
+    void this.#turns.run(async () => this.#open?.stopServers())
   }
 
   /** Deletes the copy that was kept for another owner, since the machine's directory has newer disks. */
@@ -278,8 +276,16 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     if (found !== undefined) await this.#markDamaged(found.fault)
   }
 
+  /** The copy, if it follows its owner. Changes come in their order, so one with the mark `state` has each write before that. */
+  async #followed(state?: string): Promise<OpenCopy> {
+    await this.#look()
+    const open = this.#open
+    if (open !== undefined && this.#isFollowing && (state === undefined || open.record.mark === state)) return open
+    throw machineError('ERR_MACHINE_DISKS', `the replica of ${this.#id} on its target ${this.#damage ? 'is bad' : 'has fallen behind'}`)
+  }
+
   /** Checks that this node could boot the machine, and makes disks of the right sizes. */
-  async #prepare({ fileBytes, requires, since, token }: v.InferOutput<typeof Head>): Promise<OpenCopy> {
+  async #prepare({ fileBytes, requires, since, token }: CatchUpHead): Promise<OpenCopy> {
     const id = this.#id
     const aside = this.#aside
     const { definition } = await this.#site.plan(requires['definition'], requires)
@@ -288,7 +294,6 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     await requireSameDefinition(definition, requires)
     const arriving = arrivingLineage({ workload: id, kind: 'qemu', version: 0, regions: [], requires })
     const lineage = { ...arriving, generation: arriving.generation - 1 }
-    const paths = aside.disksOf(definition)
     await this.#setAside()
     if ((this.#damage ?? (await readCopyRecord(aside))?.damage) !== undefined) {
       // The owner has a better copy, and is sending it. Pages that a failed sync has lost would compare equal, so no file is used again.
@@ -300,29 +305,23 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     this.#ownerBytes = fileBytes
     await this.#reserveRoom(JOURNAL_BYTES)
     await this.#takeOldCopy({ id, settings }, arriving, requires['run'])
+    const stored = await readCopyRecord(aside)
+    if (stored?.position && this.#open === undefined && (await isAsLeft(aside, since))) await this.#opened(true)
     // The journal is about the disks as they are now.
-    let record = (await readCopyRecord(aside))?.position && (await this.#settled())?.record
+    else if (stored?.position) await this.#settled()
     if (this.#damage !== undefined) throw machineError('ERR_MACHINE_DISKS', this.#damage)
-    const sizes = await Promise.all(paths.map(sizeOfDisk))
-    const isSameLayout =
-      String(await aside.definedDisks()) === String(paths) && definition.disks.every(({ size }, at) => size === sizes[at])
-    if (record === undefined || !isSameLayout || (await readLineage(aside))?.identity !== lineage.identity) {
+    if (!(stored?.position && this.#open && (await hasLayoutOf(aside, definition, lineage)))) {
       await this.#close()
-      await aside.create()
-      record = { id, settings }
-      await writeCopyRecord(aside, record)
-      await aside.writeMark({ disks: 'copy', isArriving: true })
-      await rm(this.#journal, { force: true })
-      // Other disks stay, since each block that they have right spares its bytes.
-      for (const path of aside.presentDisks())
-        if ((await sizeOfDisk(path)) > (definition.disks[paths.indexOf(path)]?.size ?? 0) || (await hasBase(path)))
-          await aside.removeDisk(path)
-      await createDisks(aside, definition, true)
-      await growDisks(aside, definition)
+      await beginEmptyCopy(aside, { id, settings }, definition)
     }
-    if (since !== undefined && since !== record.mark) throw protocolError('the catch-up builds on another copy than this node has')
-    if ((await aside.readMark())?.isArriving !== true) await aside.writeMark({ disks: 'copy', isArriving: true })
-    await Promise.all([aside.writeRecord({ id, run: requires['run'] ?? '', definition }), writeLineage(aside, lineage)])
+    if (since !== undefined && since !== this.#open?.record.mark)
+      throw protocolError('the catch-up builds on another copy than this node has')
+    const isMarked = (await aside.readMark())?.isArriving === true
+    await Promise.all([
+      isMarked || aside.writeMark({ disks: 'copy', isArriving: true }),
+      aside.writeRecord({ id, run: requires['run'] ?? '', definition }),
+      writeLineage(aside, lineage),
+    ])
     const open = await this.#opened()
     open.record = { ...open.record, settings }
     this.record = open.record
@@ -399,7 +398,7 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     await replace(this.#aside, this.#own)
   }
 
-  async #opened(): Promise<OpenCopy> {
+  async #opened(isKnownSound = false): Promise<OpenCopy> {
     if (this.#open?.isBroken) await this.#close()
     if (this.#open !== undefined) return this.#open
     const record = await readCopyRecord(this.#aside)
@@ -407,8 +406,19 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
     // A journal that is repeated would give the record a position again.
     const damage = this.#damage ?? record.damage
     if (damage !== undefined) throw machineError('ERR_MACHINE_DISKS', `the copy of ${this.#id} on this node is bad: ${damage}`)
-    this.#open = await OpenCopy.open(this.#aside, record)
+    this.#open = await OpenCopy.open(this.#aside, record, isKnownSound)
     return this.#open
+  }
+
+  /** The servers start outside of a turn, so that no acknowledgement waits for them. */
+  async #serveSoon(): Promise<void> {
+    this.#isServingSoon = true
+    await sleep(SERVE_AFTER_MS, undefined, { ref: false })
+    const open = this.#open
+    await open?.startServers().catch(() => undefined)
+    // After a failure the owner's next batch is refused, and the journal is repeated.
+    await this.#inTurn(async () => open?.hasBacklog && open === this.#open && open.serve()).catch(() => undefined)
+    this.#isServingSoon = false
   }
 
   async #close(): Promise<void> {
@@ -426,14 +436,10 @@ export class MachineCopy implements StateDisk, ReplicaDisks {
   }
 
   #inTurn<T>(work: () => Promise<T>): Promise<T> {
-    return this.#turns.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error))))
-  }
-}
-
-async function* withoutFirstByte(bytes: AsyncIterable<Uint8Array>): AsyncGenerator<Uint8Array> {
-  let skipped = 1
-  for await (const piece of bytes) {
-    yield piece.subarray(skipped)
-    if (piece.length > 0) skipped = 0
+    const end = (): void => {
+      if (this.#open?.hasBacklog && !this.#isServingSoon) void this.#serveSoon()
+      this.#turnEnded.notify()
+    }
+    return this.#turns.run(() => work().catch((error: unknown) => this.#closeAfter(error).then(() => Promise.reject(error)))).finally(end)
   }
 }

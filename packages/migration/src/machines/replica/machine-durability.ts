@@ -80,9 +80,13 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     if (!(replica instanceof ReplicatedDisks)) throw new TypeError(`${id} is no machine of this driver`)
     // Known from here on, so that a record on the disk is found even if the next step fails.
     const copy = copyOf(id)
+    // The keepers of a machine that has arrived are chosen by its settings while this is under way.
+    if (replica.hasArrived) copy.record ??= { id, settings: replica.settings }
     await replica.begin(epoch, (node, question, signal) =>
       requests.request(node, { ...question, workload: id }, { timeoutMs: ANSWER_TIMEOUT_MS, signal }),
     )
+    // Disks with neither a mark nor a record would pass for the machine's newest after a crash, although a keeper has gone on.
+    if (replica.hasArrived) await site.filesOf(id).removeMark()
     primaries.set(id, replica)
     void replica.finished.then(() => primaries.get(id) === replica && primaries.delete(id))
     await copy.dropAside()
@@ -99,6 +103,7 @@ async function openCopies(site: MoveSite, run: Run, { clock, transport }: OpenPa
     disk: copyOf,
     takes: (firstByte) => firstByte === CATCH_UP_BYTE,
     own,
+    overlapsArrival: true,
     async create(spec, start) {
       // This may refuse the machine, and changes no copy.
       const machine = await run({ ...spec, durable: start.settings }, false)

@@ -1,15 +1,11 @@
-import { type ChildProcess, spawn } from 'node:child_process'
-import { once } from 'node:events'
 import { existsSync } from 'node:fs'
 import { type FileHandle, open, rename, rm, stat } from 'node:fs/promises'
-import { connect, type Socket } from 'node:net'
+import type { Socket } from 'node:net'
 import { join } from 'node:path'
-import { setTimeout as sleep } from 'node:timers/promises'
-import { HangWatch, SerialQueue, syncDirectory } from '@dwcp/base'
+import { SerialQueue, syncDirectory } from '@dwcp/base'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { ReceiveRun } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
-import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
 import { areAscending } from '../move/reuse/notes.js'
@@ -20,25 +16,18 @@ import { type BlockHashes, type BlocksQuestion, hashBlocks } from '../primary/di
 import { type CheckAnswer, FileWatch, type Reading, readDisk } from '../primary/disk-check.js'
 import { sizeOfDisk } from '../recorded-settings.js'
 import { type DiskRange, diskRefusal, hasData, NbdClient } from '../stream/nbd-client.js'
-import { reusedBuffers } from '../stream/socket-reader.js'
 import { readEntries, writeEntry } from './copy-journal.js'
-
-interface ServedDisk {
-  readonly client: NbdClient
-  readonly ended: Promise<unknown>
-  readonly server: ChildProcess
-}
+import { connectIn, dial, isAlive, type ServedDisk, serveDisk, socketOf } from './copy-server.js'
 
 /** The journal is emptied at this length, which bounds what a restart repeats. */
 export const JOURNAL_BYTES: number = 32 << 20
-/** How long the server of an earlier process may take to let go of a disk. */
-const LOCK_WAIT_MS = 5_000
-/** This node's own three connections to a disk, and one for each lane that a transport can open. */
-const MAX_CLIENTS = 67
-const POLL_MS = 4
-const SAID_CHARACTERS = 500
 
-/** A keeper's disks while it writes to them. Wait for each call before the next, and close it after any failure. */
+/**
+ * A keeper's disks while it writes to them. Wait for each call before the next, and close it after any failure.
+ *
+ * A batch is safe once it is in the journal. So around a move, whose pause must not wait for a qemu-nbd to start or end, the disks are
+ * not served, and writes wait in a backlog until `serve`.
+ */
 export class OpenCopy {
   record: CopyRecord
   readonly watch: FileWatch
@@ -53,6 +42,9 @@ export class OpenCopy {
   readonly #reads = new SerialQueue()
   /** The disks whose image has nothing further to give. */
   readonly #filled = new Set<number>()
+  /** The writes that only the journal has. It is present while the disks are not served. */
+  #backlog: DiskWrite[] | undefined = []
+  #starting: Promise<void> | undefined
   #isClosed = false
   #journal: FileHandle | undefined
   #journalBytes = 0
@@ -65,16 +57,18 @@ export class OpenCopy {
     this.#path = join(files.directory, 'kept.journal')
   }
 
-  /** Opens the disks, and repeats what an earlier process has left in the journal. */
-  static async open(files: MachineFiles, record: CopyRecord): Promise<OpenCopy> {
+  /**
+   * Opens the disks, and repeats what an earlier process has left in the journal.
+   *
+   * @param isKnownSound - Set if a QEMU has just used the disks, so that no qemu-nbd needs to show that they can be opened.
+   */
+  static async open(files: MachineFiles, record: CopyRecord, isKnownSound = false): Promise<OpenCopy> {
     const copy = new OpenCopy(files, record)
     try {
       await rm(`${copy.#path}.part`, { force: true })
-      for (const [index, path] of (await files.definedDisks()).entries()) {
-        copy.#sizes.push(await sizeOfDisk(path))
-        copy.#disks.push(await serveDisk(files, path, socketOf(index)))
-      }
+      copy.#sizes.push(...(await Promise.all((await files.definedDisks()).map(sizeOfDisk))))
       if (existsSync(copy.#path)) await copy.#replay()
+      else await (isKnownSound ? copy.watch.look() : copy.serve())
       return copy
     } catch (error) {
       await copy.close()
@@ -85,6 +79,42 @@ export class OpenCopy {
   /** Whether a qemu-nbd has ended. The disks must then be opened again, which repeats the journal. */
   get isBroken(): boolean {
     return this.#disks.some(({ server }) => !isAlive(server))
+  }
+
+  get hasBacklog(): boolean {
+    return (this.#backlog?.length ?? 0) > 0
+  }
+
+  /** Starts the qemu-nbd of each disk. Unlike the other calls, it may run at any time. */
+  startServers(): Promise<void> {
+    const start = async (): Promise<void> => {
+      for (const [index, path] of (await this.#files.definedDisks()).entries()) {
+        if (this.#isClosed) throw protocolError('the copy is closed')
+        this.#disks.push(await serveDisk(this.#files, path, socketOf(index)))
+      }
+    }
+    this.#starting ??= start()
+    return this.#starting
+  }
+
+  /** Writes the backlog to the disks, and each further batch at once. */
+  async serve(): Promise<void> {
+    await this.startServers()
+    const backlog = this.#backlog ?? []
+    this.#backlog = undefined
+    for (const write of backlog) await this.#write(write)
+  }
+
+  /** Resolves when no qemu-nbd has the disks open. The copy goes on taking batches. */
+  async stopServers(): Promise<void> {
+    await this.#starting?.catch(() => undefined)
+    const disks = this.#disks.splice(0)
+    this.#backlog ??= []
+    this.#closePiped()
+    for (const client of [...this.#readers.values(), ...disks.map((disk) => disk.client)]) client[Symbol.dispose]()
+    this.#readers.clear()
+    await Promise.allSettled(disks.map(({ ended }) => ended))
+    this.#starting = undefined
   }
 
   /** Makes a batch safe. `apply` must follow. */
@@ -137,11 +167,17 @@ export class OpenCopy {
   async commit(): Promise<void> {
     this.#closePiped()
     if (this.#staged !== undefined) {
-      await this.#staged.datasync()
-      await this.#staged.close()
-      this.#staged = undefined
+      const staged = this.#staged
+      const [{ size }] = await Promise.all([staged.stat(), staged.datasync()])
       await rename(`${this.#path}.part`, this.#path)
       await syncDirectory(this.#files.directory)
+      this.#staged = undefined
+      this.#journal = staged
+      if (this.#backlog !== undefined && size < JOURNAL_BYTES) {
+        this.#journalBytes = size
+        for await (const batch of readEntries(this.#path)) await this.apply(batch)
+        return
+      }
     }
     this.record = { ...this.record, position: this.record.position ?? { term: 0, index: 0 } }
     await this.#replay()
@@ -149,6 +185,7 @@ export class OpenCopy {
 
   /** Syncs the disks, and empties the journal. */
   async settle(): Promise<void> {
+    await this.serve()
     await Promise.all(this.#disks.map(({ client }) => client.flush()))
     await writeCopyRecord(this.#files, this.record)
     await this.#journal?.close()
@@ -161,7 +198,7 @@ export class OpenCopy {
   }
 
   async settleIfNeeded(): Promise<void> {
-    if (this.#journal !== undefined) await this.settle()
+    await (this.#journal === undefined ? this.serve() : this.settle())
   }
 
   /** Whether a restart would miss batches, because the journal or the record is gone or cut. */
@@ -175,7 +212,7 @@ export class OpenCopy {
   read(reading: Reading): Promise<CheckAnswer> {
     const { disk, lengthBytes, offsetBytes } = reading
     return this.#reads.run(async () => {
-      if (this.#isClosed || offsetBytes + lengthBytes > (this.#sizes[disk] ?? -1)) throw protocolError('a read does not fit the copy')
+      if (this.#backlog || offsetBytes + lengthBytes > (this.#sizes[disk] ?? -1)) throw protocolError('a read does not fit the copy')
       const client = this.#readers.get(disk) ?? (await this.#openReader(disk))
       return readDisk(client, reading, this.#files)
     })
@@ -183,6 +220,7 @@ export class OpenCopy {
 
   async hashes(question: BlocksQuestion): Promise<BlockHashes> {
     const { data = [], disk } = question
+    await this.serve()
     const client = this.#disks[disk]?.client
     const sizeBytes = this.#sizes[disk] ?? 0
     if (client === undefined || !areAscending(data, sizeBytes)) throw protocolError(`a question does not fit disk ${disk}`)
@@ -197,15 +235,14 @@ export class OpenCopy {
   /** Leaves the journal as it is, and resolves when no process has the disks open. */
   async close(): Promise<void> {
     this.#isClosed = true
-    this.#closePiped()
-    for (const client of this.#readers.values()) client[Symbol.dispose]()
-    for (const { client } of this.#disks) client[Symbol.dispose]()
-    await Promise.allSettled([this.#journal?.close(), this.#staged?.close(), ...this.#disks.map(({ ended }) => ended)])
+    await Promise.allSettled([this.stopServers(), this.#journal?.close(), this.#staged?.close()])
     // Best effort: the next opening deletes it too. It may be what has filled the disk.
     await rm(`${this.#path}.part`, { force: true }).catch(() => undefined)
   }
 
   async #write({ bytes, disk, ...range }: DiskWrite): Promise<void> {
+    // The bytes are only lent.
+    if (this.#backlog) return void this.#backlog.push({ disk, ...range, ...(bytes && { bytes: Buffer.from(bytes) }) })
     const client = this.#disks[disk]?.client
     if (bytes === undefined) return client?.clear(range)
     await Promise.all([client?.write([{ ...range, bytes }]), Hints.of(this.#files, disk).noteBytes(range.offsetBytes, bytes)])
@@ -225,7 +262,7 @@ export class OpenCopy {
   async #openReader(disk: number): Promise<NbdClient> {
     const client = await dial(this.#files, socketOf(disk))
     this.#readers.set(disk, client)
-    if (this.#isClosed) client[Symbol.dispose]()
+    if (this.#backlog) client[Symbol.dispose]()
     return client
   }
 
@@ -234,73 +271,8 @@ export class OpenCopy {
   }
 
   async #replay(): Promise<void> {
+    await this.serve()
     for await (const batch of readEntries(this.#path)) await this.apply(batch)
     await this.settle()
-  }
-}
-
-const isAlive = ({ exitCode, signalCode }: ChildProcess): boolean => exitCode === null && signalCode === null
-
-const socketOf = (disk: number): string => `kept${disk}.sock`
-
-/** The path of a socket may have only 107 bytes, so both sides reach the directory through a descriptor. */
-async function connectIn(directory: FileHandle, name: string): Promise<Socket> {
-  // Only a socket with buffers of its own stops reading when it is paused. Another one would take replies away from a pipe.
-  const socket: Socket = connect({ path: `/proc/self/fd/${directory.fd}/${name}`, onread: reusedBuffers(() => socket) })
-  await once(socket, 'connect')
-  return socket.pause()
-}
-
-/** Connects to a server and leaves again. */
-async function greet(files: MachineFiles, name: string): Promise<void> {
-  using _client = await dial(files, name)
-}
-
-async function dial(files: MachineFiles, name: string): Promise<NbdClient> {
-  await using directory = await open(files.directory, 'r')
-  return await NbdClient.open(await connectIn(directory, name), '')
-}
-
-/** Starts a qemu-nbd, which ends with its last client. One that hangs is killed, since the journal has all that it has not synced. */
-async function serveDisk(files: MachineFiles, path: string, name: string): Promise<ServedDisk> {
-  const directory = await open(files.directory, 'r')
-  const lateMs = performance.now() + LOCK_WAIT_MS
-  try {
-    // This ends a server that an earlier process has started and never used.
-    await Promise.race([greet(files, name).catch(() => undefined), sleep(LOCK_WAIT_MS, undefined, { ref: false })])
-    // Repeats until it serves the disk, or LOCK_WAIT_MS are over.
-    for (;;) {
-      await rm(join(files.directory, name), { force: true })
-      const words = ['-f', 'qcow2', '--discard=unmap', `--shared=${MAX_CLIENTS}`, '-k', `/proc/self/fd/3/${name}`, path]
-      const child = spawn('qemu-nbd', words, { stdio: ['ignore', 'ignore', 'pipe', directory.fd] })
-      await once(child, 'spawn').catch((error: unknown) => {
-        throw machineError(
-          'ERR_MACHINE_HOST',
-          'qemu-nbd cannot be started: install it (on Debian and Ubuntu: apt install qemu-utils)',
-          error,
-        )
-      })
-      const ended = once(child, 'close')
-      let said = ''
-      child.stderr?.on('data', (bytes: Buffer) => (said = `${said}${String(bytes)}`.slice(-SAID_CHARACTERS)))
-      let client: NbdClient | undefined
-      const watch = new HangWatch({
-        // Before the first connection, a greeting would end the server. A refused one is an answer too.
-        ask: () => (client === undefined ? Promise.reject(new Error('it is starting')) : greet(files, name).catch(() => undefined)),
-        reason: () => new Error(`the qemu-nbd of ${path} hangs`),
-        onChange: () => child.kill('SIGKILL'),
-      })
-      child.once('exit', () => watch[Symbol.dispose]())
-      while (isAlive(child)) {
-        client = await dial(files, name).catch(() => sleep(POLL_MS, undefined))
-        if (client !== undefined) return { client, ended, server: child }
-      }
-      await ended
-      if (performance.now() > lateMs || !existsSync(path))
-        throw machineError('ERR_MACHINE_DISKS', `the copy ${path} cannot be opened: ${said.trim()}`)
-      await sleep(25 * POLL_MS)
-    }
-  } finally {
-    await directory.close()
   }
 }

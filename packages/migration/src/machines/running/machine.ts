@@ -202,6 +202,10 @@ export class Machine implements HostedWorkload {
     return this.#source.standstill
   }
 
+  get readyToLeave(): Promise<void> | undefined {
+    return this.#source.readyToLeave
+  }
+
   get #record(): MachineRecord {
     return { id: this.id, run: this.#run, definition: this.#definition }
   }

@@ -24,8 +24,8 @@ import {
   programDigest,
   type StateDisk,
 } from '@dwcp/migration/durable'
-import type { DurableParts } from '../../../durable/durable-parts.js'
-import type { DurableWorkloads, LifeCycleHooks } from '../../../durable/durable-workloads.js'
+import type { DurableParts, LifeCycleHooks } from '../../../durable/durable-parts.js'
+import type { DurableWorkloads } from '../../../durable/durable-workloads.js'
 import { ForeignArrival } from '../../../workloads/handed-over.js'
 import { traitsOf } from '../../../workloads/owned-programs.js'
 import { requireNotStopped } from '../../../workloads/stopped.js'

@@ -4,8 +4,17 @@ import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes, typ
 import { releaseBody } from '@dwcp/native-rdma/memory'
 import type { DiskRange } from '../../stream/nbd-client.js'
 
-/** The extensions of a target. It takes notes; it has files in which pages of memory may lie; its replica's disks become the machine's. */
-export const EXTENSION = { notes: 'notes', names: 'names', replica: 'replica' } as const
+/** The extensions of a target. */
+export const EXTENSION = {
+  /** It takes notes. */
+  notes: 'notes',
+  /** It has files in which pages of memory may lie. */
+  names: 'names',
+  /** Its replica's disks become the machine's. */
+  replica: 'replica',
+  /** It waits for the mark of the move to reach that replica, so the mark may travel beside the last chunk. */
+  lateMark: 'latemark',
+} as const
 
 export type Word = (typeof WORDS)[number]
 export type Reused = { -readonly [Origin in keyof ReusedBytes]: number }

@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, messageOf } from '@dwcp/base'
+import { Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
   type ExportControl,
@@ -59,6 +59,8 @@ export class MachineSource {
   reusedBytes: ReusedBytes | undefined
   /** The digest of the export that the guest is paused after. */
   leftAs: Digest | undefined
+  /** Resolves when all keepers have the last writes of that guest. */
+  readyToLeave: Promise<void> | undefined
   readonly #parts: SourceParts
   readonly #exports: ExportWatch
   #isExporting = false
@@ -125,7 +127,8 @@ export class MachineSource {
       reading.resolve()
       await this.#parts.qemu.lingering
     }
-    return { ...memory, [Symbol.asyncDispose]: dispose }
+    // A copy would list the pages, which takes too long for the pause.
+    return Object.assign(memory, { [Symbol.asyncDispose]: dispose })
   }
 
   resume(definition: MachineDefinition): Promise<void> {
@@ -137,9 +140,10 @@ export class MachineSource {
 
   /** A QEMU that has handed its guest over has flushed and unlocked its disks, and never writes to them again, so it may end later. */
   async endQemu(): Promise<void> {
-    const { qemu } = this.#parts
-    if (this.#reading === undefined) await qemu.end()
-    else qemu.endAfter(this.#reading)
+    const { qemu, replica } = this.#parts
+    // The answers of a durable guest wait until this node is its keeper, and a large QEMU takes long to end.
+    if (this.#reading !== undefined || (replica && this.leftAs !== undefined)) qemu.endAfter(this.#reading ?? Promise.resolve())
+    else await qemu.end()
   }
 
   async *#export(record: MachineRecord, control: ExportControl, hang: AbortSignal): AsyncGenerator<StateChunk, void, undefined> {
@@ -147,7 +151,8 @@ export class MachineSource {
     const { definition } = record
     const { prefetchAs, since } = control
     const linked = targetWith(control, EXTENSION.replica)
-    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, linked && replica?.linkTo(linked.node))
+    const link = linked && replica?.linkTo(linked.node)
+    using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, link)
     using pages = new MemoryExport(qemu, record, control)
     this.#pages = pages
     const reused = noneReused()
@@ -160,6 +165,7 @@ export class MachineSource {
       this.#isExporting = true
       await backups.giveWay()
       over.signal.throwIfAborted()
+      if (prefetchAs === undefined) qemu.prepareToLinger()
       await activateDrives(qemu.qmp, this.#drives)
       if (prefetchAs !== undefined) {
         const oldest = this.knownStates.slice(MAX_KNOWN_STATES - 1).filter((state) => state !== since)
@@ -185,7 +191,11 @@ export class MachineSource {
         control.signal.throwIfAborted()
       }
       await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
-      await replica?.handOver(digest.value(), control.signal)
+      await replica?.handOver(digest.value())
+      this.readyToLeave = replica && passGate(replica, control.signal, link)
+      // The engine waits for it, unless the move has failed otherwise.
+      this.readyToLeave?.catch(() => undefined)
+      if (linked && !targetWith(control, EXTENSION.lateMark)) await this.readyToLeave
       pages.count(reused)
       this.leftAs = digest.value()
       yield { kind: 'final', digest: this.leftAs }
@@ -224,6 +234,7 @@ export class MachineSource {
     const { cable, condition, files, qemu } = this.#parts
     const { qmp } = qemu
     this.#pages = undefined
+    qemu.cancelLingering()
     try {
       await cable?.open()
       if ((await files.readMark())?.disks === 'arrived') await activateDisks(qemu, definition.disks.length)
@@ -238,4 +249,10 @@ export class MachineSource {
     }
     await files.removeMark()
   }
+}
+
+/** Resolves when a frame that the guest sent now would go out. @param link - Aborts when the target's own copy may have missed a write. */
+async function passGate(replica: ReplicatedDisks, signal: AbortSignal, link: AbortSignal | undefined): Promise<void> {
+  using over = new LinkedAbort(signal, link)
+  await unlessAborted(over.signal, Promise.resolve(replica.gate()))
 }

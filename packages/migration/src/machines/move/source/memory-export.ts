@@ -87,14 +87,24 @@ export class MemoryExport implements Disposable {
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
     const { block, mapped } = main
-    const pages = reader.pagesWithContent().filter((page) => page >= block.firstPage && page < block.firstPage + block.pages)
-    const memory = { pages, source: processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES) }
-    if (!isFile) return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : memory
+    const list = (): Uint32Array =>
+      reader.pagesWithContent().filter((page) => page >= block.firstPage && page < block.firstPage + block.pages)
+    const source = processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES)
+    if (!isFile) {
+      const pages = list()
+      return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : { pages, source }
+    }
     const keep = async (signal: AbortSignal): Promise<void> => {
       if (this.#record.definition.durable) await sleep(REPLICA_FIRST_MS, undefined, { signal })
-      await baselines.keep(this.#record.id, memory, signal)
+      await baselines.keep(this.#record.id, { pages: list(), source }, signal)
     }
-    return { ...memory, keep }
+    return {
+      get pages() {
+        return list()
+      },
+      source,
+      keep,
+    }
   }
 
   [Symbol.dispose](): void {

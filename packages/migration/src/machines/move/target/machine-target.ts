@@ -1,5 +1,5 @@
 import { setTimeout as sleep } from 'node:timers/promises'
-import { messageOf } from '@dwcp/base'
+import { invariant, messageOf } from '@dwcp/base'
 import {
   type Digest,
   DwcpError,
@@ -8,49 +8,79 @@ import {
   type HostingTarget,
   isDwcpError,
   type PageSink,
-  type Region,
   type StateChunk,
   type WorkloadManifest,
 } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { pipeBackend } from '@dwcp/native-rdma/pipe'
-import type { MachineDefinition } from '../../definition.js'
 import { addBitmap, readDisks, requireDefinedDisks } from '../../disks/disk-bitmaps.js'
 import { filesOfBase } from '../../disks/disk-images.js'
-import { DiskRoom, mib } from '../../disks/disk-room.js'
-import { arrivingLineage, writeLineage } from '../../disks/lineage.js'
+import { DiskRoom } from '../../disks/disk-room.js'
+import { arrivingLineage, type Lineage, writeLineage } from '../../disks/lineage.js'
 import { inspectOldCopy } from '../../disks/old-copy.js'
-import { describeMedia, readDrives } from '../../disks/open-drives.js'
 import { machineError } from '../../errors.js'
 import { CONSOLE_EXTENSION, consoleReceiver } from '../../guest/console-transfer.js'
 import { saveFlash, startGuest } from '../../guest/guest-pause.js'
-import { MachineFiles, type MachineRecord } from '../../machine-files.js'
+import type { MachineFiles, MachineRecord } from '../../machine-files.js'
 import type { Cable } from '../../network/cable.js'
 import { activateDisks } from '../../own-server.js'
-import { writeCopyRecord } from '../../primary/copy-record.js'
 import type { ReplicaDisks } from '../../primary/linked-disks.js'
 import { type Launch, QemuProcess } from '../../qemu-process.js'
 import { FORMAT_VERSION, Machine } from '../../running/machine.js'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
-import { StreamWriter, type TargetMemory } from '../../stream/stream-writer.js'
+import { StreamWriter } from '../../stream/stream-writer.js'
 import { createTransferDigest } from '../../stream/transfer-digest.js'
-import { MEMORY_STEP_BYTES } from '../describe-machine.js'
-import { findMainMemory, freeMemoryBytes } from '../guest-memory.js'
 import type { MoveSite } from '../move-site.js'
-import { readHardware, requireSameDefinition, requireSameHardware, requireSameMedia } from '../requirements.js'
+import { requireSameDefinition } from '../requirements.js'
 import { Hints, sweepHints } from '../reuse/hints.js'
 import { EXTENSION, invalid } from '../reuse/notes.js'
 import type { PageSourceFile } from '../reuse/page-source-file.js'
+import { type ArrivingMemory, requireMemory, requireSameMachine, tryBeside } from './arrival-checks.js'
 import { createForArrival, hasCopyOf, removeOldCopy, seedImagesFor, setOldCopyAside } from './arrival-disks.js'
 import { ArrivalNotes } from './arrival-notes.js'
+import { type ArrivalPlan, chooseArrival } from './choose-arrival.js'
 import { DiskImport } from './disk-import.js'
-import { hugePageBytesFor } from './huge-pages.js'
+
+/**
+ * How far an arrival has come. docs/wire/machines.md has a diagram of the exchange.
+ * - `new`, `preparing`: no QEMU waits for the machine yet.
+ * - `prepared`: one does, and no chunk has come.
+ * - `disks`: the first chunk has named the state that the disks here have, and their first pass arrives.
+ * - `memory`: QEMU's stream has begun.
+ * - `whole`: the state of the devices has come, which is the last.
+ * - `loaded`: QEMU has taken all of it, and the disks are synced.
+ * - `stored`: a prefetch has ended.
+ * - `started`: this node owns the machine, and its disks are its own whatever fails.
+ */
+type State = 'new' | 'preparing' | 'prepared' | 'disks' | 'memory' | 'whole' | 'loaded' | 'stored' | 'started'
+
+/** The states that may follow each one. An arrival can be discarded in any. */
+const NEXT: Readonly<Record<State, readonly State[]>> = {
+  new: ['preparing'],
+  preparing: ['prepared'],
+  prepared: ['disks'],
+  disks: ['memory', 'stored'],
+  memory: ['whole'],
+  whole: ['loaded'],
+  loaded: ['started'],
+  stored: [],
+  started: [],
+}
 
 interface Prepared {
   readonly record: MachineRecord
   readonly qemu: QemuProcess
   readonly disks: DiskImport
-  readonly memory: Omit<TargetMemory, 'isNew'>
+  readonly memory: ArrivingMemory
+}
+
+interface LaunchParts {
+  readonly files: MachineFiles
+  readonly launch: Launch
+  readonly lineage: Lineage
+  readonly manifest: WorkloadManifest
+  readonly record: MachineRecord
+  readonly room: DiskRoom
 }
 
 const MEMORY_SOCKET = 'in.sock'
@@ -78,10 +108,7 @@ export class MachineTarget implements HostingTarget {
   #prepared: Prepared | undefined
   #writer: StreamWriter | undefined
   #isToRun = true
-  /** Whether the first chunk has come, and has named the state that the disks here have. */
-  #isBaseChecked = false
-  /** Whether the state of the devices has come, which is the last. */
-  #isWhole = false
+  #state: State = 'new'
   #importing: Promise<unknown> | undefined
 
   constructor(site: MoveSite, replica?: ReplicaDisks) {
@@ -90,8 +117,10 @@ export class MachineTarget implements HostingTarget {
   }
 
   async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
+    this.#enter('preparing')
     try {
       await this.#prepare(manifest, onLikely)
+      this.#enter('prepared')
     } catch (error) {
       await this.discard()
       throw error
@@ -113,10 +142,12 @@ export class MachineTarget implements HostingTarget {
         isKeptByCodec &&= chunk.isPassing !== true
         await (chunk.region > 0 ? disks : baseline).write(chunk)
       }
+      if (this.#state !== 'disks') throw invalid('it is empty')
       if (isKeptByCodec) await baselines.forget([record.id])
       await this.#dropSeedImages()
       await disks.finish()
       if (this.#files?.hasDisks) this.former = name
+      this.#enter('stored')
     })
   }
 
@@ -125,7 +156,7 @@ export class MachineTarget implements HostingTarget {
     run: { readonly lengthBytes: number; readonly threads: number; readonly isUnpacked?: boolean },
   ): Promise<PageSink> {
     this.#requireOpen()
-    if (!this.#isBaseChecked) throw invalid('pages come before it says which disks they build on')
+    if (this.#state === 'prepared') throw invalid('pages come before it says which disks they build on')
     if (region > 0) return this.#require().disks.sink(region, run)
     const writer = this.#requireWriter()
     // At that rate, QEMU's page faults would cost the node's threads more than all their other work.
@@ -138,19 +169,18 @@ export class MachineTarget implements HostingTarget {
     await Promise.all([this.#prepared?.disks.flush(), this.#replica?.settle(), this.#writer?.drained(), this.#qemu?.requireAnswer()])
   }
 
-  async start({ epoch }: Grant): Promise<HostedWorkload> {
+  async start(_grant: Grant): Promise<HostedWorkload> {
+    this.#enter('started')
     const { qemu, record } = this.#require()
     const files = this.#site.filesOf(record.id)
-    // From here on the disks are the machine's own, whatever fails.
     this.#files = undefined
     const machine = new Machine(record, files, qemu, this.#site)
     await Promise.all([machine.cable?.open(), this.#replica?.close()])
     if (this.#replica && !this.#isToRun) await activateDisks(qemu, record.definition.disks.length)
     await (this.#isToRun ? startGuest(qemu.qmp) : saveFlash(qemu.qmp))
-    const { durable: settings } = record.definition
-    // Disks with neither a mark nor this record would pass for the machine's newest after a crash, although a keeper has gone on.
-    if (settings) await writeCopyRecord(files, { id: record.id, settings, position: { term: epoch, index: 0 } })
-    await files.removeMark()
+    // The mark of a durable machine goes when its copy is recorded, which its keepers need not wait for.
+    if (machine.replica) machine.replica.hasArrived = true
+    else await files.removeMark()
     this.#qemu = undefined
     this.#cable = undefined
     await this.discard()
@@ -197,55 +227,37 @@ export class MachineTarget implements HostingTarget {
     const files = this.#site.filesOf(id)
     const run = requires['run']
     if (run === undefined) throw invalid('it does not name its run')
-    const copy = await inspectOldCopy(files, id, run)
+    const record = { id, run, definition }
     const lineage = arrivingLineage(manifest)
-    if (!(await this.#replica?.isCurrent(requires['links'] ?? ''))) this.#replica = undefined
-    const isLinked = this.#replica !== undefined
-    const former = !isLinked && copy?.state !== undefined && `room ${copy.state}` in requires ? copy.state : undefined
     const room = new DiskRoom(id, files.directory)
     this.#room = room
-    const neededBytes = isLinked ? 0 : Number(requires[`room ${former ?? 'whole'}`])
-    const freedBytes = former === undefined ? (copy?.fileBytes ?? 0) : 0
-    // The disks begin from an old copy in an unknown state only if there is room for both.
-    const fitsBeside = (): Promise<boolean> =>
-      room.reserve(neededBytes).then(
-        () => true,
-        () => false,
-      )
-    const usesCopy = !isLinked && former === undefined && (await hasCopyOf(files, lineage)) && (await fitsBeside())
-    if (!usesCopy) await room.reserve(neededBytes - freedBytes)
+    const oldCopy = await inspectOldCopy(files, id, run)
+    const plan = chooseArrival({
+      hasCurrentReplica: (await this.#replica?.isCurrent(requires['links'] ?? '')) === true,
+      oldCopy: oldCopy && { ...oldCopy, isOfSameDisks: await hasCopyOf(files, lineage) },
+      roomFor: (state) => (`room ${state}` in requires ? Number(requires[`room ${state}`]) : undefined),
+      availableBytes: await room.availableBytes(),
+      hasDisks: definition.disks.length > 0,
+      hasBaseline: this.#site.baselines.find(id) !== undefined,
+      hasAddon: pipeBackend().kind === 'native',
+    })
+    await room.reserve(plan.roomBytes)
     await requireMemory(definition)
-    const record = { id, run, definition }
     // A refusal leaves an old copy as it was, so a QEMU with empty disks is asked before the copy makes room.
-    if (former === undefined && copy !== undefined) await tryBeside(files, record, launch, manifest)
-    this.former = former
-    if (isLinked) this.extensions.push(EXTENSION.replica)
-    const hasSourceFiles = definition.disks.length > 0 || this.#site.baselines.find(id) !== undefined
-    if (hasSourceFiles && pipeBackend().kind === 'native') this.extensions.push(EXTENSION.names)
+    if (plan.disksFrom !== 'known state' && oldCopy !== undefined) await tryBeside(files, record, launch, manifest)
+    if (plan.disksFrom === 'replica') this.extensions.push(EXTENSION.replica, EXTENSION.lateMark)
+    else this.#replica = undefined
+    if (plan.looksForPages) this.extensions.push(EXTENSION.names)
+    this.former = plan.state
     onLikely?.()
-    if (former === undefined) {
-      this.#files = files
-      if (usesCopy) await setOldCopyAside(files)
-      await createForArrival(files, record, lineage, isLinked)
-      if (usesCopy) await room.reserve(neededBytes)
-    }
-    const qemu = await QemuProcess.launch(files, launch)
-    this.#qemu = qemu
-    // An old disk names the base that it was made over, which may be another file by now.
-    if (former !== undefined) requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
-    const memory = await requireSameMachine(qemu, definition, manifest)
-    if (former !== undefined) {
-      this.#files = files
-      await Promise.all([files.writeMark({ disks: 'copy', state: former, isArriving: true }), files.writeRecord(record)])
-      await writeLineage(files, lineage)
-    }
+    const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, room })
     // The frames of the pause arrive before the guest does.
     this.#cable = this.#site.network.cableOf(record, qemu)
     await Promise.all([
       qemu.qmp.setCapabilities({ events: true, 'late-block-activate': true }),
       qemu.qmp.call('migrate-incoming', { uri: `unix:${qemu.pathOf(MEMORY_SOCKET)}` }),
     ])
-    const sizes = isLinked ? [] : definition.disks.map(({ size }) => size)
+    const sizes = plan.disksFrom === 'replica' ? [] : definition.disks.map(({ size }) => size)
     const seedImages = await seedImagesFor(files, record, lineage)
     this.#prepared = {
       record,
@@ -253,6 +265,30 @@ export class MachineTarget implements HostingTarget {
       memory,
       disks: await DiskImport.open({ qemu, files, sizes, seedImages, signal: this.#connections.signal }),
     }
+  }
+
+  /** Gives a new QEMU the disks of the plan, and compares it with the source's. */
+  async #launch({ disksFrom, roomBytes, state }: ArrivalPlan, parts: LaunchParts): Promise<Pick<Prepared, 'memory' | 'qemu'>> {
+    const { files, launch, lineage, manifest, record, room } = parts
+    const { definition } = record
+    if (disksFrom !== 'known state') {
+      this.#files = files
+      if (disksFrom === 'old copy') await setOldCopyAside(files)
+      await createForArrival(files, record, lineage, disksFrom === 'replica')
+      // The reservation has counted from what the directory held before.
+      if (disksFrom === 'old copy') await room.reserve(roomBytes)
+    }
+    const qemu = await QemuProcess.launch(files, launch)
+    this.#qemu = qemu
+    // An old disk names the base that it was made over, which may be another file by now.
+    if (disksFrom === 'known state') requireDefinedDisks(await readDisks(qemu.qmp, definition), files, definition)
+    const memory = await requireSameMachine(qemu, definition, manifest)
+    if (disksFrom === 'known state') {
+      this.#files = files
+      await Promise.all([files.writeMark({ disks: 'copy', state, isArriving: true }), files.writeRecord(record)])
+      await writeLineage(files, lineage)
+    }
+    return { memory, qemu }
   }
 
   async #import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
@@ -270,11 +306,12 @@ export class MachineTarget implements HostingTarget {
         await this.#dropSeedImages()
         const socket = await qemu.connect(MEMORY_SOCKET, this.#connections.signal)
         this.#writer = await StreamWriter.open(socket, chunk.bytes, { ...memory, isNew })
+        this.#enter('memory')
       } else if (chunk.kind === 'pages') {
         if (chunk.placed === undefined) await this.#writer.pages(chunk.pages, chunk.bytes)
       } else {
         if (!this.#notes.isConfirmed) throw invalid('its source has not confirmed the pages that this node has placed')
-        this.#isWhole = true
+        this.#enter('whole')
         this.#isToRun = chunk.bytes[0] === 1
         // The devices find the disks as the guest has left them.
         await Promise.all([
@@ -283,8 +320,10 @@ export class MachineTarget implements HostingTarget {
         ])
       }
     }
-    if (!this.#isWhole) throw invalid('it ends before the state of the devices')
-    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value()), this.#replica?.settle(digest.value())])
+    if (this.#state !== 'whole') throw invalid('it ends before the state of the devices')
+    const finished = this.#replica?.finish(digest.value(), this.#connections.signal)
+    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value()), finished])
+    this.#enter('loaded')
     return digest.value()
   }
 
@@ -301,11 +340,10 @@ export class MachineTarget implements HostingTarget {
     }
     for await (const chunk of chunks) {
       onChunk?.(chunk)
-      if (this.#isBaseChecked) {
+      if (this.#state !== 'prepared') {
         if (!(await this.#notes.take(chunk, parts))) yield chunk
-      } else if (chunk.kind !== 'opaque' || Buffer.from(chunk.bytes).toString().split(' ')[1] !== (this.former ?? ''))
-        throw invalid('it builds on other disks than this node has')
-      this.#isBaseChecked = true
+      } else if (chunk.kind === 'opaque' && Buffer.from(chunk.bytes).toString().split(' ')[1] === (this.former ?? '')) this.#enter('disks')
+      else throw invalid('it builds on other disks than this node has')
     }
     this.#notes.replies.end()
   }
@@ -349,66 +387,22 @@ export class MachineTarget implements HostingTarget {
     }
   }
 
+  #enter(state: State): void {
+    invariant(NEXT[this.#state].includes(state), `an arrival that is ${this.#state} does not become ${state}`)
+    this.#state = state
+  }
+
   #requireWriter(): StreamWriter {
     if (this.#writer === undefined) throw invalid('memory comes before its list of blocks')
     return this.#writer
   }
 
   #requireOpen(): void {
-    if (this.#isWhole) throw invalid('there is more after the state of the devices')
+    if (this.#state === 'whole' || this.#state === 'loaded') throw invalid('there is more after the state of the devices')
   }
 
   #require(): Prepared {
     if (this.#prepared === undefined) throw new Error('the target of a machine has not been prepared')
     return this.#prepared
   }
-}
-
-/** Makes the checks that need a QEMU in a directory of their own. A node that crashes meanwhile finds an arrival there, and drops it. */
-async function tryBeside({ directory }: MachineFiles, record: MachineRecord, launch: Launch, manifest: WorkloadManifest): Promise<void> {
-  const files = new MachineFiles(`${directory}.trial`)
-  let qemu: QemuProcess | undefined
-  try {
-    await createForArrival(files, record)
-    qemu = await QemuProcess.launch(files, launch)
-    await requireSameMachine(qemu, record.definition, manifest)
-  } finally {
-    await qemu?.end()
-    await files.remove()
-  }
-}
-
-/** Compares what a waiting QEMU would give the guest with what it has on the source. */
-async function requireSameMachine(
-  qemu: QemuProcess,
-  definition: MachineDefinition,
-  { regions, requires }: WorkloadManifest,
-): Promise<Prepared['memory']> {
-  const [main, hardware, drives] = await Promise.all([
-    findMainMemory(qemu),
-    readHardware(qemu.qmp, definition),
-    readDrives(qemu.qmp, definition),
-  ])
-  requireSameHardware(hardware, requires, definition)
-  await requireSameMedia(() => describeMedia(qemu, definition, drives), requires, definition.file)
-  const lengthBytes = hardware.blocks.find(({ name }) => name === main?.name)?.size ?? 0
-  return { region: memoryOf(regions, definition, hardware.memoryBytes), main: main && { ...main, lengthBytes } }
-}
-
-/** Returns the region of the memory, if all regions are those of the definition. */
-function memoryOf(regions: readonly Region[], { disks }: MachineDefinition, ownMemoryBytes: number): Region {
-  const [memory, ...others] = regions
-  const fits = ({ image, maxLengthBytes, pageBytes }: Region, index: number): boolean =>
-    pageBytes === PAGE_BYTES && image === false && maxLengthBytes === disks[index]?.size
-  if (memory?.pageBytes !== PAGE_BYTES || memory.maxLengthBytes > ownMemoryBytes + 2 * MEMORY_STEP_BYTES)
-    throw invalid('its memory is too large')
-  if (others.length !== disks.length || !others.every(fits)) throw invalid('its disks are not those of the definition')
-  return memory
-}
-
-async function requireMemory(definition: MachineDefinition): Promise<void> {
-  const { memory, name } = definition
-  const freeBytes = freeMemoryBytes() + (await hugePageBytesFor(definition))
-  const message = `there is no room for ${name}: it needs ${mib(memory)} of memory, and ${mib(freeBytes)} are available`
-  if (memory > freeBytes) throw machineError('ERR_MACHINE_NO_ROOM', message)
 }

@@ -21,7 +21,14 @@ const MKE2FS = '/sbin/mke2fs'
 const BOOT_OF_REDIS = "return string.match(redis.call('INFO', 'server'), 'run_id:(%x+)')"
 /** A client gives its connection up after this silence. */
 const SILENCE_MS = 10_000
+/** How many times each end of a move renames or deletes a file from the pause until the former owner is a replica, at most. */
+const PAUSE_STEPS = 14
+/** A trap whose step never comes has sprung by then. */
+const TRAP_MS = 5_000
 const eventually = eventuallyWithin(240_000, 100)
+
+/** What a process does at the step: see pause-trap.mjs. */
+type Trap = 'node' | 'host' | 'wait'
 
 interface Status {
   readonly workloads: readonly WorkloadStatus[]
@@ -79,6 +86,23 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
       hosts.cut(undefined)
     }
     const moment = (): Promise<void> => delay(random() * 4000)
+    /** Moves the machine, mostly to its replica, and causes a fault on one end at a step of the pause. */
+    const inPause = async (owner: HostName, trap: Trap, after: (victim: HostName, to: HostName) => Promise<unknown>): Promise<void> => {
+      const keepers = (await hosts.call<Status>(owner, 'status')).workloads[0]?.durable?.keepers ?? []
+      const isToReplica = random() < 0.75
+      const to = othersOf(owner).find((name) => keepers.includes(name) === isToReplica) ?? pick(othersOf(owner))
+      const victim = pick([owner, to])
+      const step = Math.floor(random() * PAUSE_STEPS)
+      const sprung = hosts.call<string>(victim, 'trap', { step, trap }).catch(() => 'its death')
+      const moving = move(owner, to).catch(() => undefined)
+      // A move that fails before its pause springs no trap.
+      const when = await Promise.race([sprung, moving.then(() => delay(TRAP_MS, 'no pause'))])
+      if (FAULTS > Object.keys(faults).length)
+        process.stderr.write(`   ${victim}, on the way to ${to}${isToReplica ? ', its replica' : ''}, at step ${step}: ${when}\n`)
+      if (when === 'no pause') await killFor(victim, false, moment)
+      else await after(victim, to)
+      await moving
+    }
     // A short run has the first ones.
     const faults: Readonly<Record<string, (owner: HostName) => Promise<unknown>>> = {
       move: (owner) => move(owner),
@@ -95,6 +119,12 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
         await killFor(pick([owner, to]), true, moment)
         await moving
       },
+      'in the pause, kill a node': (owner) => inPause(owner, 'node', (victim) => killFor(victim, false, moment)),
+      'in the pause, kill a host': (owner) => inPause(owner, 'host', (victim) => killFor(victim, true, moment)),
+      'in the pause, kill both hosts': (owner) =>
+        inPause(owner, 'wait', (_, to) => Promise.all([owner, to].map((name) => killFor(name, true, moment)))),
+      'in the pause, kill a guest': (owner) => inPause(owner, 'wait', (victim) => hosts.kill(victim, { guest: true })),
+      'in the pause, cut a host off': (owner) => inPause(owner, 'wait', (victim) => cutFor(victim, () => delay(random() * 6000))),
       async 'kill all hosts'() {
         await Promise.all(HOSTS.map((name) => hosts.kill(name, { node: true, guest: true })))
         await Promise.all(HOSTS.map((name) => moment().then(() => hosts.start(name))))
@@ -131,8 +161,8 @@ test.skipIf(!canRunGuest || !existsSync(MKE2FS))(
     const done = new Map<string, number>()
     try {
       const names = Object.keys(faults)
-      // Kills, cuts and moves are equally likely, however many sorts each has.
-      const kinds = ['kill', 'cut', 'move'].map((verb) => names.filter((name) => name.startsWith(verb)))
+      // Kills, cuts and moves are equally likely, however many sorts each has. Half of all faults come in the pause of a move.
+      const kinds = ['kill', 'cut', 'move', 'in', 'in', 'in'].map((verb) => names.filter((name) => name.startsWith(verb)))
       await answers(20)
       for (let index = 0; index < FAULTS && judge.faults.length === 0; index++) {
         const name = names[index] ?? pick(pick(kinds))

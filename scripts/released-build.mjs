@@ -8,7 +8,8 @@ export const FIRST_RELEASE = '4e39338'
 export const SECOND_RELEASE = '0cf2094'
 export const THIRD_RELEASE = '443ea252'
 export const FOURTH_RELEASE = 'f9060e00'
-export const LAST_RELEASE = 'abbbe3a3'
+export const FIFTH_RELEASE = 'abbbe3a3'
+export const LAST_RELEASE = '4089dbed'
 
 const ADDON = join('packages', 'native-rdma', 'build', 'Release')
 

@@ -8,9 +8,11 @@ import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type Build, testMovesBetweenBuilds, twoBuilds } from './two-builds.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
-/** The long form also takes the three releases before the last. */
+const FIFTH_RELEASE = process.env['DWCP_FIFTH_RELEASE'] ?? ''
+/** The long form also takes the three releases before 3.2.0. */
 const RELEASES = {
   'the last release': RELEASED,
+  ...(FIFTH_RELEASE !== '' && { abbbe3a3: FIFTH_RELEASE }),
   ...(IS_WHOLE && {
     f9060e00: process.env['DWCP_FOURTH_RELEASE'] ?? '',
     '443ea252': process.env['DWCP_THIRD_RELEASE'] ?? '',

@@ -9,7 +9,8 @@ import type { Loose } from './web/draw.ts'
 import { STORING } from './web/stored.ts'
 
 const THIRD_RELEASE = process.env['DWCP_THIRD_RELEASE'] ?? ''
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+/** 3.2.0 exports keys in no standard form. */
+const RELEASES = { 'the last release': process.env['DWCP_RELEASED'] ?? '', '3.2.0': process.env['DWCP_FIFTH_RELEASE'] ?? '' }
 
 async function buildBy(release: string, text: string): Promise<Uint8Array> {
   const folder = await mkdtemp(join(tmpdir(), 'dwcp released '))
@@ -25,11 +26,12 @@ test.skipIf(THIRD_RELEASE === '')('URLs, queries and headers in the heap of a re
   expect(former.upgrade(await buildText(STORING)).call('read')).toEqual(['https://a/b?c=1#d', '1', ['1', 'ä b'], ['a=1', 'b=2'], 'b', true])
 })
 
-test.skipIf(RELEASED === '')(
-  'the keys of a released program, and the bytes that it has exported, work after an upgrade and back',
-  async () => {
+test.for(Object.entries(RELEASES))(
+  'the keys of a program of %s, and the bytes that it has exported, work after an upgrade and back',
+  async ([_name, release], { skip }) => {
+    skip(release === '')
     const text = await readFile(new URL('classes/keys.ts', import.meta.url), 'utf8')
-    const released = await buildBy(RELEASED, text)
+    const released = await buildBy(release, text)
     const today = await buildText(text)
     const data = new Uint8Array(16)
     let host = new Host(released)

@@ -7,7 +7,7 @@ import { WAIT } from '../durable-nodes.ts'
 import { processesIn } from '../qemu-processes.ts'
 import { twoBuilds } from '../two-builds.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FIFTH_RELEASE'] ?? ''
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (id: string, ...words: readonly string[]): Promise<string> => dwcp('today', ...words, '--dir', directoryOf(id))
 const hasQemu = (await inspectHost()).problem === undefined

@@ -1,5 +1,7 @@
 // A Linux guest that writes to its memory and its disk moves between a release and today. `npm run test:released` runs this.
 import { once } from 'node:events'
+import { rmSync } from 'node:fs'
+import { join } from 'node:path'
 import { describe, expect, test } from 'vitest'
 import { fillGuest, openGuestLab, startGuestClient } from '../../src/guest.ts'
 import { lastObject } from '../command-line.ts'
@@ -7,8 +9,12 @@ import { WAIT } from '../durable-nodes.ts'
 import { type Build, twoBuilds } from '../two-builds.ts'
 import { canRunGuest } from './two-nodes.ts'
 
-/** 3.1.0 has no pipe, so its machines take another path. */
-const RELEASES = { 'the last release': process.env['DWCP_RELEASED'] ?? '', '3.1.0': process.env['DWCP_FOURTH_RELEASE'] ?? '' }
+/** 3.2.0 does not say what it lacks and 3.1.0 has no pipe, so their machines take other paths. */
+const RELEASES = {
+  'the last release': process.env['DWCP_RELEASED'] ?? '',
+  '3.2.0': process.env['DWCP_FIFTH_RELEASE'] ?? '',
+  '3.1.0': process.env['DWCP_FOURTH_RELEASE'] ?? '',
+}
 const RECORDS = 500
 const GUEST = { disks: [{ size: '64MiB' }], kernelArgs: ['init_on_free=1'] }
 /** On a fast link pages travel as they are. On a slow one they are encoded, and the way back builds on a baseline. */
@@ -65,6 +71,8 @@ describe.each(Object.entries(RELEASES))('with %s', (_name, released) => {
       // The machine outlives its node, and the next one adopts it.
       for (const { child } of nodes) child.kill('SIGKILL')
       await Promise.all(nodes.map(({ child }) => once(child, 'exit')))
+      // The baseline of the first visit would make the way there as cheap as the way back.
+      rmSync(join(directoryOf(away), 'machines', '.stock'), { recursive: true, force: true })
       await startNodes(LINKS[1])
       await expect.poll(() => on(home, 'ps'), WAIT).toMatch(/guest +running/)
       const there = await move(home, away)

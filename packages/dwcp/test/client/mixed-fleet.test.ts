@@ -1,5 +1,5 @@
-// The variables below name builds of the last release, of f9060e00, of 443ea252 and of 0cf2094, whose clients and nodes run in this process
-// beside today's. Only `npm run test:long` builds 0cf2094.
+// The variables below name builds of the last release, of abbbe3a3, of f9060e00, of 443ea252 and of 0cf2094, whose clients and nodes run in
+// this process beside today's. Only `npm run test:long` builds 0cf2094.
 import { join } from 'node:path'
 import { pathToFileURL } from 'node:url'
 import { eventually } from '@dwcp/compliance'
@@ -13,6 +13,7 @@ import { Chain } from './chain.ts'
 import { type Build, openStage } from './stage.ts'
 
 const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const FIFTH_RELEASE = process.env['DWCP_FIFTH_RELEASE'] ?? ''
 const FOURTH_RELEASE = process.env['DWCP_FOURTH_RELEASE'] ?? ''
 const THIRD_RELEASE = process.env['DWCP_THIRD_RELEASE'] ?? ''
 const SECOND_RELEASE = process.env['DWCP_SECOND_RELEASE'] ?? ''
@@ -99,12 +100,23 @@ describe.skipIf(RELEASED === '').each(['plaintext', 'TLS'])('with the last relea
   })
 })
 
-const FEATURES: readonly Feature[] = ['forwarded-orders', 'holds', 'levels', 'awaited-shards', 'copy-checks', 'ordered-upgrades']
+const FEATURES: readonly Feature[] = [
+  'forwarded-orders',
+  'holds',
+  'levels',
+  'awaited-shards',
+  'copy-checks',
+  'ordered-upgrades',
+  'declared-images',
+  'settings-of-sleepers',
+  'named-modules',
+]
 
 for (const [release, folder, supported] of [
   ['0cf2094', SECOND_RELEASE, []],
   ['443ea252', THIRD_RELEASE, ['forwarded-orders', 'holds']],
   ['f9060e00', FOURTH_RELEASE, ['forwarded-orders', 'holds', 'levels', 'awaited-shards']],
+  ['abbbe3a3', FIFTH_RELEASE, FEATURES.slice(0, FEATURES.indexOf('settings-of-sleepers'))],
   ['the last release', RELEASED, FEATURES],
 ] as const)
   test.runIf(folder)(`a node says what a node of ${release} supports`, { timeout: 180_000 }, async () => {

@@ -8,7 +8,7 @@ import { processesIn } from '../../qemu-processes.ts'
 import { twoBuilds } from '../../two-builds.ts'
 import { canBoot, writeScriptImage } from '../script-image.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FIFTH_RELEASE'] ?? ''
 const { directoryOf, start } = twoBuilds(RELEASED)
 
 async function on(id: string, ...words: readonly string[]): Promise<string> {

@@ -5,7 +5,7 @@ import { processesIn } from '../../qemu-processes.ts'
 import { twoBuilds } from '../../two-builds.ts'
 import { canBoot, writeScriptImage } from '../script-image.ts'
 
-const RELEASED = process.env['DWCP_RELEASED'] ?? ''
+const RELEASED = process.env['DWCP_FIFTH_RELEASE'] ?? ''
 const WAIT = { timeout: 120_000, interval: 500 }
 const { directoryOf, dwcp, start } = twoBuilds(RELEASED)
 const on = (id: string, command: string, ...words: readonly string[]): Promise<string> =>

@@ -23,6 +23,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/cli/test/machines/interrupted.scenario.test.ts',
   'packages/cli/test/machines/snapshots.scenario.test.ts',
   'packages/cli/test/recovery.scenario.test.ts',
+  'packages/cli/test/released-4089dbed.scenario.test.ts',
   'packages/cli/test/released-abbbe3a3.scenario.test.ts',
   'packages/cli/test/revert.scenario.test.ts',
   'packages/cli/test/service/systemd.scenario.test.ts',

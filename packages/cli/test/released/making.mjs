@@ -36,16 +36,17 @@ const nodes = []
 export const dwcp = (line, input) => execFileSync(process.execPath, [main, ...line.split(' ')], { ...options, input })
 export const shell = (script) => execFileSync('sh', ['-c', script], { cwd, maxBuffer: 2 ** 30 })
 
-/** Packs what `fill` has written. */
-export async function makeArchive(commit, fill) {
+/** Packs what `fill` has written. A machine that keeps the file `pid` counts as cut short, and starts again with its node. */
+export async function makeArchive(commit, fill, { keepsPids = false } = {}) {
   try {
     await fill()
   } finally {
     await crash()
   }
+  if (keepsPids) shell('for file in */machines/*/pid.killed; do mv $file $(dirname $file)/pid; done')
   // The POSIX format keeps the exact times, by which a node knows that nobody has written to an old copy.
   const tidy =
-    'rm -rf kernel image state; find . \\( -name lock -o -name pid -o -type s \\) -delete; find . -name "*.wal" -exec fallocate -d {} \\;'
+    'rm -rf kernel image state; find . \\( -name lock -o -name pid.killed -o -type s \\) -delete; find . -name "*.wal" -exec fallocate -d {} \\;'
   writeFileSync(
     join(import.meta.dirname, `data-${commit}.tar.br`),
     brotliCompressSync(shell(`${tidy}; tar -cS --format=posix --owner=0 --group=0 ./*`), {
@@ -60,7 +61,7 @@ export async function crash() {
   const running = nodes.splice(0).filter((node) => node.exitCode === null && node.signalCode === null)
   for (const node of running) node.kill('SIGKILL')
   await Promise.all(running.map((node) => once(node, 'exit')))
-  shell('for file in */machines/*/pid; do [ ! -s $file ] || kill -9 $(cat $file); rm -f $file; done')
+  shell('for file in */machines/*/pid; do [ ! -s $file ] || { kill -9 $(cat $file); mv $file $file.killed; }; done')
 }
 
 export function write(name, content) {

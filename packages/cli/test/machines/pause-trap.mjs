@@ -6,8 +6,8 @@ import { syncBuiltinESMExports } from 'node:module'
 import { basename, dirname, join } from 'node:path'
 import { setTimeout as delay } from 'node:timers/promises'
 
-/** A step that has not come by then is taken to be this moment, in which the former owner's disks still lag behind its journal. */
-const LAST_MS = 700
+/** A step that has not come so long after the last one is taken to be this moment. The former owner's disks then lag behind its journal. */
+const LAST_MS = 900
 /** How long a step waits for what the parent does. */
 const WAIT_MS = 100
 
@@ -28,6 +28,7 @@ export function armTrap({ step, trap }) {
     let timer
     const spring = async (name) => {
       clearTimeout(timer)
+      steps = Number.POSITIVE_INFINITY
       replace(plain)
       if (trap === 'host') killGuest(directory)
       if (trap !== 'wait') process.kill(process.pid, 'SIGKILL')
@@ -36,12 +37,14 @@ export function armTrap({ step, trap }) {
     }
     const watched = (name) => async (path, other) => {
       const changed = String(name === 'rename' ? other : path)
-      if (directory !== undefined && changed.startsWith(directory) && steps++ === step) await spring(`${name} ${basename(changed)}`)
+      const isStep = directory !== undefined && changed.startsWith(directory)
+      if (isStep && steps++ === step) await spring(`${name} ${basename(changed)}`)
       await plain[name](path, other)
+      if (isStep && steps <= step) timer.refresh()
       if (directory !== undefined || name !== 'rename' || basename(changed) !== 'mark.json') return
       if (JSON.parse(readFileSync(changed, 'utf8')).disks === 'copy') return
       directory = dirname(changed)
-      timer = setTimeout(() => void spring('after the last step'), LAST_MS)
+      timer = setTimeout(() => void spring(`after ${steps} steps`), LAST_MS)
     }
     replace({ rename: watched('rename'), rm: watched('rm') })
   })

@@ -117,6 +117,21 @@ test('rounds with little to send do not lower the path’s rate', () => {
   expect(path.sum).toBeGreaterThan(0.7 * 60e6)
 })
 
+test('an object that trickles through a queue of others is not held to its own rate when it has more to send', () => {
+  const path = new Path(4, 60e6, 10e6)
+  path.offered = 0.001
+  path.run(1000)
+  path.lateMs = 50
+  path.run(2000)
+  path.offered = 1
+  path.run(2 * path.baseMs)
+  expect(path.sum).toBeGreaterThanOrEqual(40e6)
+  // Once it keeps its streams busy, it is limited to what they have delivered.
+  path.capacity = 20e6
+  path.run(3000)
+  expect(path.sum).toBeLessThan(1.3 * 20e6)
+})
+
 test('a new stream gets as large a share as the others', () => {
   const path = new Path(8, 40e6, 10e6)
   path.run(3000)

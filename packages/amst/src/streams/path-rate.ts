@@ -31,6 +31,9 @@ const QUEUE_SHARE = 0.06
 const BASE_MS = 10_000
 /** If a round never empties the queue and still delivers less than this share of the known rate, the path has become slower. */
 const SHRUNK = 0.6
+/** The streams trickle if nothing has waited to be sent for most of about so many rounds. */
+const TRICKLE_ROUNDS = 4
+const TRICKLE_SHARE = 0.5
 /** Over shorter spans the clock's resolution distorts the rates. */
 const LEAST_SPAN_MS = 5
 /** The smallest rate of a stream. With less, it could not measure its path. */
@@ -51,7 +54,7 @@ interface Tick {
  * Limits the total rate of a session's streams on one path, by the model of BBR (Cardwell et al., 2016). Each stream's own BBR aims at the
  * best rate that the stream has ever had. Together these exceed the path's rate, and the queue in front of it stays full. So once there is
  * a queue, the total is limited to what the path delivers, and each stream gets its share. While there is no queue, losses are random and
- * the streams are not limited.
+ * the streams are not limited. Nor are they while they trickle: a queue is then that of others, and their rate says nothing of the path.
  */
 export class PathRate {
   #ticks: readonly Tick[] = []
@@ -78,6 +81,8 @@ export class PathRate {
   #queueMs = 0
   /** Whether there was nothing to send at some moment of this round. Then the round does not show how much the path can carry. */
   #isStarved = false
+  /** The moving average of the share of time in which bytes have waited to be sent. */
+  #busyShare = TRICKLE_SHARE
 
   /** The best total rate of the last rounds. */
   get bytesPerSecond(): number {
@@ -115,13 +120,19 @@ export class PathRate {
     const [rttMs = 0] = rtts
     const tick = { timeMs, delivered: new Map(samples.map(({ serial, deliveredBytes }) => [serial, deliveredBytes])) }
     this.#bases = [...this.#bases.filter((base) => base.timeMs > timeMs - BASE_MS && base.rttMs < rttMs), { timeMs, rttMs }]
+    const spanMs = timeMs - (this.#ticks.at(-1)?.timeMs ?? timeMs)
     this.#ticks = [...this.#ticks.filter((past) => past.timeMs >= timeMs - this.#roundMs * 1.5), tick]
     // Until the first queue is found, most streams have not measured it yet. A low quartile is then a better sign than the minimum.
     const queueMs = (this.#hasFoundQueue ? rttMs : (rtts[rtts.length >> 2] ?? 0)) - this.#baseMs
     this.#queueMs = queueMs
     this.#mostQueueMs = Math.max(this.#mostQueueMs, queueMs)
     this.#leastQueueMs = Math.min(this.#leastQueueMs, queueMs)
-    this.#isStarved ||= samples.every(({ notSentBytes }) => notSentBytes === 0)
+    const isBusy = samples.some(({ notSentBytes }) => notSentBytes > 0)
+    this.#isStarved ||= !isBusy
+    const weight = spanMs / (TRICKLE_ROUNDS * this.#roundMs)
+    // Nothing is measured between two objects, so the next one may be of either kind.
+    this.#busyShare = weight > 1 ? TRICKLE_SHARE : this.#busyShare + weight * (Number(isBusy) - this.#busyShare)
+    if (this.#busyShare < TRICKLE_SHARE) return this.#isLimited ? this.#lift() : undefined
     if (!this.#isLimited && queueMs > this.#queueBoundMs) {
       this.#isLimited = true
       if (this.#hasFoundQueue) {
@@ -148,7 +159,11 @@ export class PathRate {
     if (!this.#isLimited) return undefined
     this.#isLimited = this.#round !== JUDGED_ROUND || (this.#isDoubted ? queueMs : this.#mostQueueMs) > this.#queueBoundMs
     this.#isDoubted = false
-    if (this.#isLimited) return this.#parts(this.#gain(queueMs))
+    return this.#isLimited ? this.#parts(this.#gain(queueMs)) : this.#lift()
+  }
+
+  #lift(): ReadonlyMap<number, number> {
+    this.#isLimited = false
     this.#hasFoundQueue = false
     return new Map([...this.#shares.keys()].map((serial) => [serial, Number.POSITIVE_INFINITY]))
   }

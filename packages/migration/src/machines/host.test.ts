@@ -7,6 +7,7 @@ import { afterAll, expect, onTestFinished, test, vi } from 'vitest'
 import { prepareFirmware } from './disks/built-in-drives.ts'
 import { inspectHost, qemuProgram, runTool } from './host.ts'
 import { hugePageBytesFor } from './move/target/huge-pages.ts'
+import { holdArguments } from './switchover-hold.ts'
 
 const { problem } = await inspectHost()
 const folder = mkdtempSync(join(tmpdir(), 'dwcp-host-'))
@@ -21,6 +22,19 @@ test('the QEMU of RHEL is used only if the PATH has none', () => {
   expect(qemuProgram(ofRhel)).toBe(ofRhel)
   writeFileSync(join(folder, 'qemu-system-x86_64'), '')
   expect(qemuProgram(ofRhel)).toBe('qemu-system-x86_64')
+})
+
+test.runIf(process.platform === 'linux')('QEMU is asked how it is held only once, and again when it has been replaced', async () => {
+  onTestFinished(() => void vi.unstubAllEnvs())
+  const bin = mkdtempSync(join(folder, 'bin-'))
+  const install = (properties: string) =>
+    writeFileSync(join(bin, 'qemu-system-x86_64'), `#!/bin/sh\necho >>${bin}/runs\necho "${properties}"\n`, { mode: 0o755 })
+  vi.stubEnv('PATH', `${bin}:${process.env['PATH']}`)
+  install('')
+  expect([await holdArguments(), await holdArguments()]).toEqual([[], []])
+  expect(readFileSync(join(bin, 'runs'), 'utf8')).toBe('\n')
+  install('  switchover-ack-legacy=<bool>')
+  expect(await holdArguments()).toEqual(['-global', 'migration.switchover-ack-legacy=on'])
 })
 
 test.runIf(problem === undefined)('a firmware in qcow2, as Fedora has it, is taken, and one of another size is passed over', async () => {

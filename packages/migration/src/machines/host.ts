@@ -28,8 +28,13 @@ const INSTALL = `install QEMU ${OLDEST} or later (on Debian and Ubuntu: apt inst
 
 /** The program that runs machines. */
 export function qemuProgram(fallback: string = RHEL_QEMU): string {
-  const isOnPath = (process.env['PATH'] ?? '').split(':').some((folder) => existsSync(join(folder, QEMU)))
-  return !isOnPath && existsSync(fallback) ? fallback : QEMU
+  return qemuPath(fallback) === fallback && existsSync(fallback) ? fallback : QEMU
+}
+
+/** The file of {@link qemuProgram}, if there is one. */
+export function qemuPath(fallback: string = RHEL_QEMU): string {
+  const paths = (process.env['PATH'] ?? '').split(':').map((folder) => join(folder, QEMU))
+  return paths.find((path) => existsSync(path)) ?? fallback
 }
 
 /** Asks the programs of QEMU what they are. It never rejects. */

@@ -2,21 +2,33 @@
 // from the target, and until then goes on with its passes for as long as the guest runs.
 import type { Socket } from 'node:net'
 import * as v from 'valibot'
-import { qemuProgram, runTool } from './host.js'
+import { stampOf } from './file-content.js'
+import { qemuPath, qemuProgram, runTool } from './host.js'
 import type { Qmp } from './qmp.js'
 
 const LEGACY = 'switchover-ack-legacy'
 const SWITCHOVER_ACK = Uint8Array.of(0, 7, 0, 0)
 const Capabilities = v.array(v.object({ capability: v.string() }))
 
+/** What the program with this path and stamp has answered. */
+let asked: { readonly program: string; readonly hold: readonly string[] } | undefined
+
 /**
  * The arguments with which `switchover-ack` holds every machine. A QEMU that has this property otherwise waits only if a device asks it
- * to, and one that lacks it refuses to start with it. So it is asked at each start, since it may have been replaced meanwhile.
+ * to, and one that lacks it refuses to start with it. Asking delays a move, so it is done again only when the program has been replaced.
  */
 export async function holdArguments(): Promise<readonly string[]> {
-  // A QEMU that cannot be run says so when it is launched.
-  const properties = await runTool(qemuProgram(), ['-device', 'migration,help']).catch(() => '')
-  return properties.includes(` ${LEGACY}=`) ? ['-global', `migration.${LEGACY}=on`] : []
+  try {
+    const path = qemuPath()
+    const program = JSON.stringify([path, await stampOf(path)])
+    if (asked?.program === program) return asked.hold
+    const properties = await runTool(qemuProgram(), ['-device', 'migration,help'])
+    asked = { program, hold: properties.includes(` ${LEGACY}=`) ? ['-global', `migration.${LEGACY}=on`] : [] }
+    return asked.hold
+  } catch {
+    // A QEMU that cannot be run says so when it is launched.
+    return []
+  }
 }
 
 /** Makes QEMU go on with its passes for as long as it can. @returns whether it opens a return path, on which it needs a goodbye */

@@ -121,7 +121,7 @@ function writeRandomImage(path: string, bytes: number): Promise<void> {
     const random = createCipheriv('aes-128-ctr', Buffer.alloc(16), Buffer.alloc(16))
     const raw = join(folder, 'disk.raw')
     const zeros = Buffer.alloc(PIECE_BYTES)
-    for (let written = 0; written < bytes; written += PIECE_BYTES) await appendFile(raw, random.update(zeros))
+    for (let written = 0; written < bytes; written += PIECE_BYTES) await appendFile(raw, random.update(zeros.subarray(0, bytes - written)))
     await runProgram('qemu-img', ['convert', '-f', 'raw', '-O', 'qcow2', raw, path])
   })
 }

@@ -100,9 +100,9 @@ export function startNodeProcess(stage: Pick<Stage, 'wan'>, side: WanSide): Peer
   return startPeer(new URL('node-process.js', import.meta.url), ([node = '', ...rest]) => aroundFor(stage, side)([node, ...flags, ...rest]))
 }
 
-export function describe({ rounds, pause, reusedBytes }: MigrationReport): string {
+export function describe({ lanes, rounds, pause, reusedBytes }: MigrationReport): string {
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
   const had = Object.entries(reusedBytes ?? {}).flatMap(([origin, bytes]) => (bytes > 0 ? [`${origin} ${mib(bytes)} MiB; `] : []))
-  return `${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
+  return `${lanes === undefined ? '' : `${lanes} lanes; `}${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
 }

@@ -21,7 +21,7 @@ export interface ServerPlan {
   readonly recipe: ServerRecipe
   readonly link: WanSettings
   readonly isDurable?: boolean
-  /** How many random bytes the disk has behind the guest's file system. */
+  /** How many random bytes the disk has behind the guest's file system. @defaultValue none, or some for a replica */
   readonly extraBytes?: number
   /** Whether the link's rate is limited only when the replica is made. The nodes then expect too much of it. @defaultValue false */
   readonly isLimitedLate?: boolean
@@ -45,11 +45,14 @@ const LOWER: readonly Metric[] = Object.entries({
 const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second', better: 'higher', exact: false }]
 /** The client works before a move and after it, since the emulator must translate the guest's code again in each new process. */
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
+/** The first copy of a disk takes the link for about this long, by which the nodes measure it. All but those bytes come from a local image. */
+const FIRST_COPY_SECONDS = 2
 const UNLIMITED = { rateBitsPerSecond: 0 } as const satisfies WanSettings
 
-/** Moves a server while its client works. Both nodes have the image as which its disk began. */
+/** Moves a server while its client works. Without a replica, both nodes have the image as which its disk began. */
 export function serverCase(name: string, plan: ServerPlan, movers: readonly Mover[]): Case {
-  return caseOf(name, plan, movers, measureRun)
+  const copiedMiB = plan.isDurable ? Math.ceil((FIRST_COPY_SECONDS * (plan.link.rateBitsPerSecond ?? 0)) / 8 / 2 ** 20) : 0
+  return caseOf(name, { extraBytes: copiedMiB * 2 ** 20, ...plan }, movers, measureRun)
 }
 
 /** Compares the move of a server with the plan's `extraBytes` with the same move without them. */
@@ -88,7 +91,9 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   const stage = stageOf(run, temporary, wan)
   using meter = await openMoveMeter(stage.lab)
   await using moving = await mover.start({ ...stage, lab: meter.lab })
+  const started = secondsSince(beganMs)
   await moving.replicaOn?.('b')
+  const replicated = secondsSince(beganMs)
   // The copies of the disk must not be written out during the move.
   await runProgram('sync', ['--file-system', temporary.directory])
   await wan.set(link)
@@ -114,7 +119,9 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
     const random = `driver=qcow2,force-share=on,file.filename=${await randomImage(extraBytes)}`
     await runProgram('qemu-img', ['compare', '-U', '--image-opts', random, extraPartOf(moving.disksOn('b')[0] ?? '', run)])
   }
-  console.error(`  set up in ${setUp} s, checked in ${secondsSince(movedMs)} s`)
+  console.error(
+    `  started after ${started} s, copied after ${replicated} s, set up after ${setUp} s, checked in ${secondsSince(movedMs)} s`,
+  )
   return measurement
 }
 
@@ -153,7 +160,8 @@ function stageOf(run: Run, { directory, folder }: MachineFolder, wan: WanLab): S
   const { extraBytes = 0, isDurable, server } = run
   const diskBytes = [server.diskBytes]
   const define: Stage['lab']['define'] = async ({ args = [] } = {}) => {
-    const definition = { ...server.definition, args: [...server.definition.args, ...args] }
+    const disks = server.definition.disks.map((disk) => (isDurable ? { ...disk, from: server.disk } : disk))
+    const definition = { ...server.definition, disks, args: [...server.definition.args, ...args] }
     // The state was saved with QEMU's default processor.
     await writeFile(join(folder, 'guest.json'), JSON.stringify({ ...definition, cpu: 'qemu64' }))
     return { folder, definition }

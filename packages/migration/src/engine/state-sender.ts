@@ -272,10 +272,10 @@ export class StateSender {
 
   /** Syncs take very different times, so the next round of a durable workload may leave less although the last ones did not. */
   #isWorthRepeating({ downtimeMsPredicted }: MigrationRound, remainingBytes: number): boolean {
-    const { link, options, isDurable, workload } = this.#parts
+    const { options, isDurable, workload } = this.#parts
     if (!isDurable || this.#repeatedRounds >= MAX_REPEATED_ROUNDS || this.#rounds.length >= options.maxRounds) return false
-    // No round shortens the fixed part of a pause.
-    if (workload.timing && downtimeMsPredicted - link.forecast().rttMs < 2 * workload.timing.fixedPauseMs) return false
+    // A guest always has a working set, so a further round would leave as much as the last.
+    if (workload.timing) return false
     // A downtime that only just fits may not fit again.
     return remainingBytes > SMALL_ROUND_BYTES && 2 * downtimeMsPredicted < options.downtimeMs
   }

@@ -5,19 +5,21 @@ import { closeSync } from 'node:fs'
 import type { Socket } from 'node:net'
 import { ByteReader, ByteWriter, Deferred, unlessAborted } from '@dwcp/base'
 import type { Address, Clock, Lanes } from '@dwcp/interface'
-import { type TcpInfo, takeDescriptor, tcpInfo } from '@dwcp/native-rdma/socket'
+import { setCongestionControl, type TcpInfo, takeDescriptor, tcpInfo } from '@dwcp/native-rdma/socket'
 import { streamSecrets } from '@dwcp/native-rdma/stream'
 import { amstError } from '../errors.js'
 import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { TICKET_BYTES } from '../protocol/relay-messages.js'
 import type { LaneOpener } from '../session/lane-opener.js'
 import type { Session } from '../session/session-types.js'
+import { isFar } from '../streams/path-mode.js'
 import { answerLimit, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
 
 interface LaneSession extends Pick<Session, 'handle' | 'request'> {
   readonly remote: Address
   readonly origin: { readonly isCaller: boolean }
+  readonly sender: { readonly isWideArea: boolean }
 }
 
 interface LaneParts {
@@ -36,6 +38,7 @@ export class SessionLanes implements LaneOpener {
   readonly #session: LaneSession
   readonly #parts: LaneParts
   readonly #isLocal: boolean
+  readonly #isFar: boolean
   /** What takes the connections that show a ticket, by that ticket. Only a listener has any. */
   readonly #awaited = new Map<string, (index: number, socket: Socket) => void>()
   /** A number for each open lane, by its descriptor. They are negative, so that none is the serial number of a stream. */
@@ -47,6 +50,7 @@ export class SessionLanes implements LaneOpener {
     this.#session = session
     this.#parts = parts
     this.#isLocal = first.localAddress === first.remoteAddress
+    this.#isFar = isFar(first)
   }
 
   totals(): readonly (readonly [serial: number, info: TcpInfo])[] {
@@ -137,6 +141,8 @@ export class SessionLanes implements LaneOpener {
     const lanes = Array.from({ length: count }, async (_, serial) => {
       const descriptor = takeDescriptor(await connect(serial, limit.signal))
       descriptors.add(descriptor)
+      // A few connections that take each loss for congestion would not fill a long path.
+      if (this.#isFar && this.#session.sender.isWideArea) setCongestionControl(descriptor, 'bbr')
       this.#serials.set(descriptor, --this.#lastSerial)
       return { descriptor, ...(shared && { secrets: streamSecrets({ shared, serial, isCaller }) }) }
     })

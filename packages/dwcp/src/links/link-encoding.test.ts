@@ -28,7 +28,13 @@ test.each<[string, Link, string, number | undefined]>([
   ['a class that is configured stays', { mode: 'datacenter', isForced: true, forecast: GIGABIT }, 'datacenter', GIGABIT],
 ])('%s', (_, { forecast = 0, imageBytes = GIB, isForced, isInMemory = false, mode, probed }, profile, bytesPerSecond) => {
   const encoding = linkEncoding({
-    links: { isNear: () => true, mode: () => mode, isInMemory: () => isInMemory, estimatedBytesPerSecond: () => probed },
+    links: {
+      isNear: () => true,
+      fewStreamsReach: () => true,
+      mode: () => mode,
+      isInMemory: () => isInMemory,
+      estimatedBytesPerSecond: () => probed,
+    },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: forecast } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
     forced: isForced ? mode : undefined,
@@ -43,7 +49,13 @@ test.each<[string, number, boolean, boolean]>([
   ['a far gigabit', GIGABIT, false, false],
 ])('whether a pipe is used: %s', (_, probed, isNear, isPiped) => {
   const { outrunsDeltas } = linkEncoding({
-    links: { isNear: () => isNear, mode: () => 'internet', isInMemory: () => false, estimatedBytesPerSecond: () => probed },
+    links: {
+      isNear: () => isNear,
+      fewStreamsReach: () => true,
+      mode: () => 'internet',
+      isInMemory: () => false,
+      estimatedBytesPerSecond: () => probed,
+    },
     advisor: { forecast: () => ({ shareBytesPerSecond: { p50: 0 } }) } as unknown as RateAdvisor,
     clock: { monotonicMs: () => 0 },
     forced: undefined,
@@ -51,4 +63,26 @@ test.each<[string, number, boolean, boolean]>([
   })
   expect(outrunsDeltas('b')).toBe(isPiped)
   expect(outrunsDeltas('b', true)).toBe(isNear)
+})
+
+test.each<[string, number, boolean, boolean]>([
+  ['100 Mbit/s', 12e6, true, true],
+  ['a link that only many streams fill', 12e6, false, false],
+  ['a link that needs deltas', 5.9e6, true, false],
+  ['a link whose rate is not known', 0, true, false],
+])('whether a pipe leads to a far replica: %s', (_, probed, isReached, isPiped) => {
+  const { outrunsDeltas } = linkEncoding({
+    links: {
+      isNear: () => false,
+      fewStreamsReach: () => isReached,
+      mode: () => 'internet',
+      isInMemory: () => false,
+      estimatedBytesPerSecond: () => probed,
+    },
+    advisor: { forecast: () => ({ shareBytesPerSecond: { p50: 0 } }) } as unknown as RateAdvisor,
+    clock: { monotonicMs: () => 0 },
+    forced: undefined,
+    keepableBytes: 4 * GIB,
+  })
+  expect([outrunsDeltas('b', false, true), outrunsDeltas('b')]).toEqual([isPiped, false])
 })

@@ -4,7 +4,7 @@ import { setBounded } from './bounded-map.js'
 import { FASTER_THAN_PACKING_BYTES_PER_SECOND, LAN_BYTES_PER_SECOND, type Links } from './link-monitor.js'
 
 interface LinkEncodingParts {
-  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'isInMemory' | 'isNear' | 'mode'>
+  readonly links: Pick<Links, 'estimatedBytesPerSecond' | 'fewStreamsReach' | 'isInMemory' | 'isNear' | 'mode'>
   readonly advisor: Pick<RateAdvisor, 'forecast'>
   readonly clock: Pick<Clock, 'monotonicMs'>
   /** The class that the configuration gives to all links. It then also decides whether a baseline is kept. */
@@ -14,12 +14,17 @@ interface LinkEncodingParts {
 }
 
 export interface LinkEncoding extends Required<Pick<CodecOptions, 'profile' | 'shareBytesPerSecond'>> {
-  /** Whether a link is too fast for an encoder of page deltas to keep up with it. One slow probe does not undo `wasFast`. */
-  readonly outrunsDeltas: (link: LinkId, wasFast?: boolean) => boolean
+  /**
+   * Whether a link is too fast for an encoder of page deltas to keep up with it. One slow probe does not undo `wasFast`. `hasReplica` says
+   * that both hosts are also busy with finding a machine's pages on its disks.
+   */
+  readonly outrunsDeltas: (link: LinkId, wasFast?: boolean, hasReplica?: boolean) => boolean
 }
 
 /** An encoder needs the whole processor to keep up with this rate. A busy host also measures a gigabit as less than 50 MB/s. */
 const PIPE_BYTES_PER_SECOND = 20e6
+/** The same for a move to a replica. On a slower link, deltas shorten the pause by more than the encoder delays the move. */
+const REPLICA_PIPE_BYTES_PER_SECOND = 6e6
 /** Encoders ask several times for each batch, and links are sampled once a second. */
 const FORECAST_REUSE_MS = 100
 
@@ -53,10 +58,12 @@ export function linkEncoding(parts: LinkEncodingParts): LinkEncoding {
       if (rate >= LAN_BYTES_PER_SECOND && imageBytes > keepableBytes) return 'datacenter'
       return mode === 'datacenter' ? 'hybrid' : mode
     },
-    outrunsDeltas: (link, wasFast = false) =>
-      forced !== undefined || (rateOf(link) === 0 && !wasFast)
-        ? links.mode(link) === 'datacenter'
-        : (wasFast || rateOf(link) >= PIPE_BYTES_PER_SECOND) && links.isNear(link),
+    outrunsDeltas(link, wasFast = false, hasReplica = false) {
+      const rate = rateOf(link)
+      if (forced !== undefined || (rate === 0 && !wasFast)) return links.mode(link) === 'datacenter'
+      if (hasReplica && rate >= REPLICA_PIPE_BYTES_PER_SECOND && links.fewStreamsReach(link, rate)) return true
+      return (wasFast || rate >= PIPE_BYTES_PER_SECOND) && links.isNear(link)
+    },
     // The profile `datacenter` packs nothing without a rate.
     shareBytesPerSecond: (link) => [rateOf(link)].find((rate) => rate > 0 && Number.isFinite(rate)),
   }

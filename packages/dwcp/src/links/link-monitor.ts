@@ -46,6 +46,8 @@ export interface Links extends Disposable {
   isInMemory(peer: NodeId): boolean
   /** Whether the round trip is that of a local network, on which a few plain connections reach the link's rate. */
   isNear(peer: NodeId): boolean
+  /** Whether a few connections reach this rate. On a far link they need BBR, which bears losses, and buffers that last a round trip. */
+  fewStreamsReach(peer: NodeId, bytesPerSecond: number): boolean
   /**
    * The link's rate by its last probe, or by the last traffic that filled it. It errs towards too much: an encoder then fills the link,
    * which corrects it. One that expects too little packs harder, and never finds out.
@@ -86,6 +88,9 @@ export const FASTER_THAN_PACKING_BYTES_PER_SECOND: number = 400e6
 export const LAN_BYTES_PER_SECOND: number = 50e6
 /** A burst may have passed a traffic shaper, so it counts for no more than the payload of a gigabit port. */
 const BURST_BYTES_PER_SECOND = 0.94e9 / 8
+
+/** The most that one connection has under way with Linux's default buffers. */
+const STREAM_WINDOW_BYTES = 3 << 20
 
 const PROBE_CHANNEL = 'probe'
 /** How long a probe should take: long enough to get past slow start on a short path, and short enough to disturb nobody. */
@@ -248,6 +253,11 @@ export function createLinks(parts: {
       up.has(peer) || watched?.carrier(peer) !== undefined || (classifiers.get(peer)?.averages.samples ?? 0) > 0 ? mode(peer) : undefined,
     isInMemory,
     isNear: (peer) => !isFar(peer),
+    fewStreamsReach(peer, bytesPerSecond) {
+      const { minRttMs = 0, streams = [] } = watched?.sessionStats(peer) ?? {}
+      const hasBbr = streams.some(({ congestionControl }) => congestionControl === 'bbr')
+      return !isFar(peer) || (hasBbr && (bytesPerSecond * minRttMs) / 1000 <= STREAM_WINDOW_BYTES)
+    },
     use(peer, purpose = 'work') {
       const former = used.get(peer)
       if (former !== 'work' && (former === undefined || purpose !== 'joining')) setBounded(used, peer, purpose)

@@ -252,7 +252,7 @@ function asHosted(workload: Workload): HostedWorkload {
 async function openCodec({ clock, isV1, logger, network: { advisor, links }, options, own }: NodeContext): Promise<{
   readonly codec: PageCodec
   readonly rateOf: (peer: NodeId) => number | undefined
-  readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
+  readonly usesPipe: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
 }> {
   const { baselineBytes = DEFAULT_BASELINE_BYTES, baselineStoreBytes = DEFAULT_BASELINE_STORE_BYTES, encodingChoice, mode } = options
   const keepableBytes = Math.max(baselineBytes, baselineStoreBytes)
@@ -277,7 +277,7 @@ async function openCodec({ clock, isV1, logger, network: { advisor, links }, opt
   return {
     codec,
     rateOf: byRate.shareBytesPerSecond,
-    usesPipe: (peer, isWayBack) => !isV1('compression') && !isV1('transport') && pipes(peer, isWayBack),
+    usesPipe: (...asked) => !isV1('compression') && !isV1('transport') && pipes(...asked),
   }
 }
 

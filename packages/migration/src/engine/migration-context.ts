@@ -26,7 +26,7 @@ export interface MigrationContext {
   /** See `MigratorOptions.linkNamed`. */
   readonly linkNamed: ((peer: NodeId) => Promise<void>) | undefined
   /** See `MigratorOptions.usesPipe`. */
-  readonly usesPipe: (peer: NodeId, isWayBack?: boolean) => boolean
+  readonly usesPipe: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
   /** See `MigratorOptions.rateOf`. */
   readonly rateOf: (peer: NodeId) => number | undefined
   /** The node from which each workload has come through a pipe. */

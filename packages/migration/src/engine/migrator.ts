@@ -62,9 +62,10 @@ export interface MigratorOptions {
   /**
    * Whether pages go to a peer through native threads and connections of their own, where both ends and the driver can do that. It pays on
    * links that are faster than an encoder of page deltas. `isWayBack` says that the workload has come from that peer through a pipe, and
-   * only a pipe can use the baseline that it has left there. @defaultValue to no peer
+   * only a pipe can use the baseline that it has left there. `hasReplica` says that the peer has the disks of this machine, and
+   * with them much of its memory, so that a pipe pays on slower links too. @defaultValue to no peer
    */
-  readonly usesPipe?: (peer: NodeId, isWayBack?: boolean) => boolean
+  readonly usesPipe?: (peer: NodeId, isWayBack?: boolean, hasReplica?: boolean) => boolean
   /** The bytes a second that the link to a peer carries, by which a driver decides what is worth looking for. @defaultValue not known */
   readonly rateOf?: (peer: NodeId) => number | undefined
   readonly clock?: Clock

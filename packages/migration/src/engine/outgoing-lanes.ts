@@ -1,7 +1,9 @@
 import type { Lanes, NodeId, Workload, WorkloadManifest } from '@dwcp/interface'
 import type { MigrationContext } from './migration-context.js'
+import { isDurable } from './migration-messages.js'
 import { openPeerLanes } from './pages/peer-pipe.js'
 import { PIPE_EXTENSION } from './pages/pipe-frame.js'
+import type { HeldStates } from './prepare-target.js'
 
 interface WantedLanes {
   readonly workload: Workload
@@ -10,6 +12,8 @@ interface WantedLanes {
   readonly migration: string
 }
 
+/** The extension by which a target says that it will run a machine on the disks of its replica. */
+export const REPLICA_EXTENSION = 'replica'
 /** The session carries a smaller workload in less time than lanes take to open. */
 const LEAST_BYTES = 8 << 20
 
@@ -20,6 +24,8 @@ export class OutgoingLanes implements Disposable {
   readonly #context: MigrationContext
   readonly #wanted: WantedLanes
   #opening: Promise<Lanes | undefined> | undefined
+  /** Whether the link is too slow for lanes, unless the target has the workload's disks. */
+  #needsReplica = false
   #isOver = false
 
   /** Call this when the target has been asked to prepare. @param classified - Resolves when the link has been measured. */
@@ -31,10 +37,12 @@ export class OutgoingLanes implements Disposable {
   }
 
   /** Returns undefined if this host, the workload, the link or the target leaves the pages to the session. */
-  async take(extensions: readonly string[]): Promise<Lanes | undefined> {
+  async take({ baselines, extensions }: HeldStates): Promise<Lanes | undefined> {
     if (!extensions.includes(PIPE_EXTENSION)) return undefined
     try {
-      return await this.#open()
+      const lanes = await this.#open()
+      // Only an encoder makes deltas against a baseline.
+      return this.#needsReplica && (!extensions.includes(REPLICA_EXTENSION) || baselines.length > 0) ? undefined : lanes
     } catch (error) {
       const { to, workload } = this.#wanted
       this.#context.logger.warn(
@@ -54,7 +62,10 @@ export class OutgoingLanes implements Disposable {
     const { manifest, migration, to, workload } = this.#wanted
     const open = async (): Promise<Lanes | undefined> => {
       const isLarge = manifest.regions.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) >= LEAST_BYTES
-      const usesPipe = (): boolean => this.#context.usesPipe(to, this.#context.pipedFrom.get(workload) === to)
+      const isWayBack = this.#context.pipedFrom.get(workload) === to
+      const mayHaveReplica = isDurable(manifest) && workload.timing !== undefined
+      this.#needsReplica = !this.#context.usesPipe(to, isWayBack)
+      const usesPipe = (): boolean => this.#context.usesPipe(to, isWayBack, mayHaveReplica)
       return isLarge && usesPipe() && (await workload.canPipe?.())
         ? openPeerLanes({ ...this.#context, usesPipe }, to, { name: migration, class: 'migration' })
         : undefined

@@ -134,7 +134,7 @@ export class OutgoingMigration {
     using lanes = new OutgoingLanes(this.#context, { workload, manifest, to: this.to, migration }, classified)
     const first = await Promise.race([preparing, this.#preview(lanes, { manifest, migration, prepared: preparing }, signal)])
     await linkNamed?.(this.to)
-    const taken = await lanes.take(first.extensions)
+    const taken = await lanes.take(first)
     try {
       using pipe = taken && new PipeSender(this.#context, first, taken)
       return await this.#attempt(grant, first, pipe, signal)

@@ -192,8 +192,8 @@ describe.skipIf(host.problem !== undefined)('the space for baselines', { timeout
 })
 
 describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_000 }, () => {
-  async function openKept({ hasImages = false, takeOverMs = 30_000 } = {}) {
-    const trio = await openTrio(definition)
+  async function openKept({ hasImages = false, takeOverMs = 30_000, keys = {}, node = {} } = {}) {
+    const trio = await openTrio({ ...definition, ...keys }, node)
     const [a] = trio.sites
     await Promise.all(trio.sites.map((site) => provide(site, hasImages || site === a)))
     await a.node.run({ machine: 'vm' }, { durable: { takeOverMs } })
@@ -232,6 +232,28 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
       expect(existsSync(`${to.directory}.kept`)).toBe(false)
     }
     expect((await stat(replica.disk)).ino).toBe(ino)
+  })
+
+  test.each([
+    ...WAYS.map(({ way, node }) => ({ how: `through ${way}`, node, args: [] })),
+    { how: 'also if that takes no page while it places', node: { mode: 'datacenter' }, args: ['-mem-path', '.'] },
+  ])('sends what its own disks lack before its replica has looked for anything, $how', async ({ args, node }) => {
+    const { a, replica } = await openKept({ keys: { args: [...definition.args, ...args] }, node })
+    let hintedBytes = 0
+    const counting = async function* (chunks: AsyncIterable<StateChunk>) {
+      for await (const chunk of chunks) {
+        if (chunk.kind === 'opaque' && Buffer.from(chunk.bytes).toString().startsWith('hints '))
+          hintedBytes += ((chunk.bytes.length - 'hints '.length) / 10) * 4096
+        yield chunk
+      }
+    }
+    let sentBytes = 0
+    const sentSome = () => expect.poll(() => sentBytes, SOON).toBeGreaterThan(0)
+    const report = await moveChecked(a, replica, { onProgress: ({ rawBytes }) => (sentBytes = rawBytes) }, (target) => ({
+      import: (chunks) => target.import(acting(counting(chunks), 'place', sentSome)),
+    }))
+    expect(report.reusedBytes?.memoryFromDisks).toBe(CACHE.lengthBytes)
+    expect(hintedBytes).toBeLessThan(1.01 * CACHE.lengthBytes)
   })
 
   test('moves to its replica while it is paused, and gets a replica there', async () => {

@@ -1,7 +1,14 @@
 import { randomBytes } from 'node:crypto'
-import { expect, test } from 'vitest'
+import { mkdtempSync, rmSync, truncateSync, writeFileSync } from 'node:fs'
+import { tmpdir } from 'node:os'
+import { join } from 'node:path'
+import { loadHash } from '@dwcp/native-rdma/hash'
+import { pipeBackend } from '@dwcp/native-rdma/pipe'
+import { expect, onTestFinished, test } from 'vitest'
 import { BoundedImage } from '../source/bounded-image.ts'
+import { readDiskFilter } from './disk-filter.ts'
 import { LookingBudget } from './looking-budget.ts'
+import { presentPages } from './present-pages.ts'
 import { encodeHints, WantedPages } from './wanted-pages.ts'
 
 const MIB_PAGES = 256
@@ -25,6 +32,30 @@ test('each wanted page is found once, at the first place that has its hint and l
     [9, 12_288],
   ])
   expect(() => new WantedPages([Buffer.alloc(11)])).toThrow('cut off')
+})
+
+test('pages that were only read are not looked at, and shared ones only where they may have content', () => {
+  const flags = { untouched: 0, own: 0x81, swapped: 0x40, zerosOrMerged: 0x80, hugeZerosOrOfFile: 0xa0, ownOfFile: 0xa1 }
+  const entries = Uint8Array.from(Object.values(flags).flatMap((last) => [0, 0, 0, 0, 0, 0, 0, last]))
+  const present = (sharing: 'none' | 'merged' | 'file') => [...presentPages(entries, 0, sharing)].map((page) => Object.keys(flags)[page])
+  expect(present('none')).toEqual(['own', 'swapped', 'ownOfFile'])
+  expect(present('merged')).toEqual(['own', 'swapped', 'zerosOrMerged', 'ownOfFile'])
+  expect(present('file')).toEqual(Object.keys(flags).slice(1))
+})
+
+test.runIf(pipeBackend().kind === 'native')('the filter of a disk has its pages, and is given up if over 128 MiB lack hints', async () => {
+  const folder = mkdtempSync(join(tmpdir(), 'dwcp-filter-'))
+  onTestFinished(() => rmSync(folder, { recursive: true }))
+  const path = join(folder, 'disk')
+  const read = () => readDiskFilter([{ path, kind: 'disk' }], new AbortController().signal)
+  expect(await read()).toBeUndefined()
+  const pages = [1, 2, 3].map((byte) => Buffer.alloc(4096, byte))
+  writeFileSync(path, Buffer.concat(pages.slice(0, 2)))
+  truncateSync(path, 128 << 20)
+  const [mayHave, hash] = await Promise.all([read(), loadHash()])
+  expect(pages.map((page) => mayHave?.(Buffer.from(hash.xxh3_128(page)).readUInt32LE()))).toEqual([true, true, false])
+  truncateSync(path, (128 << 20) + 4096)
+  expect(await read()).toBeUndefined()
 })
 
 test('looking ends when the link would have been quicker, but not before it has seen enough to know', () => {

@@ -10,25 +10,33 @@ import { copyRuns, type MappedBlock, openPlacedPages, type PlacedPages, processS
 import { pageRange } from '../../../engine/pages/page-lists.js'
 import { protocolError } from '../../../replication/messages.js'
 import { MAIN_BLOCK, PAGE_BYTES, type PagesChunk, type RamBlock } from '../../stream/stream-format.js'
+import type { DiskFilter } from './disk-filter.js'
 import { hintsOf } from './hints.js'
 import { LOOKING_THREADS, LookingBudget } from './looking-budget.js'
 import { bytesOf, noteOf, numbersOf, type Reused, releaseRun } from './notes.js'
 import { REPLY } from './place-memory.js'
+import { anonymousSharing, presentPages } from './present-pages.js'
 import { encodeHints } from './wanted-pages.js'
+
+interface HashedPages {
+  readonly pages: Uint32Array
+  readonly hashes: Uint8Array
+}
 
 /** A link that has not been measured is taken for one on which packing no longer pays. */
 const UNPACKED_BYTES_PER_SECOND = 400e6
 /** A slower link carries pages at about this multiple of its rate. */
 const PACKING_RATIO = 2
 const STEP_PAGES = 1 << 15
-/** The bits in the last byte of an entry of `pagemap` that say that a page is in memory, or in swap. */
-const HAS_CONTENT = 0xc0
-/** In anonymous memory, only the kernel's huge page of zeros has this last byte. All that QEMU has only read is mapped to it. */
-const HUGE_ZEROS = 0xa0
+/**
+ * With at most so many hinted pages, the others are sent before the target has replied. One that cannot take them while it places then
+ * holds them up for less time than would count as a stall.
+ */
+const EARLY_PAGES = 1 << 18
 const KEY_BYTES = 16
 const REPLIED_BYTES = 4 + 16
 /**
- * So many of the last hinted pages wait until the target has placed all. They are more than QEMU's socket holds, so its first pass does not
+ * So many of the last pages with content wait until the target has placed all. They are more than QEMU's socket holds, so its first pass does not
  * end before that: it would count what is left too early, and one that cannot be held would stop its guest.
  */
 const HELD_PAGES = 256
@@ -40,7 +48,7 @@ export class NamedMemory implements Disposable {
   readonly placed: PlacedPages
   /** How many pages the target has placed. Some of them may turn out to differ. */
   placedPages = 0
-  /** Whether the target has said which pages it lacks, and takes them. */
+  /** Whether pages may be sent: the target has said which it lacks, or this side knows. */
   hasBegun = false
   readonly #key = randomBytes(KEY_BYTES)
   readonly #block: RamBlock
@@ -64,21 +72,31 @@ export class NamedMemory implements Disposable {
     this.placed = openPlacedPages(block.firstPage + block.pages, this.#key)
   }
 
-  /** Yields the hints, and has the target begin. */
-  async *begin(signal: AbortSignal): AsyncGenerator<StateChunk> {
+  /**
+   * Yields the hints, and has the target begin.
+   *
+   * @param filtering - Tells what the target may have, if this node has the same files. Other pages get no hint.
+   */
+  async *begin(signal: AbortSignal, filtering?: Promise<DiskFilter | undefined>): AsyncGenerator<StateChunk> {
     const linkRate = this.#target.bytesPerSecond ?? UNPACKED_BYTES_PER_SECOND
     const bytesPerSecond = Math.max(linkRate, Math.min(PACKING_RATIO * linkRate, UNPACKED_BYTES_PER_SECOND))
     let last: readonly number[] = []
-    for await (const { hashes, pages } of this.#hashes(bytesPerSecond, signal)) {
-      yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), last.at(-1) ?? 0))
+    let lastHinted = 0
+    for await (const hashed of this.#hashes(bytesPerSecond, signal)) {
+      last = [...last, ...hashed.pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
+      const mayHave = await filtering
+      const { hashes, pages } = mayHave ? filtered(hashed, mayHave) : hashed
+      yield noteOf('hints', ...encodeHints(pages, hintsOf(hashes), lastHinted))
+      lastHinted = pages.at(-1) ?? lastHinted
       this.placed.expect(pages)
       this.#expectedPages += pages.length
-      last = [...last, ...pages.subarray(-HELD_PAGES)].slice(-HELD_PAGES)
     }
     this.#heldFrom = last[0] ?? 0
     // The pages of an earlier block could not be read again.
     if (this.#block.firstPage === 0) this.placed.holdFrom(this.#heldFrom)
     yield noteOf('place', this.#key, new ByteWriter().float64(bytesPerSecond).finish())
+    // The target places no page without a hint, so nearly all that it lacks can go at once.
+    if ((await filtering) && this.#expectedPages <= EARLY_PAGES) this.#settle(false)
   }
 
   /** Whether the target seems to have any of the pages. */
@@ -157,24 +175,22 @@ export class NamedMemory implements Disposable {
   }
 
   /** Hashes the pages with content while the guest runs, for as long as that is much quicker than the link. */
-  async *#hashes(
-    bytesPerSecond: number,
-    signal: AbortSignal,
-  ): AsyncGenerator<{ readonly pages: Uint32Array; readonly hashes: Uint8Array }> {
+  async *#hashes(bytesPerSecond: number, signal: AbortSignal): AsyncGenerator<HashedPages> {
     const { address, name, pid } = this.#mapped
     const { firstPage, pages: blockPages } = this.#block
-    const zeros = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
+    const [firstOfZeros, secondOfZeros] = numbersOf((await loadHash()).xxh3_128(new Uint8Array(PAGE_BYTES)))
+    const sharing = name === MAIN_BLOCK ? anonymousSharing() : 'file'
     const budget = new LookingBudget(bytesPerSecond)
     try {
       await using map = await open(`/proc/${pid}/pagemap`)
       const entries = Buffer.alloc(8 * STEP_PAGES)
       for (let first = 0; first < blockPages && budget.isLeft; first += STEP_PAGES) {
         const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
-        const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, name === MAIN_BLOCK ? HUGE_ZEROS : 0)
+        const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, sharing)
         for await (const run of copyRuns(this.#memory, undefined, { pages, isUrgent: true, signal })) {
           budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
           budget.risk(run.pages.length)
-          yield withoutZeros(run.pages, new Uint32Array(run.hashes.buffer, run.hashes.byteOffset, 4 * run.pages.length), zeros)
+          yield filtered(run, (one, other) => one !== firstOfZeros || other !== secondOfZeros)
           releaseRun(run)
         }
       }
@@ -185,27 +201,17 @@ export class NamedMemory implements Disposable {
   }
 }
 
-function presentPages(entries: Uint8Array, firstPage: number, leftOut: number): Uint32Array {
-  const pages = new Uint32Array(entries.length >> 3)
-  let count = 0
-  for (let index = 0; index < pages.length; index++) {
-    const flags = entries[8 * index + 7] ?? 0
-    if (flags & HAS_CONTENT && flags !== leftOut) pages[count++] = firstPage + index
-  }
-  return pages.subarray(0, count)
-}
-
-function withoutZeros(
-  pages: Uint32Array,
-  hashes: Uint32Array,
-  zeros: Uint32Array,
-): { readonly pages: Uint32Array; readonly hashes: Uint8Array } {
+/** Keeps the pages whose hashes `isKept` accepts by their first two words. Both arrays are changed. */
+function filtered({ hashes, pages }: HashedPages, isKept: (first: number, second: number) => boolean): HashedPages {
+  const words = new Uint32Array(hashes.buffer, hashes.byteOffset, 4 * pages.length)
   let kept = 0
   for (let index = 0; index < pages.length; index++) {
-    if (hashes[4 * index] === zeros[0] && hashes[4 * index + 1] === zeros[1]) continue
+    const first = words[4 * index] ?? 0
+    const second = words[4 * index + 1] ?? 0
+    if (!isKept(first, second)) continue
     pages[kept] = pages[index] ?? 0
-    hashes[4 * kept] = hashes[4 * index] ?? 0
-    hashes[4 * kept++ + 1] = hashes[4 * index + 1] ?? 0
+    words[4 * kept] = first
+    words[4 * kept++ + 1] = second
   }
-  return { pages: pages.subarray(0, kept), hashes: new Uint8Array(hashes.buffer, hashes.byteOffset, 16 * kept) }
+  return { pages: pages.subarray(0, kept), hashes: hashes.subarray(0, 16 * kept) }
 }

@@ -2,19 +2,22 @@
 import { ByteReader, ByteWriter } from '@dwcp/base'
 import { DwcpError, type ExportControl, type ExportTarget, type ReusedBytes, type StateChunk } from '@dwcp/interface'
 import { releaseBody } from '@dwcp/native-rdma/memory'
+import { REPLICA_EXTENSION } from '../../../engine/outgoing-lanes.js'
 import type { DiskRange } from '../../stream/nbd-client.js'
 
 /** The extensions of a target. */
-export const EXTENSION = {
+export const EXTENSION: Readonly<Record<'notes' | 'names' | 'replica' | 'lateMark' | 'disksOnly', string>> = {
   /** It takes notes. */
   notes: 'notes',
   /** It has files in which pages of memory may lie. */
   names: 'names',
   /** Its replica's disks become the machine's. */
-  replica: 'replica',
+  replica: REPLICA_EXTENSION,
   /** It waits for the mark of the move to reach that replica, so the mark may travel beside the last chunk. */
   lateMark: 'latemark',
-} as const
+  /** Those disks are the only such files, and it takes pages before it has said which it lacks. */
+  disksOnly: 'disksonly',
+}
 
 export type Word = (typeof WORDS)[number]
 export type Reused = { -readonly [Origin in keyof ReusedBytes]: number }

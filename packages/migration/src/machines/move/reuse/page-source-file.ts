@@ -18,6 +18,8 @@ export interface PageSourceFile {
 export interface Row {
   readonly hints: Uint8Array
   readonly offsetOf: (index: number) => number | undefined
+  /** Whether the pages themselves had to be read. */
+  readonly wasRead?: true
 }
 
 const CLUSTER_BITS = 16
@@ -90,7 +92,7 @@ async function* readWhole(file: FileHandle, signal: AbortSignal): AsyncGenerator
 
 async function* readRows(file: FileHandle, pages: Uint32Array, signal: AbortSignal): AsyncGenerator<Row> {
   for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, isUrgent: true, signal }))
-    yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES }
+    yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES, wasRead: true }
 }
 
 /** The first level of a qcow2 image's tables (docs/interop/qcow2.rst of QEMU). Undefined unless it has the layout that the driver gives it. */

@@ -153,7 +153,7 @@ export class MachineSource {
     const linked = targetWith(control, EXTENSION.replica)
     const link = linked && replica?.linkTo(linked.node)
     using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, link)
-    using pages = new MemoryExport(qemu, record, control)
+    using pages = new MemoryExport(qemu, files, record, control)
     this.#pages = pages
     const reused = noneReused()
     this.reusedBytes = reused

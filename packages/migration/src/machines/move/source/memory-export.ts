@@ -2,12 +2,14 @@ import { setTimeout as sleep } from 'node:timers/promises'
 import type { ExportControl, LeftMemory, StateChunk } from '@dwcp/interface'
 import { loadHash } from '@dwcp/native-rdma/hash'
 import { pipeBackend, processSource } from '@dwcp/native-rdma/pipe'
-import type { MachineRecord } from '../../machine-files.js'
+import type { MachineFiles, MachineRecord } from '../../machine-files.js'
 import type { QemuProcess } from '../../qemu-process.js'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 import type { StreamReader } from '../../stream/stream-reader.js'
 import { findMainMemory, freeMemoryBytes } from '../guest-memory.js'
 import type { BaselineFiles } from '../reuse/baseline-files.js'
+import { type DiskFilter, readDiskFilter } from '../reuse/disk-filter.js'
+import { Hints } from '../reuse/hints.js'
 import { NamedMemory } from '../reuse/name-memory.js'
 import { EXTENSION, type Reused, targetWith } from '../reuse/notes.js'
 import { BoundedImage } from './bounded-image.js'
@@ -16,21 +18,27 @@ import { BoundedImage } from './bounded-image.js'
 const REPLICA_FIRST_MS = 1_000
 /** The zstd of one lane keeps up with this rate. */
 const PACKED_BYTES_PER_SECOND = 200e6
+/** Below this rate even a short round is worth zstd, although it never fills the sockets of the lanes. */
+const SLOW_BYTES_PER_SECOND = 20e6
 
 /** What one export does with a guest's memory beside reading it: it leaves out what the target has, and keeps what the way back needs. */
 export class MemoryExport implements Disposable {
   readonly #qemu: QemuProcess
   readonly #record: MachineRecord
   readonly #control: ExportControl
+  /** What this node's disks hold, if they are all that the target has. It is read while QEMU begins. */
+  readonly #filtering: Promise<DiskFilter | undefined> | undefined
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
   /** Absent with a pipe, and for a target of an earlier version, whose image has all pages. */
   #image: BoundedImage | undefined
 
-  constructor(qemu: QemuProcess, record: MachineRecord, control: ExportControl) {
+  constructor(qemu: QemuProcess, files: MachineFiles, record: MachineRecord, control: ExportControl) {
     this.#qemu = qemu
     this.#record = record
     this.#control = control
+    const disks = files.disksOf(record.definition).map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) }))
+    this.#filtering = targetWith(control, EXTENSION.disksOnly) && readDiskFilter(disks, control.signal)
   }
 
   /** Yields what the target must get between the head of QEMU's stream and its first page. */
@@ -43,7 +51,7 @@ export class MemoryExport implements Disposable {
       const named = new NamedMemory(target, main, await loadHash())
       this.#named = named
       reader.placed = named.placed
-      yield* named.begin(signal)
+      yield* named.begin(signal, this.#filtering)
     }
     if (control.pipe !== undefined || targetWith(control, EXTENSION.notes) === undefined) return
     this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
@@ -113,7 +121,8 @@ export class MemoryExport implements Disposable {
 
   /** Whether the rest is worth zstd. The work of naming lets a link run dry, which a pipe would take for a sign that packing does not pay. */
   get #packsWell(): boolean {
-    return this.#named?.hasFound === true && (this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY) <= PACKED_BYTES_PER_SECOND
+    const bytesPerSecond = this.#control.target?.bytesPerSecond ?? Number.POSITIVE_INFINITY
+    return bytesPerSecond <= (this.#named?.hasFound ? PACKED_BYTES_PER_SECOND : SLOW_BYTES_PER_SECOND)
   }
 
   async *#follow(reader: StreamReader, isDue: boolean): AsyncGenerator<StateChunk> {

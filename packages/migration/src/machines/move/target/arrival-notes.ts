@@ -66,12 +66,14 @@ export class ArrivalNotes {
       const sink = beside?.sink ?? (await parts.writer().sink())
       const digest = hash.stream()
       for await (const reply of placeMemory({ wanted, sourceFiles, sink, key, bytesPerSecond, signal: parts.signal })) {
-        // This node takes no page meanwhile, so the source must send none before the end.
+        // This node takes no page meanwhile, so the source should send none before the end.
         if (beside === undefined && reply[0] === REPLY.begun) continue
         digest.update(reply)
-        await this.#reply(reply)
+        this.replies.push(reply)
+        // A source that has begun early reads no reply while its pages wait here. The replies are smaller than `wanted`.
+        if (beside !== undefined) await this.replies.waitForRoom()
       }
-      await this.#reply(Uint8Array.of(REPLY.end))
+      this.replies.push(Uint8Array.of(REPLY.end))
       this.replies.end()
       return digest.digest()
     }

@@ -16,6 +16,7 @@ const READERS: Readonly<Record<string, string>> = {
   'cli/src/node/virsh.ts': 'virsh',
   'control/src/backup/place.ts': 'restic',
   'interface/src/older-messages.ts': 'released nodes',
+  'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',
   'migration/src/machines/backup/archive-file.ts': 'the addon',
   'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
   'migration/src/machines/stream/nbd-client.ts': 'the C library, through the addon',

@@ -1,9 +1,12 @@
 import { availableParallelism } from 'node:os'
+import { messageOf } from '@dwcp/base'
 import type { LeftMemory, Logger, NodeId, Region, StateCodec, Workload } from '@dwcp/interface'
 import { copyRuns, imageSink } from '@dwcp/native-rdma/pipe'
 import { PIPE_PAGE_BYTES } from './pages/pipe-frame.js'
 
 const MAX_THREADS = 4
+const MAY_NOT_READ =
+  "This node may not read the workload's process. Yama forbids that after a restart of the node, unless it has CAP_SYS_PTRACE, and so may a filter of system calls"
 
 interface BaselineContext {
   readonly closing: AbortSignal
@@ -33,7 +36,10 @@ export class LeftBaselines {
   async begin(departure: Departure): Promise<void> {
     const { id } = departure.workload
     const log = (error: unknown): undefined => {
-      this.#context.logger.debug({ workload: id, error }, 'no baseline could be made; the way back will send everything')
+      const lost = 'no baseline could be made; the way back will send everything'
+      const { logger } = this.#context
+      if (/operation not permitted/i.test(messageOf(error))) logger.warn({ workload: id, error }, `${lost}. ${MAY_NOT_READ}`)
+      else logger.debug({ workload: id, error }, lost)
     }
     const memory = await departure.workload.readMemory?.().catch(log)
     if (memory === undefined) return

@@ -17,31 +17,42 @@ interface Server {
 const servers = new WeakMap<QemuProcess, Server>()
 const Exports = v.array(v.object({ id: v.string() }))
 
-/**
- * Exports a disk for reading, under the name `id`, until the result is disposed of.
- * @param options - The further fields are those of QEMU's `block-export-add`.
- */
-export async function exportDisk(
-  qemu: QemuProcess,
-  { id, node, ...options }: { readonly id: string; readonly node: string; readonly [option: string]: unknown },
-): Promise<AsyncDisposable> {
+/** A disk that is exported under the name `id`. The further fields are those of QEMU's `block-export-add`. */
+interface DiskOffer {
+  readonly id: string
+  readonly node: string
+  readonly [option: string]: unknown
+}
+
+/** Exports a disk for reading, until the result is disposed of. */
+export const exportDisk = (qemu: QemuProcess, offer: DiskOffer): Promise<AsyncDisposable> => exportDisks(qemu, [offer])
+
+/** As {@link exportDisk}, for all of these disks or none. No command waits for the answer to another disk's. */
+export async function exportDisks(qemu: QemuProcess, offers: readonly DiskOffer[]): Promise<AsyncDisposable> {
   const { qmp } = qemu
   const { ids, turns } = serverOf(qemu)
+  const added: string[] = []
+  const add = async ({ id, node, ...options }: DiskOffer): Promise<void> => {
+    await qmp.call('block-export-add', { type: 'nbd', id, name: id, 'node-name': node, ...options })
+    ids.add(id)
+    added.push(id)
+  }
+  const remove = async (): Promise<void> => {
+    const own = added.splice(0)
+    for (const id of own) ids.delete(id)
+    if (qmp.closed.aborted) return
+    if (ids.size === 0) return void (await qmp.call('nbd-server-stop'))
+    await Promise.all(own.map((id) => qmp.call('block-export-del', { id, mode: 'hard' })))
+    while ((await qmp.query(Exports, 'query-block-exports')).some(({ id }) => own.includes(id))) await sleep(1)
+  }
   await turns.run(async () => {
     if (ids.size === 0) await startServer(qemu)
-    await qmp.call('block-export-add', { type: 'nbd', id, name: id, 'node-name': node, ...options }).catch(async (error: unknown) => {
-      if (ids.size === 0) await qmp.call('nbd-server-stop')
-      throw error
-    })
-    ids.add(id)
+    const failure = (await Promise.allSettled(offers.map(add))).find((result) => result.status === 'rejected')
+    if (failure === undefined) return
+    await remove()
+    throw failure.reason
   })
-  const remove = async (): Promise<void> => {
-    if (!ids.delete(id) || qmp.closed.aborted) return
-    if (ids.size === 0) return void (await qmp.call('nbd-server-stop'))
-    await qmp.call('block-export-del', { id, mode: 'hard' })
-    while ((await qmp.query(Exports, 'query-block-exports')).some((one) => one.id === id)) await sleep(1)
-  }
-  return { [Symbol.asyncDispose]: () => turns.run(remove) }
+  return { [Symbol.asyncDispose]: () => turns.run(async () => void (added.length > 0 && (await remove()))) }
 }
 
 /**
@@ -59,8 +70,8 @@ export function openExportForPipe(qemu: QemuProcess, id: string, signal: AbortSi
 
 /** Makes the QEMU of a guest that has arrived paused take its disks over. Otherwise it does that only when the guest runs. */
 export async function activateDisks(qemu: QemuProcess, count: number): Promise<void> {
-  for (let index = 0; index < count; index++)
-    await (await exportDisk(qemu, { id: diskNode(index), node: diskNode(index) }))[Symbol.asyncDispose]()
+  const offers = Array.from({ length: count }, (_, index) => ({ id: diskNode(index), node: diskNode(index) }))
+  if (count > 0) await (await exportDisks(qemu, offers))[Symbol.asyncDispose]()
 }
 
 /** Stops the NBD server if an arrival or an earlier process has left it. */
@@ -88,14 +99,15 @@ export function obstaclesToServer(qemu: QemuProcess): Promise<readonly string[]>
   })
 }
 
+/** Each disk has a connection for each lane. By default QEMU takes 100 in all, and leaves further ones waiting. */
+export function startServer(qemu: QemuProcess): Promise<unknown> {
+  return qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } }, 'max-connections': 0 })
+}
+
 function serverOf(qemu: QemuProcess): Server {
   const server = servers.get(qemu) ?? { ids: new Set(), turns: new SerialQueue() }
   servers.set(qemu, server)
   return server
-}
-
-function startServer(qemu: QemuProcess): Promise<unknown> {
-  return qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
 }
 
 function ownServerListens(qemu: QemuProcess): Promise<boolean> {

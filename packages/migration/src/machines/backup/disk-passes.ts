@@ -1,11 +1,9 @@
 import { join } from 'node:path'
-import { disposable, LinkedAbort } from '@dwcp/base'
 import type { MachineDefinition } from '../definition.js'
+import { changedDisks } from '../disks/changed-ranges.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
-import { DEPTH } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
-import { exportDisk, openExport, openExportForPipe } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
 import type { ArchiveWriting, Batch } from './archive-format.js'
 import { readPieces } from './disk-pieces.js'
@@ -52,10 +50,9 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
   // A killed process may have left them.
   await removeBitmaps(qemu.qmp, definition, [LIVE, PASS])
   await using _bitmaps = {
-    [Symbol.asyncDispose]: async () => void (qemu.qmp.closed.aborted || (await removeBitmaps(qemu.qmp, definition, [LIVE, PASS]))),
+    [Symbol.asyncDispose]: async () => void (qemu.qmp.closed.aborted || (await removeBitmaps(qemu.qmp, definition, [LIVE]))),
   }
   await addBitmap(qemu.qmp, definition, LIVE)
-  await addBitmap(qemu.qmp, definition, PASS, true)
   yield* pass(machine, options, since)
 
   await using spool = await PassSpool.open(join(files.directory, '.dwcp-backup.part'))
@@ -77,32 +74,9 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
 /** Reads what a bitmap has marked, or else all that the disks have above their bases. */
 async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions, bitmap: string | undefined): AsyncGenerator<Batch> {
   const { threads } = writing
-  for (const [disk, { base, node, sizeBytes }] of disks.entries()) {
-    const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
-    const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: PASS, bitmaps: [bitmap] } }
-    // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
-    if (bitmap !== undefined) await qemu.qmp.call('transaction', { actions: [clear(PASS), merge, clear(LIVE)] })
-    const id = `${OWN_PREFIX}backup-${disk}`
-    await using _export = await exportDisk(qemu, {
-      id,
-      node,
-      ...(bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [PASS] }),
-    })
-    const context = bitmap === undefined ? DEPTH : `qemu:dirty-bitmap:${PASS}`
-    using client = await openExport(qemu, id, signal, context)
-    using allocation = await openExport(qemu, id, signal)
-    // A signal of their own keeps the listeners of many sockets off the caller's.
-    using piping = new LinkedAbort(signal)
-    const sockets = threads > 0 ? await openExportForPipe(qemu, id, piping.signal, threads) : undefined
-    using _sockets = disposable(() => {
-      for (const socket of sockets ?? []) socket.destroy()
-    })
-    for await (const pieces of readPieces(client, {
-      allocation,
-      sizeBytes,
-      sockets,
-      keepsZeros: bitmap !== undefined || base !== undefined,
-    }))
-      yield { disk, pieces }
+  for await (const { client, disk, ranges, sockets } of changedDisks(qemu, disks, { since: bitmap, name: PASS, cleared: LIVE, signal })) {
+    const keepsZeros = bitmap !== undefined || disk.base !== undefined
+    const options = { keepsZeros, sockets: threads > 0 ? await sockets(threads) : undefined }
+    for await (const pieces of readPieces(client, ranges(), options)) yield { disk: disks.indexOf(disk), pieces }
   }
 }

@@ -1,13 +1,11 @@
 import type { Socket } from 'node:net'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { PIPED_PAGES } from '../../engine/pages/page-lists.js'
-import { type DiskRange, hasData, type NbdClient } from '../stream/nbd-client.js'
+import type { ChangedRange } from '../disks/changed-ranges.js'
+import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
 import { addPages, PIECE_BYTES, type Piece, type Pieces } from './archive-format.js'
 
 interface ReadOptions {
-  /** A second connection to the disk, with the context `base:allocation`. */
-  readonly allocation: NbdClient
-  readonly sizeBytes: number
   /** Whether something lies below the pieces, so that zeros must be said too. */
   readonly keepsZeros: boolean
   /** The connections of a pipe. If they are given, whole pages are left to that. */
@@ -17,11 +15,8 @@ interface ReadOptions {
 /** qcow2 takes room in clusters, so shorter runs of zeros are not worth telling apart. */
 const ZEROS = Buffer.alloc(64 << 10)
 
-/**
- * Reads in batches the parts of a disk for which the client's context says 1: those that a bitmap marks, or with `DEPTH` those of the top
- * image. What QEMU knows to be zeros is not read, and comes in pieces of any length. A batch is valid until the next one is asked for.
- */
-export async function* readPieces(client: NbdClient, options: ReadOptions): AsyncGenerator<Pieces> {
+/** Reads ranges of a disk in batches. Those of zeros come in pieces of any length. A batch is valid until the next one is asked for. */
+export async function* readPieces(client: NbdClient, changed: AsyncIterable<ChangedRange>, options: ReadOptions): AsyncGenerator<Pieces> {
   const { keepsZeros, sockets } = options
   const buffer = Buffer.allocUnsafeSlow(PIECE_BYTES)
   let ranges: DiskRange[] = []
@@ -39,10 +34,10 @@ export async function* readPieces(client: NbdClient, options: ReadOptions): Asyn
     filledBytes = 0
     return pieces.filter(({ bytes }) => keepsZeros || bytes !== undefined)
   }
-  for await (const { isZeros, ...part } of markedParts(client, options)) {
-    if (isZeros && keepsZeros) yield [part]
+  for await (const { isZero, ...part } of changed) {
+    if (isZero && keepsZeros) yield [part]
     const end = part.offsetBytes + part.lengthBytes
-    for (let position = part.offsetBytes; !isZeros && position < end; ) {
+    for (let position = part.offsetBytes; !isZero && position < end; ) {
       // Pieces end at the same places in each archive, so that a delta finds them again.
       const lengthBytes = Math.min(end - position, PIECE_BYTES - (position % PIECE_BYTES))
       const range = { offsetBytes: position, lengthBytes }
@@ -56,15 +51,6 @@ export async function* readPieces(client: NbdClient, options: ReadOptions): Asyn
   }
   if (pages.length > 0) yield pipedBatch()
   if (ranges.length > 0) yield await readBatch()
-}
-
-async function* markedParts(client: NbdClient, { allocation, sizeBytes }: ReadOptions): AsyncGenerator<DiskRange & { isZeros: boolean }> {
-  for await (const { flags, ...marked } of client.parts({ offsetBytes: 0, lengthBytes: sizeBytes })) {
-    if (flags !== 1) continue
-    // Asking about a short part takes about as long as reading it.
-    if (marked.lengthBytes < PIECE_BYTES) yield { ...marked, isZeros: false }
-    else for await (const { flags: kind, ...part } of allocation.parts(marked)) yield { ...part, isZeros: !hasData(kind) }
-  }
 }
 
 /** Cuts bytes into runs with content and runs of zeros. */

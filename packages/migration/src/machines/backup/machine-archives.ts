@@ -11,6 +11,7 @@ import type {
   WorkloadId,
 } from '@dwcp/interface'
 import * as v from 'valibot'
+import { markedRanges } from '../disks/changed-ranges.js'
 import type { DiskStatus } from '../disks/disk-bitmaps.js'
 import { serveImage } from '../disks/image-server.js'
 import { machineError } from '../errors.js'
@@ -58,7 +59,9 @@ export class MachineArchives implements ArchiveStore {
     async function* batches(): AsyncGenerator<Batch> {
       for (const [disk, { base, sizeBytes }] of head.disks.entries()) {
         await using image = await serveImage(paths[disk] ?? '', 'read', writing)
-        for await (const pieces of readPieces(image.client, { ...image, sizeBytes, keepsZeros: base !== undefined })) yield { disk, pieces }
+        const { allocation, client, sockets } = image
+        const ranges = markedRanges(client, { sizeBytes, isBitmap: false, allocation: () => allocation })
+        for await (const pieces of readPieces(client, ranges, { sockets, keepsZeros: base !== undefined })) yield { disk, pieces }
       }
       if (!isDeepStrictEqual(stamps, await look())) throw machineError('ERR_MACHINE_STATE', 'its disks have changed while they were read')
     }

@@ -93,9 +93,9 @@ export function firstPassBytes(disks: readonly DiskStatus[], since: string | und
 }
 
 /** Begins a bitmap on each disk. */
-export async function addBitmap(qmp: Qmp, { disks }: MachineDefinition, name: string, disabled = false): Promise<void> {
+export async function addBitmap(qmp: Qmp, { disks }: MachineDefinition, name: string): Promise<void> {
   const calls = disks.map(({ size }, index) =>
-    qmp.call('block-dirty-bitmap-add', { node: diskNode(index), name, granularity: granularityFor(size), disabled }),
+    qmp.call('block-dirty-bitmap-add', { node: diskNode(index), name, granularity: granularityFor(size) }),
   )
   await Promise.all(calls)
 }

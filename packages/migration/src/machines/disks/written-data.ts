@@ -1,16 +1,12 @@
-// A bitmap marks a trim as a write, so only the image's own tables tell how much room the writes since a state take.
 import { randomUUID } from 'node:crypto'
-import { exportDisk, openExport } from '../own-server.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { hasData } from '../stream/nbd-client.js'
-import { COUNT_PREFIX, type DiskStatus, firstPassBytes, granularityFor } from './disk-bitmaps.js'
+import { changedDisks } from './changed-ranges.js'
+import { COUNT_PREFIX, type DiskStatus, firstPassBytes } from './disk-bitmaps.js'
 
-/** Reading or reserving a shorter part costs less than asking whether it holds data. */
-export const TRIMMED_BYTES: number = 256 << 10
 /** Less than this is not worth counting closely. */
 const SMALL_BYTES = 8 << 20
 
-/** How much data the disks hold where they were written since a state. */
+/** How much data the disks hold where they were written since a state. What was trimmed takes no room. */
 export async function dataBytesSince(qemu: QemuProcess, disks: readonly DiskStatus[], state: string): Promise<number> {
   let bytes = 0
   for (const disk of disks) {
@@ -20,24 +16,9 @@ export async function dataBytesSince(qemu: QemuProcess, disks: readonly DiskStat
   return bytes
 }
 
-async function count(qemu: QemuProcess, { node, sizeBytes }: DiskStatus, state: string): Promise<number> {
-  const { qmp } = qemu
-  // QEMU exports only a bitmap that does not record.
-  const name = `${COUNT_PREFIX}${randomUUID()}`
-  await qmp.call('block-dirty-bitmap-add', { node, name, granularity: granularityFor(sizeBytes), disabled: true })
-  try {
-    await qmp.call('block-dirty-bitmap-merge', { node, target: name, bitmaps: [state] })
-    await using _export = await exportDisk(qemu, { id: name, node, bitmaps: [name] })
-    using written = await openExport(qemu, name, qmp.closed, `qemu:dirty-bitmap:${name}`)
-    using allocation = await openExport(qemu, name, qmp.closed)
-    let bytes = 0
-    for await (const part of written.parts({ offsetBytes: 0, lengthBytes: sizeBytes }, true)) {
-      if ((part.flags & 1) === 0) continue
-      if (part.lengthBytes < TRIMMED_BYTES) bytes += part.lengthBytes
-      else for await (const { flags, lengthBytes } of allocation.parts(part)) if (hasData(flags)) bytes += lengthBytes
-    }
-    return bytes
-  } finally {
-    await qmp.call('block-dirty-bitmap-remove', { node, name })
-  }
+async function count(qemu: QemuProcess, disk: DiskStatus, since: string): Promise<number> {
+  let bytes = 0
+  for await (const { ranges } of changedDisks(qemu, [disk], { since, name: `${COUNT_PREFIX}${randomUUID()}`, signal: qemu.qmp.closed }))
+    for await (const { isZero, lengthBytes } of ranges()) if (!isZero) bytes += lengthBytes
+  return bytes
 }

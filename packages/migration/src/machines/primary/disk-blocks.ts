@@ -46,26 +46,18 @@ export const BlocksQuestionSchema: v.GenericSchema<unknown, BlocksQuestion> = v.
   data: v.optional(v.pipe(v.array(v.object({ offsetBytes: Offset, lengthBytes: Offset })), v.maxLength(BLOCKS_AT_ONCE))),
 })
 
-/** Which parts of a disk are read, and in which steps. */
-export interface Selection {
-  readonly isChosen: (flags: number) => boolean
-  readonly stepBytes: number
-}
-
-export const WITH_DATA: Selection = { isChosen: hasData, stepBytes: BLOCK_BYTES }
-
-/** Yields the chosen parts from `fromBytes` to `endBytes`, widened to whole steps and cut to the length of one write. */
-export async function* rangesOf(
+/** Yields the parts with data from `fromBytes` to `endBytes`, widened to whole steps and cut to the length of one write. */
+export async function* dataRangesOf(
   client: NbdClient,
-  { isChosen, stepBytes }: Selection,
   fromBytes: number,
   endBytes: number,
+  stepBytes: number = BLOCK_BYTES,
 ): AsyncGenerator<DiskRange, void, undefined> {
   let nextBytes = fromBytes
   for (let describedBytes = fromBytes; describedBytes < endBytes; ) {
     for (const extent of await client.extents({ offsetBytes: describedBytes, lengthBytes: endBytes - describedBytes }, false)) {
       describedBytes = extent.offsetBytes + extent.lengthBytes
-      if (!isChosen(extent.flags)) continue
+      if (!hasData(extent.flags)) continue
       const lastBytes = Math.min(endBytes, Math.ceil(describedBytes / stepBytes) * stepBytes)
       for (nextBytes = Math.max(nextBytes, extent.offsetBytes - (extent.offsetBytes % stepBytes)); nextBytes < lastBytes; ) {
         const range = { offsetBytes: nextBytes, lengthBytes: Math.min(MAX_WRITE_BYTES, lastBytes - nextBytes) }
@@ -101,7 +93,7 @@ export async function hashBlocks(
   const hash = await blockHashOf(isStrong)
   const offsets: number[] = []
   const hashes: Uint8Array[] = []
-  for await (const range of rangesOf(client, WITH_DATA, fromBytes, endBytes)) {
+  for await (const range of dataRangesOf(client, fromBytes, endBytes)) {
     if (offsets.length >= BLOCKS_AT_ONCE) return { endBytes: range.offsetBytes, offsets, hashes: Buffer.concat(hashes), isStrong }
     const bytes = await readRange(client, range)
     await hints.noteBytes(range.offsetBytes, bytes)

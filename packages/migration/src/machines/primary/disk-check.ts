@@ -12,7 +12,7 @@ import type { MachineFiles } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
 import type { DiskRange, NbdClient } from '../stream/nbd-client.js'
 import { MAX_WRITE_BYTES } from './changes.js'
-import { rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
+import { dataRangesOf, readRange } from './disk-blocks.js'
 
 /** Disks are compared in chunks of this length. */
 export const CHUNK_BYTES: number = MAX_WRITE_BYTES
@@ -72,8 +72,7 @@ export async function readDisk(client: NbdClient, reading: Reading, files: Machi
   try {
     if (step === 'chunks') {
       const chunks: number[] = []
-      for await (const chunk of rangesOf(client, { ...WITH_DATA, stepBytes: CHUNK_BYTES }, offsetBytes, offsetBytes + lengthBytes))
-        chunks.push(chunk.offsetBytes)
+      for await (const chunk of dataRangesOf(client, offsetBytes, offsetBytes + lengthBytes, CHUNK_BYTES)) chunks.push(chunk.offsetBytes)
       return { chunks }
     }
     const bytes = await readRange(client, reading)

@@ -5,7 +5,8 @@ import type { PageSource } from '@dwcp/interface'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
-import { type DiskStatus, granularityFor } from '../disks/disk-bitmaps.js'
+import { changedDisks } from '../disks/changed-ranges.js'
+import type { DiskStatus } from '../disks/disk-bitmaps.js'
 import type { MachineFiles } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
 import { BLOCK_BYTES, joined } from '../move/reuse/seed-image.js'
@@ -14,7 +15,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { type DiskRange, diskRefusal, type NbdClient } from '../stream/nbd-client.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 import { type DiskWrite, MAX_WRITE_BYTES } from './changes.js'
-import { BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, blockHashOf, rangesOf, readRange, WITH_DATA } from './disk-blocks.js'
+import { BLOCKS_AT_ONCE, type BlockHashes, type BlocksQuestion, blockHashOf, dataRangesOf, readRange } from './disk-blocks.js'
 
 /** Begins the names of the bitmaps and exports with which a keeper catches up. */
 export const CATCH_UP_PREFIX = 'dwcp-catch-up-'
@@ -58,34 +59,18 @@ export async function* missingWrites(parts: MissingParts): Reads {
   }
 }
 
-async function* written({ qemu, signal, since }: MissingParts, disk: number, { node, sizeBytes }: DiskStatus): Reads {
-  const name = `${CATCH_UP_PREFIX}${randomUUID()}`
-  const add = { type: 'block-dirty-bitmap-add', data: { node, name, granularity: granularityFor(sizeBytes), disabled: true } }
-  await qemu.qmp.call('transaction', {
-    actions: [add, { type: 'block-dirty-bitmap-merge', data: { node, target: name, bitmaps: [since] } }],
-  })
-  try {
-    await using _export = await exportDisk(qemu, { id: name, node, bitmaps: [name] })
-    using client = await openExport(qemu, name, signal, `qemu:dirty-bitmap:${name}`)
-    using allocation = await openExport(qemu, name, signal)
-    let known = { endBytes: 0, isZeroed: false }
-    for await (const range of rangesOf(client, { isChosen: (flags) => (flags & 1) !== 0, stepBytes: PAGE_BYTES }, 0, sizeBytes)) {
-      const { lengthBytes, offsetBytes } = range
-      // A discard marks whole file systems as written. Reading their zeros would take as long as reading a full disk.
-      if (lengthBytes === MAX_WRITE_BYTES && offsetBytes >= known.endBytes) {
-        const askedBytes = Math.min(MAX_ZEROS_BYTES, sizeBytes - offsetBytes)
-        const [first] = await allocation.extents({ offsetBytes, lengthBytes: askedBytes }, false)
-        const sameBytes = Math.min(first?.lengthBytes ?? 0, askedBytes)
-        known = { endBytes: offsetBytes + sameBytes, isZeroed: first !== undefined && !WITH_DATA.isChosen(first.flags) }
-        if (known.isZeroed) yield [{ disk, offsetBytes, lengthBytes: sameBytes }]
-      }
-      if (!known.isZeroed || offsetBytes + lengthBytes > known.endBytes)
-        yield blocksOf(disk, range, await readRange(client, range)).map(thinned)
+async function* written({ qemu, signal, since }: MissingParts, disk: number, status: DiskStatus): Reads {
+  for await (const { client, ranges } of changedDisks(qemu, [status], { since, name: `${CATCH_UP_PREFIX}${randomUUID()}`, signal }))
+    for await (const { isZero: isTrimmed, ...range } of ranges()) {
+      // The zeros are one read, so none of the guest's writes may come between their pieces.
+      if (isTrimmed) yield [...cut(range, MAX_ZEROS_BYTES)].map((piece) => ({ disk, ...piece }))
+      else for (const piece of cut(range, MAX_WRITE_BYTES)) yield blocksOf(disk, piece, await readRange(client, piece)).map(thinned)
     }
-  } finally {
-    // Best effort: QEMU may have ended.
-    await qemu.qmp.call('block-dirty-bitmap-remove', { node, name }).catch(() => undefined)
-  }
+}
+
+function* cut({ lengthBytes, offsetBytes }: DiskRange, mostBytes: number): Generator<DiskRange> {
+  for (let at = 0; at < lengthBytes; at += mostBytes)
+    yield { offsetBytes: offsetBytes + at, lengthBytes: Math.min(mostBytes, lengthBytes - at) }
 }
 
 async function* compared(
@@ -129,7 +114,7 @@ async function* compared(
       return lengthBytes % PAGE_BYTES === 0
     }
     const pipe = takesRuns ? await openPipe() : undefined
-    for await (const range of rangesOf(client, WITH_DATA, fromBytes, endBytes)) {
+    for await (const range of dataRangesOf(client, fromBytes, endBytes)) {
       if (pipe === undefined || !isLacking(range)) yield await differing(range)
       else for (let at = 0; at < range.lengthBytes; at += PAGE_BYTES) gathered.push((range.offsetBytes + at) / PAGE_BYTES)
       if (pipe !== undefined && gathered.length >= PIPED_PAGES) yield await piped(pipe)
@@ -146,7 +131,7 @@ async function* compared(
 async function nextData(client: NbdClient, fromBytes: number, sizeBytes: number): Promise<readonly DiskRange[]> {
   const ranges: DiskRange[] = []
   let dataBytes = 0
-  for await (const range of rangesOf(client, WITH_DATA, fromBytes, sizeBytes)) {
+  for await (const range of dataRangesOf(client, fromBytes, sizeBytes)) {
     dataBytes += range.lengthBytes
     if (dataBytes > BLOCKS_AT_ONCE * BLOCK_BYTES) break
     ranges.push(range)

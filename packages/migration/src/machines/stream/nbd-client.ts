@@ -26,6 +26,8 @@ const EXTENDED_REQUEST_MAGIC = 0x21e41c71
 const SIMPLE_REPLY_MAGIC = 0x67446698
 /** With this flag a read is answered in one chunk. */
 const DO_NOT_FRAGMENT = 4
+/** With this flag a question about extents is answered with the first one. */
+const ONLY_ONE = 8
 /** With extended headers, this flag says that the length is that of the bytes which follow. */
 const HAS_PAYLOAD = 32
 const CHUNK_IS_LAST = 1
@@ -105,13 +107,13 @@ export class NbdClient implements Disposable {
    *
    * @param isInMemory - Whether QEMU need not read the disk for the answer, so that one question may cover any length.
    */
-  async extents({ offsetBytes, lengthBytes }: DiskRange, isInMemory: boolean): Promise<readonly Extent[]> {
+  async extents({ offsetBytes, lengthBytes }: DiskRange, isInMemory: boolean, flags = 0): Promise<readonly Extent[]> {
     const stepBytes = isInMemory && this.#isExtended ? lengthBytes : STEP_BYTES
     const steps = Array.from({ length: Math.min(STEPS_AT_ONCE, Math.ceil(lengthBytes / stepBytes)) }, (_, index) => ({
       offsetBytes: offsetBytes + index * stepBytes,
       lengthBytes: Math.min(stepBytes, lengthBytes - index * stepBytes),
     }))
-    this.#socket.write(Buffer.concat(steps.map((step, index) => this.#request(COMMAND.blockStatus, step, 0, index))))
+    this.#socket.write(Buffer.concat(steps.map((step, index) => this.#request(COMMAND.blockStatus, step, flags, index))))
     const lists: Buffer[] = []
     await this.#replies(steps.length, async (index, length) => void (lists[index] = await this.#input.read(length)))
     const extents: Extent[] = []
@@ -168,6 +170,13 @@ export class NbdClient implements Disposable {
         if (part.lengthBytes > 0) yield part
       }
     }
+  }
+
+  /** The first of the `parts` of a range, or its beginning. QEMU looks no further. */
+  async firstPart({ lengthBytes, offsetBytes }: DiskRange): Promise<Extent> {
+    const [first] = await this.extents({ offsetBytes, lengthBytes: Math.min(lengthBytes, STEP_BYTES) }, false, ONLY_ONE)
+    if (first === undefined) throw new Error('QEMU has described nothing of the disk')
+    return { ...first, lengthBytes: Math.min(first.lengthBytes, lengthBytes) }
   }
 
   /** Makes a range zeros. It writes only where there is data, since even zeros make the tables of an image grow. */

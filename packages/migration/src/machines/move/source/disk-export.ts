@@ -1,14 +1,12 @@
-import type { Socket } from 'node:net'
 import type { Digest, ExportControl, ExportTarget, PagePipe, StateChunk } from '@dwcp/interface'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { pipeAll } from '../../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../../definition.js'
-import { addBitmap, BITMAP, type DiskStatus, readDisks } from '../../disks/disk-bitmaps.js'
-import { TRIMMED_BYTES } from '../../disks/written-data.js'
+import { type ChangedDisk, changedDisks } from '../../disks/changed-ranges.js'
+import { addBitmap, BITMAP, readDisks } from '../../disks/disk-bitmaps.js'
 import type { MachineFiles } from '../../machine-files.js'
-import { exportDisk, openExport, openExportForPipe } from '../../own-server.js'
 import type { QemuProcess } from '../../qemu-process.js'
-import { type DiskRange, diskRefusal, hasData, type NbdClient } from '../../stream/nbd-client.js'
+import { type DiskRange, diskRefusal, type NbdClient } from '../../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
 import { Hints } from '../reuse/hints.js'
 import { EXTENSION, encodeRanges, noteOf, type Reused, targetWith } from '../reuse/notes.js'
@@ -27,17 +25,9 @@ interface DiskParts {
 type Chunks = AsyncGenerator<StateChunk, void, undefined>
 type Send = (ranges: AsyncIterable<DiskRange> | readonly DiskRange[]) => AsyncGenerator<PagesChunk>
 
-/** Which parts of a disk a pass sends: those whose flags in a context of NBD pass a test. */
-interface Selection {
-  readonly context: string
-  readonly isSent: (flags: number) => boolean
-}
-
-const WITH_DATA: Selection = { context: 'base:allocation', isSent: hasData }
-const ABOVE_BASE: Selection = { context: 'qemu:allocation-depth', isSent: (depth) => depth === 1 }
-const WRITTEN: Selection = { context: `qemu:dirty-bitmap:${BITMAP.pass}`, isSent: (flags) => (flags & 1) !== 0 }
-
 const CHUNK_BYTES = 1 << 20
+/** A run of a pipe costs each disk a connection for each lane on both nodes. So little arrives sooner without one. */
+const UNPIPED_BYTES = 256 << 10
 const ZEROS_AT_ONCE = 4096
 /** A pipe is given so many pages at a time, which is as many as one of its runs can take. */
 const PIPED_PAGES = 1 << 16
@@ -63,12 +53,16 @@ export class DiskExport {
   /** Yields all that the target lacks: what was written since its state, or else what the disks have beyond their bases. */
   async *firstPass(since: Digest | undefined): Chunks {
     await addBitmap(this.#parts.qemu.qmp, this.#parts.definition, BITMAP.live)
-    await addBitmap(this.#parts.qemu.qmp, this.#parts.definition, BITMAP.pass, true)
     yield* this.#pass(since)
   }
 
   nextPass(): Chunks {
     return this.#pass(BITMAP.live)
+  }
+
+  /** The guest stands still, so nothing has to record its writes any longer. */
+  lastPass(): Chunks {
+    return this.#pass(BITMAP.live, BITMAP.live)
   }
 
   /** How many bytes the next pass would send now. */
@@ -77,60 +71,39 @@ export class DiskExport {
     return disks.reduce((sum, { writtenBytes }) => sum + (writtenBytes.get(BITMAP.live) ?? 0), 0)
   }
 
-  async *#pass(bitmap: string | undefined): Chunks {
-    const { qmp } = this.#parts.qemu
-    for (const [index, disk] of (await readDisks(qmp, this.#parts.definition)).entries()) {
-      if (bitmap !== undefined && disk.writtenBytes.get(bitmap) === 0) continue
-      const { node } = disk
-      const clear = (name: string): object => ({ type: 'block-dirty-bitmap-clear', data: { node, name } })
-      const merge = { type: 'block-dirty-bitmap-merge', data: { node, target: BITMAP.pass, bitmaps: [bitmap] } }
-      const shown = bitmap === undefined ? { 'allocation-depth': true } : { bitmaps: [BITMAP.pass] }
-      // A write marks the bitmaps when it is complete. So each one is either read by this pass, or marked for the next.
-      if (bitmap !== undefined) await qmp.call('transaction', { actions: [clear(BITMAP.pass), merge, clear(BITMAP.live)] })
-      await using _export = await exportDisk(this.#parts.qemu, { id: node, node, ...shown })
-      yield* this.#read(index, disk, bitmap !== undefined ? WRITTEN : disk.base === undefined ? WITH_DATA : ABOVE_BASE)
+  async *#pass(since: string | undefined, name: string = BITMAP.pass): Chunks {
+    const { definition, qemu, signal } = this.#parts
+    const all = await readDisks(qemu.qmp, definition)
+    const disks = all.filter(({ writtenBytes }) => since === undefined || writtenBytes.get(since) !== 0)
+    for await (const changed of changedDisks(qemu, disks, { since, name, cleared: BITMAP.live, signal })) {
+      const { disk } = changed
+      const isSmall = since !== undefined && (disk.writtenBytes.get(since) ?? 0) <= UNPIPED_BYTES
+      yield* this.#read(all.indexOf(disk), changed, { isWhole: since === undefined, pipe: isSmall ? undefined : this.#pipe })
     }
   }
 
-  async *#read(disk: number, { node, sizeBytes }: DiskStatus, selection: Selection): Chunks {
-    const { files, qemu, signal } = this.#parts
-    const pipe = this.#pipe
-    using client = await openExport(qemu, node, signal, selection.context)
-    let allocation: NbdClient | undefined
-    let sockets: readonly Socket[] | undefined
+  async *#read(disk: number, changed: ChangedDisk, { isWhole, pipe }: { isWhole: boolean; pipe: PagePipe | undefined }): Chunks {
+    const { client } = changed
     const zeros: DiskRange[] = []
     const hasNotes = this.#target !== undefined
-    // A trim marks whole file systems as written, and reading their zeros would take as long as reading a full disk.
     async function* chosen(): AsyncGenerator<DiskRange> {
-      for await (const part of client.parts({ offsetBytes: 0, lengthBytes: sizeBytes }, selection === WRITTEN)) {
-        if (!selection.isSent(part.flags)) continue
-        if (!hasNotes || selection === WITH_DATA || part.lengthBytes < TRIMMED_BYTES) yield part
-        else
-          for await (const each of (allocation ??= await openExport(qemu, node, signal)).parts(part))
-            if (hasData(each.flags)) yield each
-            else zeros.push(each)
+      for await (const range of changed.ranges()) {
+        if (range.isZero && hasNotes) zeros.push(range)
+        else yield range
       }
     }
     const send = async function* (this: DiskExport, ranges: AsyncIterable<DiskRange> | readonly DiskRange[]): AsyncGenerator<PagesChunk> {
       for await (const pages of pagesOf(ranges, pipe ? PIPED_PAGES : CHUNK_BYTES / PAGE_BYTES)) {
         if (pipe === undefined) yield await this.#readChunk(client, disk + 1, pages)
-        else {
-          sockets ??= await openExportForPipe(qemu, node, signal, pipe.threads)
-          yield* pipeAll(pipe, disk + 1, nbdSource(sockets, diskRefusal), pages)
-        }
+        else yield* pipeAll(pipe, disk + 1, nbdSource(await changed.sockets(pipe.threads), diskRefusal), pages)
       }
     }.bind(this)
-    try {
-      for await (const chunk of selection === WRITTEN ? send(chosen()) : this.#lacking(disk, client, chosen(), send)) {
-        if (chunk.kind === 'pages') await Hints.of(files, disk).notePages(chunk)
-        yield chunk
-        if (zeros.length >= ZEROS_AT_ONCE) yield noteOf('zeros', encodeRanges(disk, zeros.splice(0)))
-      }
-      if (zeros.length > 0) yield noteOf('zeros', encodeRanges(disk, zeros))
-    } finally {
-      allocation?.[Symbol.dispose]()
-      for (const socket of sockets ?? []) socket.destroy()
+    for await (const chunk of isWhole ? this.#lacking(disk, client, chosen(), send) : send(chosen())) {
+      if (chunk.kind === 'pages') await Hints.of(this.#parts.files, disk).notePages(chunk)
+      yield chunk
+      if (zeros.length >= ZEROS_AT_ONCE) yield noteOf('zeros', encodeRanges(disk, zeros.splice(0)))
     }
+    if (zeros.length > 0) yield noteOf('zeros', encodeRanges(disk, zeros))
   }
 
   /** Has the target copy from the best that it has, and sends the rest. It copies each part while the one before is compared here. */

@@ -99,7 +99,7 @@ async function* readMachine(parts: ExportParts, control: ExportControl): AsyncGe
       if (phase === 'running') yield { kind: 'stopped' }
       phase = 'ending'
       yield* reader.flush()
-      yield* disks.nextPass()
+      yield* disks.lastPass()
       // QEMU answers no command while it writes the rest of the stream, so that must be read meanwhile.
       qmp.call('migrate-continue', { state: 'pre-switchover' }).catch(() => socket.destroy())
     } else if (phase === 'running' && passes > passesSeen) {

@@ -3,7 +3,7 @@ import type { ByteReader } from '@dwcp/base'
 import { DwcpError, type PageSink } from '@dwcp/interface'
 import { nbdSink } from '@dwcp/native-rdma/pipe'
 import type { MachineFiles } from '../../machine-files.js'
-import { DISK_SOCKET } from '../../own-server.js'
+import { DISK_SOCKET, startServer } from '../../own-server.js'
 import { diskNode, type QemuProcess } from '../../qemu-process.js'
 import { type DiskRange, diskRefusal, NbdClient } from '../../stream/nbd-client.js'
 import { PAGE_BYTES, type PagesChunk } from '../../stream/stream-format.js'
@@ -50,7 +50,7 @@ export class DiskImport {
 
   static async open(parts: ImportParts): Promise<DiskImport> {
     const { qemu, signal, sizes } = parts
-    if (sizes.length > 0) await qemu.qmp.call('nbd-server-start', { addr: { type: 'unix', data: { path: qemu.pathOf(DISK_SOCKET) } } })
+    if (sizes.length > 0) await startServer(qemu)
     const clients: NbdClient[] = []
     const flushers: NbdClient[] = []
     for (const node of sizes.map((_, index) => diskNode(index))) {

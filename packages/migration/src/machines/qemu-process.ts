@@ -256,7 +256,8 @@ function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming,
   const card = definition.ports !== undefined ? CABLE : definition.durable ? ['-nic', 'none'] : []
   const drives = (wanted: DriveRole | undefined): string[] =>
     disks.flatMap(({ cache, io, name = '', role }, index) => {
-      const file = { driver: 'file', filename: paths[index], aio: io }
+      // Only this host writes the file, so its cache is never stale. QEMU would drop that when an arrived guest starts, within the pause.
+      const file = { driver: 'file', filename: paths[index], aio: io, 'drop-cache': false }
       const node = { driver: 'qcow2', 'node-name': diskNode(index), discard: 'unmap', cache: { direct: cache === 'none' }, file }
       const label = DISK_NAME.test(name) ? `,serial=${name}` : isInline && role === 'cloud-init' ? `,id=${SEED_DEVICE}` : ''
       const device =

@@ -65,6 +65,8 @@ export interface HostingDriver extends WorkloadDriver {
   inspect?(spec: WorkloadSpec): Promise<{ readonly memoryBytes: number; readonly hasDisks?: boolean }>
   /** The node calls it once, and tells the fleet the result. It never rejects. */
   describeHost?(): Promise<HostTraits>
+  /** The node calls it once, before any start. `hostsOf` gives the traits of the other nodes that may get a workload one day. */
+  useHosts?(hostsOf: (id: WorkloadId) => Promise<readonly HostTraits[]>): void
   /** Present with the capability `durable`. The node chooses the keepers, fences a former owner, and resumes the workloads. */
   readonly durability?: Durability
   /** Present if its workloads exist while they are off. The fleet then starts one only where its newest disks are. */

@@ -16,10 +16,10 @@ export async function describeHost(drivers: readonly HostingDriver[]): Promise<F
 }
 
 /**
- * The traits of the other nodes that may get an image one day, so also of those that are down or draining now. They are empty only for a
+ * The traits of the other nodes that may get a machine one day, so also of those that are down or draining now. They are empty only for a
  * node of 3.1.0.
  */
-export async function hostsOfImage(view: FleetView, needs: Needs): Promise<readonly HostTraits[]> {
+export async function possibleHosts(view: FleetView, needs: Needs): Promise<readonly HostTraits[]> {
   const mayGet = ({ domain, id, isSelf, kinds, labels }: FleetMember): boolean =>
     !isSelf &&
     view.supports(id, 'machine-images') &&

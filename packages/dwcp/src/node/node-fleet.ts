@@ -30,7 +30,7 @@ import { MigrationTargets } from '../scheduling/migration-targets.js'
 import type { WorkloadLocation } from '../workloads/whereabouts.js'
 import { deriveStatus, type WorkloadStatus } from '../workloads/workload-status.js'
 import { handOverLead } from './hand-over-lead.js'
-import { describeHost } from './host-traits.js'
+import { describeHost, possibleHosts } from './host-traits.js'
 import { Mover } from './mover.js'
 import type { NodeOptions } from './node-options.js'
 import { warningsOf } from './node-warnings.js'
@@ -137,6 +137,7 @@ export function openFleet(
     if (publisher.listsAsOutliving(workload) === (table.has(workload) && survivors.outlivesNode(workload))) publisher.publishSoon()
     else publisher.publishNext()
   })
+  for (const driver of kinds.drivers) driver.useHosts?.((id) => possibleHosts(view, { ...room.needsOf(id), kind: driver.kind }))
   void describeHost(kinds.drivers).then((told) => {
     traits = told
     return told && publisher.publish()

@@ -16,7 +16,7 @@ import type { RunOptions, StartedWorkload } from '../scheduling/run-options.js'
 import { freeName, nameTaken } from '../workloads/free-name.js'
 import type { WorkloadStatus } from '../workloads/workload-status.js'
 import type { DurableRunParts } from './durable-run.js'
-import { hostsOfImage } from './host-traits.js'
+import { possibleHosts } from './host-traits.js'
 import type { NodeContext, Runtime } from './runtime.js'
 import type { Scheduler } from './scheduler.js'
 
@@ -156,7 +156,7 @@ export class Starter {
       signal?.throwIfAborted()
       const driver = kinds.require(needs.kind)
       const settings = await settingsOfStart(launch, driver, group !== undefined)
-      const hosts = launch.fields['isImage'] === true && { hosts: await hostsOfImage(this.#parts.view, needs) }
+      const hosts = launch.fields['isImage'] === true && { hosts: await possibleHosts(this.#parts.view, needs) }
       // Only this node says whether the workload is durable.
       const spec = { ...(await disks.prepareBoot(launch, driver)), ...hosts, ...(driver.durability && { durable: settings }) }
       if (launch.isOff) room.restore(workload, needs)

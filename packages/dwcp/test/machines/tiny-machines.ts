@@ -7,7 +7,7 @@ import { tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { createInterface } from 'node:readline'
 import { promisify } from 'node:util'
-import type { Durability, HostingDriver, HostingTarget, ReplicaDisk } from '@dwcp/interface'
+import type { Durability, HostingDriver, HostingTarget, HostTraits, ReplicaDisk } from '@dwcp/interface'
 import { createQemuDriver, inspectHost, type MachineHost, machineDirectory } from '@dwcp/migration/qemu'
 import { expect, onTestFinished } from 'vitest'
 import { type DwcpNode, type NodeOptions, startNode } from '../../src/index.ts'
@@ -56,8 +56,8 @@ export interface Site {
   pid(): Promise<number>
   memory(): Promise<Buffer>
   status(): Promise<string>
-  /** Does to the first disk what a guest's driver would, by a command of qemu-io. */
-  onDisk(command: string): Promise<unknown>
+  /** Does to a disk, by default the first, what a guest's driver would, by a command of qemu-io. */
+  onDisk(command: string, index?: number): Promise<unknown>
   run(): Promise<unknown>
   expectRunning(): Promise<void>
   expectNothing(): Promise<void>
@@ -69,6 +69,8 @@ interface SiteOptions {
   readonly node?: Partial<NodeOptions>
   /** Whether the guest writes as fast as it can, which takes a whole core. */
   readonly isRestless?: boolean
+  /** Changes what the node tells the fleet of its host. */
+  readonly traits?: (own: HostTraits) => HostTraits
 }
 
 /** Returns an object that is `inner`, apart from these members. */
@@ -78,7 +80,10 @@ function overriding<Inner extends object>(inner: Inner, members: Partial<Inner> 
 }
 
 /** A node whose definition `vm` is that guest. The test talks to its QEMU through a monitor of its own, as a user could. */
-export async function openSite(id: string, { definition = {}, node: options, isRestless = false }: SiteOptions = {}): Promise<Site> {
+export async function openSite(
+  id: string,
+  { definition = {}, node: options, isRestless = false, traits = (own) => own }: SiteOptions = {},
+): Promise<Site> {
   const root = await mkdtemp(join(tmpdir(), 'dwcp-vm-'))
   const definitions = join(root, 'definitions')
   const machines = join(root, `a name, with a comma${', and long'.repeat(10)}`)
@@ -99,6 +104,7 @@ export async function openSite(id: string, { definition = {}, node: options, isR
     const wrapped = (target: HostingTarget) => overriding(target, hooks.wrap?.(target))
     const driver: HostingDriver = {
       ...plain,
+      describeHost: async () => traits((await plain.describeHost?.()) ?? {}),
       target: () => wrapped(plain.target()),
       durability: {
         ...durability,
@@ -141,8 +147,10 @@ export async function openSite(id: string, { definition = {}, node: options, isR
     pid,
     memory: () => read(0, MEMORY_BYTES),
     status: async () => ((await monitor('query-status')) as { status: string }).status,
-    onDisk: (command: string) =>
-      monitor('human-monitor-command', { 'command-line': `qemu-io -d /machine/peripheral-anon/device[0]/virtio-backend "${command}"` }),
+    onDisk: (command: string, index = 0) =>
+      monitor('human-monitor-command', {
+        'command-line': `qemu-io -d /machine/peripheral-anon/device[${index}]/virtio-backend "${command}"`,
+      }),
     run: () => site.node.run({ kind: 'qemu', machine: 'vm' }, { id: 'vm' }),
     async expectRunning() {
       const before = await read(1 << 20, 4)

@@ -44,6 +44,8 @@ export interface MachineDefinition {
   readonly whyEmulated?: string | undefined
   /** Set if the bases that the file names were copied into the disks, which then have them as `from`. */
   readonly isFlat?: boolean
+  /** Set if the guest runs without the padding that `memory` includes. It comes from its boot. */
+  readonly isUnpadded?: boolean
 }
 
 /** A drive that is a disk of the machine without being among the `disks` of its file. */

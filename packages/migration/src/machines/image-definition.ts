@@ -6,6 +6,7 @@ import * as v from 'valibot'
 import { bytesOf, isEachOnce, MAX_TOTAL_BYTES, type MachineDefinition, readDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { ROOTS, splitVolumes, volumesText } from './image-volumes.js'
+import { PADDING_BYTES } from './memory-padding.js'
 import { PORT_FORMS, parsePort } from './network/addresses.js'
 import { Allow } from './network/call-limits.js'
 import { isBaseProcessor, modelOf, PROCESSOR_FORM } from './processor-models.js'
@@ -15,8 +16,6 @@ const MIB = 1 << 20
 /** The name must fit into one value of a manifest. */
 const MAX_NAME_LENGTH = 1000
 const MAX_PORTS = 32
-/** Under emulation, QEMU before 9.0 cannot move a memory that is a multiple of 256 KiB. */
-const EXTRA_MEMORY_BYTES = 8192
 
 const size = (least: string, most: string): v.GenericSchema<string> => {
   const expected = `must be a size from ${least} to ${most}, with its unit`
@@ -104,7 +103,7 @@ export function imageDefinition(folder: string, name: string): MachineDefinition
   return {
     name,
     file: join(folder, '(image)'),
-    memory: rounded(options.memory) + EXTRA_MEMORY_BYTES,
+    memory: rounded(options.memory) + PADDING_BYTES,
     cpus: options.cpus,
     type: 'pc',
     cpu: modelOf(options.cpu),

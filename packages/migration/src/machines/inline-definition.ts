@@ -4,6 +4,7 @@ import { join } from 'node:path'
 import * as v from 'valibot'
 import { BUILT_IN_BYTES, bytesOf, DISK_NAME, isEachOnce, MAX_DISKS, MAX_TOTAL_BYTES, type MachineDefinition } from './definition.js'
 import { machineError, sizeText } from './errors.js'
+import { PADDING_BYTES } from './memory-padding.js'
 import { PORT_FORMS, parsePort } from './network/addresses.js'
 import { Allow } from './network/call-limits.js'
 import { isBaseProcessor, modelOf, PROCESSOR_FORM } from './processor-models.js'
@@ -33,8 +34,6 @@ const MIB = 1 << 20
 /** The name must fit into one value of a manifest. */
 const MAX_NAME_LENGTH = 1000
 const MAX_PORTS = 32
-/** Under emulation, QEMU before 9.0 cannot move a memory that is a multiple of 256 KiB. */
-const EXTRA_MEMORY_BYTES = 8192
 
 const size = (least: string, most: string, what = 'be a size'): v.GenericSchema<string> => {
   const expected = `must ${what} from ${least} to ${most}, with its unit`
@@ -128,7 +127,7 @@ export function inlineDefinition(folder: string, name: string): MachineDefinitio
   return {
     name,
     file: join(folder, '(machine)'),
-    memory: bytesOf(memory) + EXTRA_MEMORY_BYTES,
+    memory: bytesOf(memory) + PADDING_BYTES,
     cpus,
     type: 'pc',
     cpu: modelOf(cpu),

@@ -9,13 +9,11 @@ import { definitionOf, isImageName } from './image-definition.js'
 import { inlineDefinition, isInlineName } from './inline-definition.js'
 import { MachineFiles, machineDirectory } from './machine-files.js'
 import { MachineSwitch } from './machine-switch.js'
+import { corruptsAligned, isAligned, needsPadding } from './memory-padding.js'
 import { readWithOwnPorts } from './own-ports.js'
 import { readOffer } from './processor-offers.js'
 import { type Launch, livingPid } from './qemu-process.js'
 import { asSent, asStored } from './recorded-settings.js'
-
-/** Under emulation, QEMU before 9.0 loses writes during a migration if the memory is a multiple of this. */
-const CORRUPTED_MULTIPLE_BYTES = 256 << 10
 
 /** What a node has for machines: its definitions, its QEMU, and a directory for each machine. */
 export class MachineSite {
@@ -23,6 +21,8 @@ export class MachineSite {
   readonly network: MachineSwitch
   /** Gives all stored secrets of a machine. A driver that is used without a node has none. */
   secretsOf: ((id: WorkloadId) => Promise<Readonly<Record<string, { readonly value: string | null }>>>) | undefined
+  /** Gives the traits of the other hosts that may get a machine. A driver that is used without a node cannot know them. */
+  hostsOf: ((id: WorkloadId) => Promise<readonly HostTraits[]>) | undefined
   readonly #definitions: string
   readonly #claimed = new Set<WorkloadId>()
   #host: Promise<MachineHost> = inspectHost()
@@ -79,7 +79,8 @@ export class MachineSite {
    */
   async plan(name: unknown, source?: Readonly<Record<string, string>>): Promise<Launch> {
     const read = await this.read(name)
-    const definition = source === undefined ? read : asSent(read, source)
+    const sent = source === undefined ? read : asSent(read, source)
+    const definition = source?.['padding'] === 'none' && hasNoFile(name) ? { ...sent, isUnpadded: true } : sent
     const { file } = definition
     const host = await this.#hostWith(source?.['type'] ?? definition.type)
     if (host.problem !== undefined) throw machineError('ERR_MACHINE_HOST', host.problem)
@@ -91,7 +92,7 @@ export class MachineSite {
       )
     const type = source?.['type'] ?? defined
     if (!Object.values(host.types).includes(type)) {
-      const advice = `upgrade QEMU there, or ${isImageName(name) || isInlineName(name) ? 'move the machine while it is off' : 'start the machine with a "type" that both have'}`
+      const advice = `upgrade QEMU there, or ${hasNoFile(name) ? 'move the machine while it is off' : 'start the machine with a "type" that both have'}`
       throw machineError('ERR_MACHINE_DIFFERS', `QEMU ${host.version} on the target does not have the machine type ${type}: ${advice}`)
     }
     // An alias such as "pc" allows each version of its family.
@@ -102,8 +103,9 @@ export class MachineSite {
     if (accelerator === 'kvm' && host.whyNoKvm !== undefined)
       throw machineError('ERR_MACHINE_HOST', `${definition.name} needs KVM, which this node lacks: ${host.whyNoKvm}`)
     if (!allowed.some((each) => each === accelerator)) throw differs(file, '"accelerator" is', allowed[0], accelerator)
-    if (accelerator === 'tcg' && isBefore(host.version ?? '0', '9.0') && definition.memory % CORRUPTED_MULTIPLE_BYTES === 0) {
-      const advice = `add 8 KiB ("memory": "${definition.memory / 1024 + 8}KiB"), or install QEMU 9.0 or later`
+    if (corruptsAligned(accelerator, host.version ?? '0') && isAligned(definition)) {
+      const remedy = hasNoFile(name) ? 'move the machine while it is off' : `add 8 KiB ("memory": "${definition.memory / 1024 + 8}KiB")`
+      const advice = `${remedy}, or install QEMU 9.0 or later`
       throw machineError(
         'ERR_MACHINE_HOST',
         `${file}: under emulation, QEMU ${host.version} corrupts memory of this size when it moves: ${advice}`,
@@ -120,6 +122,15 @@ export class MachineSite {
     return { ...launch, definition: await asStored(launch.definition, this.filesOf(id)) }
   }
 
+  /** As `planFor`, for a guest that boots now. One without a file loses the padding of its memory, unless a host needs that. */
+  async planBoot(id: WorkloadId, name: unknown): Promise<Launch> {
+    const launch = await this.planFor(id, name)
+    const { accelerator, definition } = launch
+    if (!hasNoFile(name) || corruptsAligned(accelerator, (await this.#host).version ?? '0')) return launch
+    const isNeeded = (await this.hostsOf?.(id))?.some((traits) => needsPadding(traits, accelerator)) ?? true
+    return isNeeded ? launch : { ...launch, definition: { ...definition, isUnpadded: true } }
+  }
+
   /** Asks QEMU again only where the last answer would lead to a refusal, since it may have been installed or upgraded meanwhile. */
   async #hostWith(type: string): Promise<MachineHost> {
     const host = await this.#host
@@ -127,6 +138,8 @@ export class MachineSite {
     return this.#host
   }
 }
+
+export const hasNoFile = (name: unknown): boolean => isImageName(name) || isInlineName(name)
 
 function familyOf(type: string): string {
   return /^pc-[^-]+/.exec(type)?.[0] ?? type

@@ -26,15 +26,16 @@ const Hosts = v.fallback(v.array(v.record(v.string(), v.string())), [])
 
 /**
  * Asks QEMU what it can give a guest here. `kvm` and `tcg` list the features under each, and `types` the versions of the machine type, of
- * which `type` is the newest. It never rejects.
+ * which `type` is the newest. `qemu` is its version. It never rejects.
  */
-export async function readOffer({ accelerator, problem, types }: MachineHost): Promise<HostTraits> {
+export async function readOffer({ accelerator, problem, types, version = '0' }: MachineHost): Promise<HostTraits> {
   if (problem !== undefined) return { problem }
   const [tcg, kvm] = await Promise.all([askProcessor('tcg'), accelerator === 'kvm' ? askProcessor('kvm') : undefined])
   const featuresIn = (props: Readonly<Record<string, unknown>>): string => CHOSEN_FEATURES.filter((name) => props[name] === true).join(' ')
   return {
     tcg: featuresIn(tcg),
     ...(kvm && { kvm: featuresIn(kvm), vendor: typeof kvm['vendor'] === 'string' ? kvm['vendor'] : 'unknown' }),
+    qemu: version,
     type: types['pc'] ?? '',
     types: [...new Set(Object.values(types))].filter((type) => type.startsWith('pc-i440fx')).join(' '),
   }

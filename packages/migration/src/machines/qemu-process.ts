@@ -12,6 +12,7 @@ import { machineError } from './errors.js'
 import { qemuProgram } from './host.js'
 import { isInlineName, SEED_DEVICE } from './inline-definition.js'
 import type { MachineFiles } from './machine-files.js'
+import { guestMemoryOf } from './memory-padding.js'
 import { CABLE_SOCKET, GUEST_MAC, MTU_BYTES } from './network/addresses.js'
 import { Qmp } from './qmp.js'
 import { reusedBuffers } from './stream/socket-reader.js'
@@ -247,7 +248,8 @@ function isAlive({ directory }: Pick<MachineFiles, 'directory'>, pid: number): b
 }
 
 function argumentsOf(files: MachineFiles, { accelerator, definition, isIncoming, type }: Launch): readonly string[] {
-  const { args, cpu, cpus, disks, memory } = definition
+  const { args, cpu, cpus, disks } = definition
+  const memory = guestMemoryOf(definition)
   const paths = files.disksOf(definition)
   // The node clears what the guest of a durable machine trims. Other processes are still kept out of the files.
   const shared = definition.durable ? ',share-rw=on' : ''

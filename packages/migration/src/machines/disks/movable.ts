@@ -3,6 +3,8 @@ import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
 import type { MachineFiles } from '../machine-files.js'
+import { hasNoFile } from '../machine-site.js'
+import { obstaclesInMemory } from '../memory-padding.js'
 import { obstaclesToServer } from '../own-server.js'
 import { diskNode, type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
@@ -47,6 +49,7 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
     ...(canMove ? [] : [`QEMU cannot move it in the state ${status} (resume, reboot or stop it first)`]),
     ...reasons.flat(),
     ...detachedDisks(files, definition),
+    ...obstaclesInMemory(definition, !hasNoFile(definition.name)),
   ])
   return drives
 }

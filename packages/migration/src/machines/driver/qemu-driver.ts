@@ -83,6 +83,7 @@ export function createQemuDriver({ allow = [], baselineSpaceBytes, definitions, 
       return { memoryBytes: inline?.isKnown === false ? 0 : memory, hasDisks: disks.length > 0 }
     },
     describeHost: () => site.offer(),
+    useHosts: (hostsOf) => void (site.hostsOf = hostsOf),
     run: (spec) => run(site, spec, secretsOf),
     target: () => new Arrival(site),
     openNetwork: (fleet) => site.network.open(fleet),
@@ -95,7 +96,7 @@ async function run(site: MoveSite, spec: WorkloadSpec, secretsOf?: SecretsOf): P
   await using image = (await InlineStart.of(site, spec)) ?? new ImageStart(site, spec)
   const inline = image instanceof InlineStart ? image : undefined
   await image.prepare()
-  const launch = planDurability(await site.planFor(spec.id, image.name), spec)
+  const launch = planDurability(await site.planBoot(spec.id, image.name), spec)
   const record = { id: spec.id, run: randomUUID(), definition: launch.definition }
   using _claim = site.claim(spec.id)
   using _ports = await site.network.reserve(record)

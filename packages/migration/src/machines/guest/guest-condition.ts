@@ -2,6 +2,8 @@ import { HANG_MS, HangWatch, onAbort, unlessAborted } from '@dwcp/base'
 import type { HostedWorkload } from '@dwcp/interface'
 import * as v from 'valibot'
 import { machineError } from '../errors.js'
+import type { MachineRecord } from '../machine-files.js'
+import { stallMsOf } from '../memory-padding.js'
 import type { Qmp } from '../qmp.js'
 
 type Condition = NonNullable<HostedWorkload['condition']>
@@ -41,7 +43,7 @@ const Failures = v.array(
 )
 
 interface ConditionParts {
-  readonly id: string
+  readonly record: MachineRecord
   readonly isMoving: () => boolean
   /** Whether QEMU may be waiting for this node, and so cannot answer. */
   readonly isHeldUp: () => boolean
@@ -59,7 +61,7 @@ export class GuestCondition {
   #state: Condition | undefined
   #hasDiskError = false
 
-  constructor(qmp: Qmp, { id, isHeldUp, isMoving }: ConditionParts) {
+  constructor(qmp: Qmp, { isHeldUp, isMoving, record: { definition, id } }: ConditionParts) {
     this.#qmp = qmp
     this.#isMoving = isMoving
     // This fails when QEMU has ended, which the machine reports.
@@ -87,6 +89,9 @@ export class GuestCondition {
       reason: () => machineError('ERR_MACHINE_QEMU', `${id} ${UNRESPONSIVE.problem}. What QEMU was told before may still take effect`),
       onChange: () => this.onChange?.(),
       isExcused: isHeldUp,
+      get limitMs() {
+        return HANG_MS + (isMoving() ? stallMsOf(definition) : 0)
+      },
     })
     onAbort(qmp.closed, () => this.#watch[Symbol.dispose]())
   }

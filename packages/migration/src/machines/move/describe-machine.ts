@@ -5,6 +5,7 @@ import { requireMovable } from '../disks/movable.js'
 import { type Drive, describeMedia, digestsOfOpenBases } from '../disks/open-drives.js'
 import { dataBytesSince } from '../disks/written-data.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
+import { paddingRequirements } from '../memory-padding.js'
 import type { QemuProcess } from '../qemu-process.js'
 import { regionOf } from '../stream/stream-format.js'
 import { hardwareRequirements, mediaRequirements, readHardware, requirementsOf } from './requirements.js'
@@ -42,6 +43,7 @@ export async function describeMachine(qemu: QemuProcess, files: MachineFiles, { 
     run,
     ...lineage,
     ...defined,
+    ...paddingRequirements(definition),
     ...hardwareRequirements(hardware),
     ...mediaRequirements(media),
     ...Object.fromEntries(room),

@@ -31,6 +31,7 @@ import { NextDefinition } from '../inline/next-definition.js'
 import { isInlineName } from '../inline-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { portsOf } from '../machine-switch.js'
+import { guestMemoryOf } from '../memory-padding.js'
 import type { MoveSite } from '../move/move-site.js'
 import { requirementsOf } from '../move/requirements.js'
 import { MachineSource } from '../move/source/machine-source.js'
@@ -94,7 +95,7 @@ export class Machine implements HostedWorkload {
     if (this.cable && this.replica) this.cable.gate = this.replica.gate
     this.#backups = new LiveBackups(id, () => ({ qemu, files, definition: this.#definition }), isMoving)
     const condition = new GuestCondition(qemu.qmp, {
-      id,
+      record,
       isMoving: () => isMoving() || this.#backups.holding !== undefined,
       // A command may wait for the guest's writes, and those for the keepers.
       isHeldUp: () => this.#source.isHeld || this.replica?.isThrottling === true,
@@ -232,7 +233,7 @@ export class Machine implements HostedWorkload {
     readonly busyMs?: number | undefined
   }> {
     const { pid } = this.#qemu
-    return { memoryBytes: this.#definition.memory, pid, busyMs: await processorMsOf(pid), directory: this.#files.directory }
+    return { memoryBytes: guestMemoryOf(this.#definition), pid, busyMs: await processorMsOf(pid), directory: this.#files.directory }
   }
 
   archive(sink: ArchiveSink, options: ArchiveOptions): Promise<void> {

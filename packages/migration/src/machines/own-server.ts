@@ -46,6 +46,7 @@ export async function exportDisks(qemu: QemuProcess, offers: readonly DiskOffer[
     while ((await qmp.query(Exports, 'query-block-exports')).some(({ id }) => own.includes(id))) await sleep(1)
   }
   await turns.run(async () => {
+    if (offers.length === 0) return
     if (ids.size === 0) await startServer(qemu)
     const failure = (await Promise.allSettled(offers.map(add))).find((result) => result.status === 'rejected')
     if (failure === undefined) return
@@ -71,7 +72,7 @@ export function openExportForPipe(qemu: QemuProcess, id: string, signal: AbortSi
 /** Makes the QEMU of a guest that has arrived paused take its disks over. Otherwise it does that only when the guest runs. */
 export async function activateDisks(qemu: QemuProcess, count: number): Promise<void> {
   const offers = Array.from({ length: count }, (_, index) => ({ id: diskNode(index), node: diskNode(index) }))
-  if (count > 0) await (await exportDisks(qemu, offers))[Symbol.asyncDispose]()
+  await (await exportDisks(qemu, offers))[Symbol.asyncDispose]()
 }
 
 /** Stops the NBD server if an arrival or an earlier process has left it. */

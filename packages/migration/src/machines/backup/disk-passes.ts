@@ -1,6 +1,6 @@
 import { join } from 'node:path'
 import type { MachineDefinition } from '../definition.js'
-import { changedDisks } from '../disks/changed-ranges.js'
+import { openChangedDisks } from '../disks/changed-ranges.js'
 import { addBitmap, type DiskStatus, OWN_PREFIX, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { machineError } from '../errors.js'
 import type { MachineFiles } from '../machine-files.js'
@@ -74,9 +74,10 @@ export async function* readDisksAtOneMoment(machine: Running, options: PassOptio
 /** Reads what a bitmap has marked, or else all that the disks have above their bases. */
 async function* pass({ qemu }: Running, { disks, signal, writing }: PassOptions, bitmap: string | undefined): AsyncGenerator<Batch> {
   const { threads } = writing
-  for await (const { client, disk, ranges, sockets } of changedDisks(qemu, disks, { since: bitmap, name: PASS, cleared: LIVE, signal })) {
+  await using opened = await openChangedDisks(qemu, disks, { since: bitmap, name: PASS, cleared: LIVE, signal })
+  for (const [index, { client, disk, ranges, sockets }] of opened.entries()) {
     const keepsZeros = bitmap !== undefined || disk.base !== undefined
     const options = { keepsZeros, sockets: threads > 0 ? await sockets(threads) : undefined }
-    for await (const pieces of readPieces(client, ranges(), options)) yield { disk: disks.indexOf(disk), pieces }
+    for await (const pieces of readPieces(client, ranges(), options)) yield { disk: index, pieces }
   }
 }

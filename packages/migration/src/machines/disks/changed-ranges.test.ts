@@ -6,7 +6,7 @@ import { inspectHost } from '../host.js'
 import { MachineSite } from '../machine-site.js'
 import { exportDisk } from '../own-server.js'
 import { QemuProcess } from '../qemu-process.js'
-import { changedDisks } from './changed-ranges.js'
+import { openChangedDisks } from './changed-ranges.js'
 import { addBitmap, readDisks } from './disk-bitmaps.js'
 import { createDisks } from './disk-images.js'
 
@@ -34,11 +34,12 @@ async function launch() {
     })
   const disks = () => readDisks(qemu.qmp, definition)
   const options = { since: LIVE, name: 'dwcp-copy', cleared: LIVE, signal: qemu.qmp.closed }
-  const changes = async (more: object = {}) => changedDisks(qemu, await disks(), { ...options, ...more })
+  const changes = async (more: object = {}) => openChangedDisks(qemu, await disks(), { ...options, ...more })
   /** Each range as its disk, its place and its length in MiB, and what it holds. */
   async function list(more: object = {}, onRange?: () => Promise<unknown>): Promise<string[]> {
     const lines: string[] = []
-    for await (const { disk, ranges } of await changes(more))
+    await using opened = await changes(more)
+    for (const { disk, ranges } of opened)
       for await (const { isZero, lengthBytes, offsetBytes } of ranges()) {
         lines.push(`${disk.node} ${offsetBytes / MIB}+${lengthBytes / MIB} ${isZero ? 'zeros' : 'data'}`)
         await onRange?.()
@@ -67,13 +68,13 @@ describe.runIf((await inspectHost()).problem === undefined)('the changed ranges'
     expect(await list({}, () => io(0, 'write -P 2 2M 1M'))).toEqual(['disk0 0+1 data', 'disk0 1+1 zeros', 'disk0 2+1 data'])
   })
 
-  test('leave no bitmap and no export behind if their reader stops early, or an export is refused', async () => {
+  test('leave no bitmap and no export behind when they are closed, or an export is refused', async () => {
     const { changes, disks, list, qemu } = await launch()
     const left = async () => [
       (await disks()).map(({ writtenBytes }) => [...writtenBytes.keys()]),
       await qemu.qmp.call('query-block-exports'),
     ]
-    for await (const _ of await changes()) break
+    await (await changes())[Symbol.asyncDispose]()
     expect(await left()).toEqual([[[LIVE], [LIVE]], []])
     await using _taken = await exportDisk(qemu, { id: 'dwcp-copy-disk1', node: 'disk1' })
     await expect(list()).rejects.toThrow('already in use')

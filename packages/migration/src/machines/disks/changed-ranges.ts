@@ -37,45 +37,35 @@ interface ChangeOptions {
 const TRIMMED_BYTES = 256 << 10
 
 /**
- * Yields each of the disks of a running QEMU, which is open until the next is asked for. All are made ready together, since the guest may
- * stand still meanwhile. It leaves no export and no bitmap of its own behind.
+ * Opens disks of a running QEMU all together, since its guest may stand still meanwhile. Disposal, or a failure, leaves no connection, no
+ * export and no copy of a bitmap behind.
  */
-export async function* changedDisks(qemu: QemuProcess, disks: readonly DiskStatus[], options: ChangeOptions): AsyncGenerator<ChangedDisk> {
-  if (disks.length === 0) return
+export async function openChangedDisks(
+  qemu: QemuProcess,
+  disks: readonly DiskStatus[],
+  options: ChangeOptions,
+): Promise<readonly ChangedDisk[] & AsyncDisposable> {
   const { name, signal, since } = options
   const idOf = ({ node }: DiskStatus): string => `${name}-${node}`
   const shown = since === undefined ? { 'allocation-depth': true } : { bitmaps: [name] }
-  await using _frozen = await freeze(qemu, disks, options)
-  await using _exports = await exportDisks(
-    qemu,
-    disks.map((disk) => ({ id: idOf(disk), node: disk.node, ...shown })),
-  )
-  using all = new LinkedAbort(signal)
-  setMaxListeners(0, all.signal)
+  const offers = disks.map((disk) => ({ id: idOf(disk), node: disk.node, ...shown }))
+  const frozen = await freeze(qemu, disks, options)
+  const connections = new LinkedAbort(signal)
+  setMaxListeners(0, connections.signal)
+  let exports: AsyncDisposable | undefined
+  const close = async (): Promise<void> => {
+    await using _frozen = frozen
+    await using _exports = exports
+    using _connections = connections
+    connections.abort()
+  }
   try {
-    const open = async (disk: DiskStatus) => {
-      const context = since !== undefined ? `qemu:dirty-bitmap:${name}` : disk.base === undefined ? undefined : DEPTH
-      return { disk, context, client: await openExport(qemu, idOf(disk), all.signal, context) }
-    }
-    for (const { client, context, disk } of await Promise.all(disks.map(open))) {
-      const { sizeBytes } = disk
-      let allocation: Promise<NbdClient> | undefined
-      let sockets: Promise<readonly Socket[]> | undefined
-      const marks = {
-        sizeBytes,
-        isBitmap: since !== undefined,
-        allocation: () => (allocation ??= openExport(qemu, idOf(disk), all.signal)),
-      }
-      yield {
-        disk,
-        client,
-        ranges: () => (context === undefined ? dataRanges(client, sizeBytes) : markedRanges(client, marks)),
-        sockets: (threads) => (sockets ??= openExportForPipe(qemu, idOf(disk), all.signal, threads)),
-      }
-      for (const socket of (await sockets) ?? []) socket.destroy()
-    }
-  } finally {
-    all.abort()
+    exports = await exportDisks(qemu, offers)
+    const opened = await Promise.all(disks.map((disk) => connect(qemu, disk, idOf(disk), { ...options, signal: connections.signal })))
+    return Object.assign(opened, { [Symbol.asyncDispose]: close })
+  } catch (error) {
+    await close()
+    throw error
   }
 }
 
@@ -103,6 +93,21 @@ export async function* markedRanges(
   }
 }
 
+async function connect(qemu: QemuProcess, disk: DiskStatus, id: string, { name, signal, since }: ChangeOptions): Promise<ChangedDisk> {
+  const { base, sizeBytes } = disk
+  const context = since !== undefined ? `qemu:dirty-bitmap:${name}` : base === undefined ? undefined : DEPTH
+  const client = await openExport(qemu, id, signal, context)
+  let allocation: Promise<NbdClient> | undefined
+  let sockets: Promise<readonly Socket[]> | undefined
+  const marks = { sizeBytes, isBitmap: since !== undefined, allocation: () => (allocation ??= openExport(qemu, id, signal)) }
+  return {
+    disk,
+    client,
+    ranges: () => (context === undefined ? dataRanges(client, sizeBytes) : markedRanges(client, marks)),
+    sockets: (threads) => (sockets ??= openExportForPipe(qemu, id, signal, threads)),
+  }
+}
+
 /** Nothing lies below a disk without a base, so its zeros are no change. */
 async function* dataRanges(client: NbdClient, sizeBytes: number): AsyncGenerator<ChangedRange> {
   for await (const { flags, ...part } of client.parts({ offsetBytes: 0, lengthBytes: sizeBytes }))
@@ -114,7 +119,7 @@ async function freeze(
   disks: readonly DiskStatus[],
   { cleared, name, since }: ChangeOptions,
 ): Promise<AsyncDisposable | undefined> {
-  if (since === undefined) return undefined
+  if (since === undefined || disks.length === 0) return undefined
   const action = (verb: string, data: object): object => ({ type: `block-dirty-bitmap-${verb}`, data })
   const actionsFor = ({ node, sizeBytes }: DiskStatus): readonly object[] => [
     action('add', { node, name, granularity: granularityFor(sizeBytes), disabled: true }),

@@ -92,12 +92,13 @@ export function firstPassBytes(disks: readonly DiskStatus[], since: string | und
   return disks.reduce((sum, { fileBytes, writtenBytes }) => sum + Math.min(writtenBytes.get(since ?? '') ?? fileBytes, fileBytes), 0)
 }
 
-/** Begins a bitmap on each disk. */
+/** Begins a bitmap on each disk. The transaction waits for the writes that are under way, so each one is either before it or marked. */
 export async function addBitmap(qmp: Qmp, { disks }: MachineDefinition, name: string): Promise<void> {
-  const calls = disks.map(({ size }, index) =>
-    qmp.call('block-dirty-bitmap-add', { node: diskNode(index), name, granularity: granularityFor(size) }),
-  )
-  await Promise.all(calls)
+  const actions = disks.map(({ size }, index) => ({
+    type: 'block-dirty-bitmap-add',
+    data: { node: diskNode(index), name, granularity: granularityFor(size) },
+  }))
+  if (actions.length > 0) await qmp.call('transaction', { actions })
 }
 
 /** How many bytes one bit of a disk's bitmaps stands for. */

@@ -6,9 +6,9 @@ import type { MachineFiles } from '../machine-files.js'
 import { hasNoFile } from '../machine-site.js'
 import { obstaclesInMemory } from '../memory-padding.js'
 import { obstaclesToServer } from '../own-server.js'
-import { diskNode, type QemuProcess } from '../qemu-process.js'
+import { type QemuProcess } from '../qemu-process.js'
 import type { Qmp } from '../qmp.js'
-import { OWN_PREFIX, readDisks } from './disk-bitmaps.js'
+import { type DiskStatus, OWN_PREFIX, readDisks } from './disk-bitmaps.js'
 import { type Drive, readDrives } from './open-drives.js'
 
 /** The run states from which QEMU can go to `finish-migrate`. From any other it aborts, and the guest is lost. */
@@ -41,7 +41,7 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
   const [status, ...reasons] = await Promise.all([
     qmp.status(),
     obstaclesToStream(qmp),
-    additions(qmp, definition, drives),
+    readDisks(qmp, definition).then((disks) => additions(qmp, drives, disks)),
     definition.disks.length > 0 ? obstaclesToServer(qemu) : Promise.resolve([]),
   ])
   const canMove = CAN_GO_ON.includes(status) || (NEEDS_RESET.includes(status) && drives.every(({ kind }) => kind === 'disk'))
@@ -55,12 +55,17 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
 }
 
 /** Checks again when all is sent, since a monitor can change a machine while it moves. */
-export async function requireStillMovable(qmp: Qmp, definition: MachineDefinition, described: readonly Drive[]): Promise<void> {
+export async function requireStillMovable(
+  qmp: Qmp,
+  definition: MachineDefinition,
+  described: readonly Drive[],
+  disks: readonly DiskStatus[],
+): Promise<void> {
   const drives = await readDrives(qmp, definition)
   const nodesOf = (all: readonly Drive[]): string =>
     all.map(({ image, name, node }) => `${name} ${node} ${image['virtual-size']}`).join('\n')
   const changes = nodesOf(drives) === nodesOf(described) ? [] : ['a drive, its size or its medium was changed during the move (try again)']
-  refuseFor(definition, [...changes, ...(await additions(qmp, definition, drives))])
+  refuseFor(definition, [...changes, ...(await additions(qmp, drives, disks))])
 }
 
 /** Says of each disk that lies in the directory, but has been taken out of the definition, that it would stay behind. */
@@ -97,13 +102,9 @@ async function earlyDevices(qmp: Qmp, parent: string): Promise<readonly string[]
 }
 
 /** What the user has added to the drives of a QEMU, and no move carries. */
-async function additions(qmp: Qmp, definition: MachineDefinition, drives: readonly Drive[]): Promise<readonly string[]> {
-  const [disks, jobs, shares] = await Promise.all([
-    readDisks(qmp, definition),
-    qmp.query(Tasks, 'query-jobs'),
-    qmp.query(Tasks, 'query-block-exports'),
-  ])
-  const own = definition.disks.map((_, index) => diskNode(index))
+async function additions(qmp: Qmp, drives: readonly Drive[], disks: readonly DiskStatus[]): Promise<readonly string[]> {
+  const [jobs, shares] = await Promise.all([qmp.query(Tasks, 'query-jobs'), qmp.query(Tasks, 'query-block-exports')])
+  const own = disks.map(({ node }) => node)
   const snapshots = new Set(drives.flatMap(({ image, kind }) => (kind === 'disk' ? (image.snapshots ?? []) : [])).map(({ name }) => name))
   const written = drives.filter(({ isReadOnly, kind }) => kind === 'other' && !isReadOnly)
   const lost = (what: string, name: string, remedy: string): string => `${what} ${JSON.stringify(name)} would be lost (${remedy})`

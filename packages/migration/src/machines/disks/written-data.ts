@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto'
 import type { QemuProcess } from '../qemu-process.js'
-import { changedDisks } from './changed-ranges.js'
+import { openChangedDisks } from './changed-ranges.js'
 import { COUNT_PREFIX, type DiskStatus, firstPassBytes } from './disk-bitmaps.js'
 
 /** Less than this is not worth counting closely. */
@@ -18,7 +18,7 @@ export async function dataBytesSince(qemu: QemuProcess, disks: readonly DiskStat
 
 async function count(qemu: QemuProcess, disk: DiskStatus, since: string): Promise<number> {
   let bytes = 0
-  for await (const { ranges } of changedDisks(qemu, [disk], { since, name: `${COUNT_PREFIX}${randomUUID()}`, signal: qemu.qmp.closed }))
-    for await (const { isZero, lengthBytes } of ranges()) if (!isZero) bytes += lengthBytes
+  await using opened = await openChangedDisks(qemu, [disk], { since, name: `${COUNT_PREFIX}${randomUUID()}`, signal: qemu.qmp.closed })
+  for (const { ranges } of opened) for await (const { isZero, lengthBytes } of ranges()) if (!isZero) bytes += lengthBytes
   return bytes
 }

@@ -48,8 +48,8 @@ export async function followGrowth(qmp: Qmp, files: MachineFiles, record: Machin
 }
 
 /** @throws `ERR_MACHINE_DISKS` if a monitor has resized a disk while it was sent */
-export async function requireSentSizes(qmp: Qmp, definition: MachineDefinition): Promise<void> {
-  requireSizes(await readDisks(qmp, definition), definition, 'Move the machine again')
+export function requireSentSizes(disks: readonly DiskStatus[], definition: MachineDefinition): void {
+  requireSizes(disks, definition, 'Move the machine again')
 }
 
 function requireSizes(disks: readonly DiskStatus[], definition: MachineDefinition, advice: string): void {

@@ -60,6 +60,8 @@ export class GuestCondition {
   /** Absent while the guest runs. */
   #state: Condition | undefined
   #hasDiskError = false
+  /** It waits for the first look, since the answer grows with the disks, and would keep an arrived guest from starting. */
+  #askForFailures: (() => Promise<void>) | undefined
 
   constructor(qmp: Qmp, { isHeldUp, isMoving, record: { definition, id } }: ConditionParts) {
     this.#qmp = qmp
@@ -78,11 +80,10 @@ export class GuestCondition {
       ({ action, operation, 'node-name': node }) => action === 'report' && operation === 'write' && noteFailure(node),
     )
     // An earlier process of this node may have heard of a failure, or none may have run then.
-    const askForFailures = async (): Promise<void> => {
+    this.#askForFailures = async (): Promise<void> => {
       for (const { stats, 'node-name': node } of await qmp.query(Failures, 'query-blockstats'))
         if (stats.failed_wr_operations + stats.failed_flush_operations > 0) noteFailure(node)
     }
-    askForFailures().catch(() => undefined)
     this.#watch = new HangWatch({
       // QEMU also goes from one stopped state to another without an event.
       ask: () => this.look(),
@@ -124,6 +125,8 @@ export class GuestCondition {
 
   /** Asks QEMU now, and returns its name for the state. */
   async look(): Promise<string> {
+    this.#askForFailures?.().catch(() => undefined)
+    this.#askForFailures = undefined
     const name = await this.#qmp.status()
     if (name === (this.#state?.name ?? 'running') || (this.#isMoving() && STATES_OF_A_MOVE.includes(name))) return name
     const problem = this.isRebooting && name === 'shutdown' ? undefined : PROBLEMS[name]

@@ -1,8 +1,7 @@
 // A mark is a bitmap in the owner's QEMU. It has all that the guest has written since a keeper's copy got that mark.
 import { randomBytes } from 'node:crypto'
 import type { MachineDefinition } from '../definition.js'
-import { granularityFor, knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
-import { diskNode } from '../qemu-process.js'
+import { knownStates, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import type { Qmp } from '../qmp.js'
 
 /** Marks have the form of the states that a move can build on. This tells them from the digests of transfers. */
@@ -10,15 +9,6 @@ const MARK_PREFIX = 'xxh3-128:00000000'
 const MAX_REMEMBERED_KEEPERS = 8
 
 export const newMark = (): string => `${MARK_PREFIX}${randomBytes(12).toString('hex')}`
-
-/** The transaction waits for the writes that are under way, so each one is either before the mark or in its bitmap. */
-export async function addMark(qmp: Qmp, { disks }: MachineDefinition, mark: string): Promise<void> {
-  const actions = disks.map(({ size }, index) => ({
-    type: 'block-dirty-bitmap-add',
-    data: { node: diskNode(index), name: mark, granularity: granularityFor(size) },
-  }))
-  await qmp.call('transaction', { actions })
-}
 
 /** The last mark of each keeper, also of one that is away. */
 export class KeeperMarks {

@@ -5,7 +5,7 @@ import type { PageSource } from '@dwcp/interface'
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import type { PeerPipe } from '../../engine/pages/peer-pipe.js'
 import { protocolError } from '../../replication/messages.js'
-import { changedDisks } from '../disks/changed-ranges.js'
+import { openChangedDisks } from '../disks/changed-ranges.js'
 import type { DiskStatus } from '../disks/disk-bitmaps.js'
 import type { MachineFiles } from '../machine-files.js'
 import { Hints } from '../move/reuse/hints.js'
@@ -60,7 +60,8 @@ export async function* missingWrites(parts: MissingParts): Reads {
 }
 
 async function* written({ qemu, signal, since }: MissingParts, disk: number, status: DiskStatus): Reads {
-  for await (const { client, ranges } of changedDisks(qemu, [status], { since, name: `${CATCH_UP_PREFIX}${randomUUID()}`, signal }))
+  await using opened = await openChangedDisks(qemu, [status], { since, name: `${CATCH_UP_PREFIX}${randomUUID()}`, signal })
+  for (const { client, ranges } of opened)
     for await (const { isZero: isTrimmed, ...range } of ranges()) {
       // The zeros are one read, so none of the guest's writes may come between their pieces.
       if (isTrimmed) yield [...cut(range, MAX_ZEROS_BYTES)].map((piece) => ({ disk, ...piece }))

@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
-import { readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { addBitmap, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
 import { CatchUps, type SentParts } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
@@ -15,7 +15,7 @@ import { BlockHashesSchema } from './disk-blocks.js'
 import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
 import { linkName } from './linked-disks.js'
-import { addMark, KeeperMarks, newMark } from './marks.js'
+import { KeeperMarks, newMark } from './marks.js'
 import { CATCH_UP_PREFIX } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import type { ReplicaParts } from './replica-parts.js'
@@ -422,7 +422,7 @@ export class ReplicatedDisks implements PrimaryReplica {
 
   async #setMark(mark = newMark()): Promise<void> {
     this.#hasWritten = false
-    await addMark(this.#parts.qemu.qmp, this.#definition, mark)
+    await addBitmap(this.#parts.qemu.qmp, this.#definition, mark)
     this.#mark = mark
     this.#push({ kind: 'mark', mark })
   }

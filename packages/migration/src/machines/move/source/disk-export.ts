@@ -2,7 +2,7 @@ import type { Digest, ExportControl, ExportTarget, PagePipe, StateChunk } from '
 import { nbdSource } from '@dwcp/native-rdma/pipe'
 import { pipeAll } from '../../../engine/pages/pipe-all.js'
 import type { MachineDefinition } from '../../definition.js'
-import { type ChangedDisk, changedDisks } from '../../disks/changed-ranges.js'
+import { type ChangedDisk, openChangedDisks } from '../../disks/changed-ranges.js'
 import { addBitmap, BITMAP, readDisks } from '../../disks/disk-bitmaps.js'
 import type { MachineFiles } from '../../machine-files.js'
 import type { QemuProcess } from '../../qemu-process.js'
@@ -26,8 +26,8 @@ type Chunks = AsyncGenerator<StateChunk, void, undefined>
 type Send = (ranges: AsyncIterable<DiskRange> | readonly DiskRange[]) => AsyncGenerator<PagesChunk>
 
 const CHUNK_BYTES = 1 << 20
-/** A run of a pipe costs each disk a connection for each lane on both nodes. So little arrives sooner without one. */
-const UNPIPED_BYTES = 256 << 10
+/** Disks with so few changes are read side by side, and without a pipe, whose run needs a connection for each lane on both nodes. */
+const SMALL_BYTES = 256 << 10
 const ZEROS_AT_ONCE = 4096
 /** A pipe is given so many pages at a time, which is as many as one of its runs can take. */
 const PIPED_PAGES = 1 << 16
@@ -75,14 +75,21 @@ export class DiskExport {
     const { definition, qemu, signal } = this.#parts
     const all = await readDisks(qemu.qmp, definition)
     const disks = all.filter(({ writtenBytes }) => since === undefined || writtenBytes.get(since) !== 0)
-    for await (const changed of changedDisks(qemu, disks, { since, name, cleared: BITMAP.live, signal })) {
-      const { disk } = changed
-      const isSmall = since !== undefined && (disk.writtenBytes.get(since) ?? 0) <= UNPIPED_BYTES
-      yield* this.#read(all.indexOf(disk), changed, { isWhole: since === undefined, pipe: isSmall ? undefined : this.#pipe })
+    await using opened = await openChangedDisks(qemu, disks, { since, name, cleared: BITMAP.live, signal })
+    const isSmall = ({ disk }: ChangedDisk): boolean => since !== undefined && (disk.writtenBytes.get(since) ?? 0) <= SMALL_BYTES
+    const readAtOnce = async (changed: ChangedDisk): Promise<readonly StateChunk[]> => {
+      const chunks: StateChunk[] = []
+      for await (const chunk of this.#read(all.indexOf(changed.disk), changed, 'small')) chunks.push(chunk)
+      return chunks
     }
+    yield* (await Promise.all(opened.filter(isSmall).map(readAtOnce))).flat()
+    for (const changed of opened)
+      if (!isSmall(changed)) yield* this.#read(all.indexOf(changed.disk), changed, since === undefined ? 'whole' : 'large')
   }
 
-  async *#read(disk: number, changed: ChangedDisk, { isWhole, pipe }: { isWhole: boolean; pipe: PagePipe | undefined }): Chunks {
+  /** @param part - How much of the disk has changed. The chunks of a small part stay valid. */
+  async *#read(disk: number, changed: ChangedDisk, part: 'small' | 'large' | 'whole'): Chunks {
+    const pipe = part === 'small' ? undefined : this.#pipe
     const { client } = changed
     const zeros: DiskRange[] = []
     const hasNotes = this.#target !== undefined
@@ -94,11 +101,16 @@ export class DiskExport {
     }
     const send = async function* (this: DiskExport, ranges: AsyncIterable<DiskRange> | readonly DiskRange[]): AsyncGenerator<PagesChunk> {
       for await (const pages of pagesOf(ranges, pipe ? PIPED_PAGES : CHUNK_BYTES / PAGE_BYTES)) {
-        if (pipe === undefined) yield await this.#readChunk(client, disk + 1, pages)
-        else yield* pipeAll(pipe, disk + 1, nbdSource(await changed.sockets(pipe.threads), diskRefusal), pages)
+        if (pipe !== undefined) yield* pipeAll(pipe, disk + 1, nbdSource(await changed.sockets(pipe.threads), diskRefusal), pages)
+        else {
+          const lengthBytes = pages.length * PAGE_BYTES
+          const bytes = part === 'small' ? Buffer.allocUnsafeSlow(lengthBytes) : this.#nextBuffer().subarray(0, lengthBytes)
+          await client.read(rangesOf(pages), bytes)
+          yield { kind: 'pages', region: disk + 1, pages, bytes }
+        }
       }
     }.bind(this)
-    for await (const chunk of isWhole ? this.#lacking(disk, client, chosen(), send) : send(chosen())) {
+    for await (const chunk of part === 'whole' ? this.#lacking(disk, client, chosen(), send) : send(chosen())) {
       if (chunk.kind === 'pages') await Hints.of(this.#parts.files, disk).notePages(chunk)
       yield chunk
       if (zeros.length >= ZEROS_AT_ONCE) yield noteOf('zeros', encodeRanges(disk, zeros.splice(0)))
@@ -135,11 +147,10 @@ export class DiskExport {
     if (asked) yield* send(await compared(asked))
   }
 
-  async #readChunk(client: NbdClient, region: number, pages: Uint32Array): Promise<PagesChunk> {
+  #nextBuffer(): Buffer {
     const [buffer, other] = this.#buffers
     this.#buffers = [other, buffer]
-    await client.read(rangesOf(pages), buffer)
-    return { kind: 'pages', region, pages, bytes: buffer.subarray(0, pages.length * PAGE_BYTES) }
+    return buffer
   }
 }
 

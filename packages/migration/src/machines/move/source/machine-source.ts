@@ -190,7 +190,9 @@ export class MachineSource {
         yield chunk
         control.signal.throwIfAborted()
       }
-      await Promise.all([requireStillMovable(qemu.qmp, definition, this.#drives), requireSentSizes(qemu.qmp, definition)])
+      const left = await readDisks(qemu.qmp, definition)
+      requireSentSizes(left, definition)
+      await requireStillMovable(qemu.qmp, definition, this.#drives, left)
       await replica?.handOver(digest.value())
       this.readyToLeave = replica && passGate(replica, control.signal, link)
       // The engine waits for it, unless the move has failed otherwise.

@@ -66,7 +66,7 @@ export class DiskImport {
     const { disk, ranges } = readRanges(note, sizes)
     if (ranges.reduce((sum, { lengthBytes }) => sum + lengthBytes, 0) > FILL_BYTES) throw invalid('it asks for too many blocks at once')
     if (this.#seedImage?.disk !== disk) {
-      await this.closeSeedImage()
+      await this.#closeSeedImage()
       this.#seedImage = { disk, open: await openSeedImage(seedImages[disk] ?? [], signal) }
     }
     const write = async (pieces: readonly Piece[]): Promise<void> => {
@@ -77,9 +77,11 @@ export class DiskImport {
     return (await this.#seedImage.open?.copy(ranges, write)) ?? NO_SEED_IMAGE
   }
 
-  async closeSeedImage(): Promise<void> {
-    await this.#seedImage?.open?.[Symbol.asyncDispose]()
-    this.#seedImage = undefined
+  /** Closes what only the first pass is sure to need. QEMU would otherwise close the lanes of all disks within the pause. */
+  async endFirstPass(): Promise<void> {
+    for (const socket of [...this.#piped.values()].flat()) socket.destroy()
+    this.#piped.clear()
+    await this.#closeSeedImage()
   }
 
   /** Makes the ranges of a note zeros. */
@@ -117,6 +119,11 @@ export class DiskImport {
   async finish(): Promise<void> {
     await this.flush()
     if (this.#clients.length > 0) await this.#parts.qemu.qmp.call('nbd-server-stop')
+  }
+
+  async #closeSeedImage(): Promise<void> {
+    await this.#seedImage?.open?.[Symbol.asyncDispose]()
+    this.#seedImage = undefined
   }
 
   async #count(writtenBytes: number): Promise<void> {

@@ -325,7 +325,7 @@ export class MachineTarget implements HostingTarget {
     }
     if (this.#state !== 'whole') throw invalid('it ends before the state of the devices')
     const finished = this.#replica?.finish(digest.value(), this.#connections.signal)
-    await Promise.all([loaded, addBitmap(qemu.qmp, record.definition, digest.value()), finished])
+    await Promise.all([loaded.then(() => addBitmap(qemu.qmp, record.definition, digest.value())), finished])
     this.#enter('loaded')
     return digest.value()
   }
@@ -368,7 +368,7 @@ export class MachineTarget implements HostingTarget {
 
   /** The first pass over the disks is over. */
   async #dropSeedImages(): Promise<void> {
-    await this.#prepared?.disks.closeSeedImage()
+    await this.#prepared?.disks.endFirstPass()
     if (this.#files) await removeOldCopy(this.#files)
   }
 

@@ -104,5 +104,5 @@ export function describe({ lanes, rounds, pause, reusedBytes }: MigrationReport)
   const mib = (bytes: number): string => (bytes / 2 ** 20).toFixed(2)
   const each = rounds.map(({ rawBytes, wireBytes, durationMs }) => `${mib(rawBytes)} as ${mib(wireBytes)} in ${Math.round(durationMs)}`)
   const had = Object.entries(reusedBytes ?? {}).flatMap(([origin, bytes]) => (bytes > 0 ? [`${origin} ${mib(bytes)} MiB; `] : []))
-  return `${lanes === undefined ? '' : `${lanes} lanes; `}${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
+  return `${lanes === undefined ? '' : `lanes ${lanes}; `}${had.join('')}rounds (MiB, ms): ${each.join(', ')}; pause ${Object.values(pause).map(Math.round).join(' + ')} ms`
 }

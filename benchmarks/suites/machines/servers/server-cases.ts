@@ -47,6 +47,7 @@ const METRICS: readonly Metric[] = [...LOWER, { name: 'answers', unit: 'a second
 const WATCH_MS = { before: 4_000, after: 2_000, short: 200 } as const
 /** The first copy of a disk takes the link for about this long, by which the nodes measure it. All but those bytes come from a local image. */
 const FIRST_COPY_SECONDS = 2
+const COMPARE = { attempts: 5, pauseMs: 1_500 } as const
 const UNLIMITED = { rateBitsPerSecond: 0 } as const satisfies WanSettings
 
 /** Moves a server while its client works. Without a replica, both nodes have the image as which its disk began. */
@@ -113,7 +114,7 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
   if (moving.replicaOn !== undefined) {
     // The guest writes no more, and its answer leaves only when the replica has all its writes.
     await client.shell("busybox fsfreeze --freeze $(grep '^/dev/vda ' /proc/mounts | cut -d ' ' -f 2)")
-    await runProgram('qemu-img', ['compare', '-U', ...(await moving.replicaOn('a')), ...moving.disksOn('b')])
+    await whenEqual([...(await moving.replicaOn('a')), ...moving.disksOn('b')])
   }
   if (extraBytes > 0) {
     const random = `driver=qcow2,force-share=on,file.filename=${await randomImage(extraBytes)}`
@@ -123,6 +124,18 @@ async function measureRun(mover: Mover, run: Run): Promise<Measurement> {
     `  started after ${started} s, copied after ${replicated} s, set up after ${setUp} s, checked in ${secondsSince(movedMs)} s`,
   )
   return measurement
+}
+
+/** After a move, a replica has its first writes only in its journal for a moment. */
+async function whenEqual(disks: readonly string[]): Promise<void> {
+  for (let attempt = 1; attempt <= COMPARE.attempts; attempt++) {
+    try {
+      return void (await runProgram('qemu-img', ['compare', '-U', ...disks]))
+    } catch (error) {
+      if (attempt === COMPARE.attempts) throw error
+      await delay(COMPARE.pauseMs)
+    }
+  }
 }
 
 function secondsSince(ms: number): string {

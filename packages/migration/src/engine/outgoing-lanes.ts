@@ -16,6 +16,8 @@ interface WantedLanes {
 export const REPLICA_EXTENSION = 'replica'
 /** The session carries a smaller workload in less time than lanes take to open. */
 const LEAST_BYTES = 8 << 20
+/** One lane packs enough for this rate. Further ones would keep the queue of a slow link full, in which the guest's answers wait too. */
+const LANE_BYTES_PER_SECOND = 25e6
 
 /** The lanes of one migration. They are opened while the target prepares, if the link is known by then. */
 export class OutgoingLanes implements Disposable {
@@ -66,8 +68,9 @@ export class OutgoingLanes implements Disposable {
       const mayHaveReplica = isDurable(manifest) && workload.timing !== undefined
       this.#needsReplica = !this.#context.usesPipe(to, isWayBack)
       const usesPipe = (): boolean => this.#context.usesPipe(to, isWayBack, mayHaveReplica)
+      const most = this.#needsReplica ? Math.ceil((this.#context.rateOf(to) ?? 1) / LANE_BYTES_PER_SECOND) : Number.POSITIVE_INFINITY
       return isLarge && usesPipe() && (await workload.canPipe?.())
-        ? openPeerLanes({ ...this.#context, usesPipe }, to, { name: migration, class: 'migration' })
+        ? openPeerLanes({ ...this.#context, usesPipe }, to, { name: migration, class: 'migration', most })
         : undefined
     }
     this.#opening ??= open()

@@ -21,14 +21,17 @@ interface PeerPipeContext {
 /** More lanes than this would wait for the one socket of a QEMU. */
 const MAX_LANES = 8
 
-/** Opens a lane for each core. Returns undefined if this host, the link or the session leaves the pages to the session. */
+/** Opens a lane for each core, and `most` at most. Returns undefined if this host, the link or the session leaves the pages to the session. */
 export async function openPeerLanes(
   { transport, usesPipe }: PeerPipeContext,
   to: NodeId,
-  options: { readonly name: string; readonly class: TrafficClass },
+  options: { readonly name: string; readonly class: TrafficClass; readonly most?: number },
 ): Promise<Lanes | undefined> {
   if (pipeBackend().kind !== 'native' || !usesPipe?.(to)) return undefined
-  return transport.openLanes?.(to, options.name, { count: Math.min(availableParallelism(), MAX_LANES), class: options.class })
+  return transport.openLanes?.(to, options.name, {
+    count: Math.min(availableParallelism(), MAX_LANES, options.most ?? MAX_LANES),
+    class: options.class,
+  })
 }
 
 /**

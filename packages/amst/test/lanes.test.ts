@@ -1,7 +1,7 @@
 import { readdirSync, readSync, writeSync } from 'node:fs'
 import { connect } from 'node:net'
 import { type Address, type Lanes } from '@dwcp/interface'
-import { socketBackend } from '@dwcp/native-rdma/socket'
+import { getCongestionControl, socketBackend } from '@dwcp/native-rdma/socket'
 import { describe, expect, onTestFinished, test, vi } from 'vitest'
 import { type AmstTransport, createTransport, type TransportOptions } from '../src/index.ts'
 import { encodeHello } from '../src/protocol/handshake-messages.ts'
@@ -114,5 +114,15 @@ describe.runIf(socketBackend().kind === 'native')('lanes', () => {
     onTestFinished(() => void socket.destroy())
     socket.write(encodeHello({ kind: 'lane', tag: new Uint8Array(8), ticket: new Uint8Array(TICKET_BYTES), index: 0 }))
     expect((await readHello(socket)).hello).toMatchObject({ kind: 'refuse', code: 'ERR_AMST_REFUSED' })
+  })
+
+  test("have the congestion control of their session's streams, also on a wide-area path", async () => {
+    const { caller, listener } = await connected('plaintext')
+    for (const mode of ['datacenter', 'internet'] as const) {
+      caller.setMode('listener', mode)
+      const [{ each }] = await openBoth(caller, listener, mode, 1)
+      const ofSession = caller.sessionStats('listener')?.streams[0]?.congestionControl
+      expect(each.map(({ descriptor }) => getCongestionControl(descriptor))).toEqual([ofSession])
+    }
   })
 })

@@ -12,7 +12,6 @@ import { encodeHello, type HelloOf } from '../protocol/handshake-messages.js'
 import { TICKET_BYTES } from '../protocol/relay-messages.js'
 import type { LaneOpener } from '../session/lane-opener.js'
 import type { Session } from '../session/session-types.js'
-import { isFar } from '../streams/path-mode.js'
 import { answerLimit, dial } from './dial.js'
 import { exchangeHellos } from './join-stream.js'
 
@@ -38,7 +37,6 @@ export class SessionLanes implements LaneOpener {
   readonly #session: LaneSession
   readonly #parts: LaneParts
   readonly #isLocal: boolean
-  readonly #isFar: boolean
   /** What takes the connections that show a ticket, by that ticket. Only a listener has any. */
   readonly #awaited = new Map<string, (index: number, socket: Socket) => void>()
   /** A number for each open lane, by its descriptor. They are negative, so that none is the serial number of a stream. */
@@ -50,7 +48,6 @@ export class SessionLanes implements LaneOpener {
     this.#session = session
     this.#parts = parts
     this.#isLocal = first.localAddress === first.remoteAddress
-    this.#isFar = isFar(first)
   }
 
   totals(): readonly (readonly [serial: number, info: TcpInfo])[] {
@@ -142,7 +139,7 @@ export class SessionLanes implements LaneOpener {
       const descriptor = takeDescriptor(await connect(serial, limit.signal))
       descriptors.add(descriptor)
       // A few connections that take each loss for congestion would not fill a long path.
-      if (this.#isFar && this.#session.sender.isWideArea) setCongestionControl(descriptor, 'bbr')
+      if (this.#session.sender.isWideArea) setCongestionControl(descriptor, 'bbr')
       this.#serials.set(descriptor, --this.#lastSerial)
       return { descriptor, ...(shared && { secrets: streamSecrets({ shared, serial, isCaller }) }) }
     })

@@ -118,7 +118,7 @@ export class MachineSource {
   }
 
   async readMemory(): Promise<LeftMemory | undefined> {
-    const memory = await this.#pages?.left(this.#parts.baselines)
+    const memory = await this.#pages?.left()
     if (memory === undefined) return undefined
     const reading = new Deferred()
     this.#reading = reading.promise
@@ -153,7 +153,7 @@ export class MachineSource {
     const linked = targetWith(control, EXTENSION.replica)
     const link = linked && replica?.linkTo(linked.node)
     using over = new LinkedAbort(control.signal, qemu.qmp.closed, hang, link)
-    using pages = new MemoryExport(qemu, files, record, control)
+    using pages = new MemoryExport(this.#parts, record, control)
     this.#pages = pages
     const reused = noneReused()
     this.reusedBytes = reused

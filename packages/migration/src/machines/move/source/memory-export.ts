@@ -11,8 +11,15 @@ import type { BaselineFiles } from '../reuse/baseline-files.js'
 import { type DiskFilter, readDiskFilter } from '../reuse/disk-filter.js'
 import { Hints } from '../reuse/hints.js'
 import { NamedMemory } from '../reuse/name-memory.js'
-import { EXTENSION, type Reused, targetWith } from '../reuse/notes.js'
+import type { Reused } from '../reuse/notes.js'
 import { BoundedImage } from './bounded-image.js'
+import { choosePagePath, type PagePath } from './choose-page-path.js'
+
+interface MemoryParts {
+  readonly qemu: QemuProcess
+  readonly files: MachineFiles
+  readonly baselines: BaselineFiles
+}
 
 /** The guest's answers wait until this node has caught up as a replica, and a baseline would compete with that. */
 const REPLICA_FIRST_MS = 1_000
@@ -24,28 +31,36 @@ const SLOW_BYTES_PER_SECOND = 20e6
 /** What one export does with a guest's memory beside reading it: it leaves out what the target has, and keeps what the way back needs. */
 export class MemoryExport implements Disposable {
   readonly #qemu: QemuProcess
+  readonly #baselines: BaselineFiles
   readonly #record: MachineRecord
+  readonly #path: PagePath
   readonly #control: ExportControl
   /** What this node's disks hold, if they are all that the target has. It is read while QEMU begins. */
   readonly #filtering: Promise<DiskFilter | undefined> | undefined
   #reader: StreamReader | undefined
   #named: NamedMemory | undefined
-  /** Absent with a pipe, and for a target of an earlier version, whose image has all pages. */
   #image: BoundedImage | undefined
 
-  constructor(qemu: QemuProcess, files: MachineFiles, record: MachineRecord, control: ExportControl) {
+  constructor({ baselines, files, qemu }: MemoryParts, record: MachineRecord, control: ExportControl) {
     this.#qemu = qemu
     this.#record = record
+    this.#baselines = baselines
     this.#control = control
+    this.#path = choosePagePath({
+      extensions: (control.target && control.extensions) ?? [],
+      hasPipe: control.pipe !== undefined,
+      hasAddon: pipeBackend().kind === 'native',
+      isPrefetch: control.prefetchAs !== undefined,
+      keepsBaselineFiles: baselines.isWanted,
+    })
     const disks = files.disksOf(record.definition).map((path, index) => ({ path, kind: 'disk' as const, hints: Hints.of(files, index) }))
-    this.#filtering = targetWith(control, EXTENSION.disksOnly) && readDiskFilter(disks, control.signal)
+    this.#filtering = this.#path.hints === 'on own disks' ? readDiskFilter(disks, control.signal) : undefined
   }
 
   /** Yields what the target must get between the head of QEMU's stream and its first page. */
   async *begin(reader: StreamReader, signal: AbortSignal): AsyncGenerator<StateChunk> {
-    const control = this.#control
     this.#reader = reader
-    const target = control.prefetchAs === undefined && pipeBackend().kind === 'native' ? targetWith(control, EXTENSION.names) : undefined
+    const target = this.#path.hints === 'none' ? undefined : this.#control.target
     const main = target && (await this.#findMain(reader))
     if (target && main) {
       const named = new NamedMemory(target, main, await loadHash())
@@ -53,7 +68,7 @@ export class MemoryExport implements Disposable {
       reader.placed = named.placed
       yield* named.begin(signal, this.#filtering)
     }
-    if (control.pipe !== undefined || targetWith(control, EXTENSION.notes) === undefined) return
+    if (this.#path.carrier !== 'bounded image') return
     this.#image = new BoundedImage(reader.head.pages, Math.min(this.#record.definition.memory, this.#qemu.residentBytes))
   }
 
@@ -86,25 +101,24 @@ export class MemoryExport implements Disposable {
     this.#named?.count(reused)
   }
 
-  /** The memory for a baseline, unless the encoder's image is one. Only a source of this version can use one that is a file. */
-  async left(baselines: BaselineFiles): Promise<Omit<LeftMemory, typeof Symbol.asyncDispose> | undefined> {
+  /** The memory for a baseline, unless the encoder's image is one. */
+  async left(): Promise<Omit<LeftMemory, typeof Symbol.asyncDispose> | undefined> {
     const reader = this.#reader
-    const isFile = targetWith(this.#control, EXTENSION.notes) !== undefined && baselines.isWanted
-    const isNeeded = this.#control.pipe !== undefined || (isFile && this.#image?.isWhole === false)
-    if (reader === undefined || !isNeeded || pipeBackend().kind !== 'native') return undefined
+    const { baseline } = this.#path
+    if (reader === undefined || baseline === 'none' || this.#image?.isWhole) return undefined
     const main = await this.#findMain(reader)
     if (main === undefined) return undefined
     const { block, mapped } = main
     const list = (): Uint32Array =>
       reader.pagesWithContent().filter((page) => page >= block.firstPage && page < block.firstPage + block.pages)
     const source = processSource(mapped.pid, mapped.address - block.firstPage * PAGE_BYTES)
-    if (!isFile) {
+    if (baseline === 'codec') {
       const pages = list()
       return 2 * pages.length * PAGE_BYTES > freeMemoryBytes() ? undefined : { pages, source }
     }
     const keep = async (signal: AbortSignal): Promise<void> => {
       if (this.#record.definition.durable) await sleep(REPLICA_FIRST_MS, undefined, { signal })
-      await baselines.keep(this.#record.id, { pages: list(), source }, signal)
+      await this.#baselines.keep(this.#record.id, { pages: list(), source }, signal)
     }
     return {
       get pages() {

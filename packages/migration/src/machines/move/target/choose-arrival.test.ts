@@ -8,7 +8,7 @@ const EMPTY: ArrivalFacts = {
   oldCopy: undefined,
   roomFor: (state) => ROOM[state],
   availableBytes: 1000,
-  hasDisks: true,
+  disks: [{}],
   hasBaseline: false,
   hasAddon: true,
 }
@@ -28,14 +28,17 @@ test.each<[string, Partial<ArrivalFacts>, string, number, string?]>([
   ['the copy of another machine with that name', copy(undefined, false), 'source', 20],
   ['nothing, and a source that names no room', { roomFor: () => undefined }, 'source', 0],
 ])('the disks of a target that has %s', (_, facts, disksFrom, roomBytes, state) => {
-  expect(chooseArrival({ ...EMPTY, ...facts })).toEqual({ disksFrom, roomBytes, state, looksForPages: true })
+  expect(chooseArrival({ ...EMPTY, ...facts })).toEqual({ disksFrom, roomBytes, state, pagesFrom: expect.any(String) })
 })
 
-test.each<[string, Partial<ArrivalFacts>, boolean]>([
-  ['disks', {}, true],
-  ['only a baseline', { hasDisks: false, hasBaseline: true }, true],
-  ['neither', { hasDisks: false }, false],
-  ['both, and no addon', { hasBaseline: true, hasAddon: false }, false],
-])('whether a target with %s looks for pages', (_, facts, looksForPages) => {
-  expect(chooseArrival({ ...EMPTY, ...facts }).looksForPages).toBe(looksForPages)
+test.each<[string, Partial<ArrivalFacts>, string]>([
+  ['disks', {}, 'files'],
+  ['only a baseline', { disks: [], hasBaseline: true }, 'files'],
+  ['neither', { disks: [] }, 'nowhere'],
+  ['both, and no addon', { hasBaseline: true, hasAddon: false }, 'nowhere'],
+  ['a current replica', { hasCurrentReplica: true }, 'equal disks'],
+  ['a current replica and a baseline', { hasCurrentReplica: true, hasBaseline: true }, 'files'],
+  ['a current replica over a base', { hasCurrentReplica: true, disks: [{}, { base: 'debian.qcow2' }] }, 'files'],
+])('the pages of a target that has %s', (_, facts, pagesFrom) => {
+  expect(chooseArrival({ ...EMPTY, ...facts }).pagesFrom).toBe(pagesFrom)
 })

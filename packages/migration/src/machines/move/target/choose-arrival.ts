@@ -10,7 +10,7 @@ export interface ArrivalFacts {
   /** The room that the changes since a state take, or the `whole` disks. Undefined if the source does not know the state. */
   readonly roomFor: (state: Digest | 'whole') => number | undefined
   readonly availableBytes: number
-  readonly hasDisks: boolean
+  readonly disks: readonly { readonly base?: string | undefined }[]
   readonly hasBaseline: boolean
   readonly hasAddon: boolean
 }
@@ -26,21 +26,29 @@ export interface ArrivalPlan {
   readonly state?: Digest
   /** How much more room the machine's directory will take. It is negative if that shrinks. */
   readonly roomBytes: number
-  /** Whether the target looks for pages of memory in the machine's baseline and disks, so that the source leaves those out. */
-  readonly looksForPages: boolean
+  /** Where the target looks for pages of memory: `nowhere`, only on disks that equal the source's, or also in other `files`. */
+  readonly pagesFrom: 'nowhere' | 'equal disks' | 'files'
 }
 
-/** Decides where the disks and the pages of an arriving machine come from. The earlier origins of disks need fewer bytes. */
+/** Decides where the disks and the pages of an arriving machine come from. */
 export function chooseArrival(facts: ArrivalFacts): ArrivalPlan {
-  const { availableBytes, hasAddon, hasBaseline, hasCurrentReplica, hasDisks, oldCopy, roomFor } = facts
-  const looksForPages = hasAddon && (hasDisks || hasBaseline)
+  return { ...chooseDisks(facts), pagesFrom: choosePages(facts) }
+}
+
+function choosePages({ disks, hasAddon, hasBaseline, hasCurrentReplica }: ArrivalFacts): ArrivalPlan['pagesFrom'] {
+  if (!hasAddon || (disks.length === 0 && !hasBaseline)) return 'nowhere'
+  return hasCurrentReplica && !hasBaseline && disks.every(({ base }) => base === undefined) ? 'equal disks' : 'files'
+}
+
+/** The earlier origins need fewer bytes. */
+function chooseDisks({ availableBytes, hasCurrentReplica, oldCopy, roomFor }: ArrivalFacts): Omit<ArrivalPlan, 'pagesFrom'> {
   const freedBytes = oldCopy?.fileBytes ?? 0
-  if (hasCurrentReplica) return { disksFrom: 'replica', roomBytes: 0 - freedBytes, looksForPages }
+  if (hasCurrentReplica) return { disksFrom: 'replica', roomBytes: 0 - freedBytes }
   const state = oldCopy?.state
   const changedBytes = state && roomFor(state)
-  if (state !== undefined && changedBytes !== undefined) return { disksFrom: 'known state', state, roomBytes: changedBytes, looksForPages }
+  if (state !== undefined && changedBytes !== undefined) return { disksFrom: 'known state', state, roomBytes: changedBytes }
   const wholeBytes = roomFor('whole') ?? 0
   // An old copy stays beside the new disks until these are filled.
-  if (oldCopy?.isOfSameDisks && wholeBytes <= availableBytes) return { disksFrom: 'old copy', roomBytes: wholeBytes, looksForPages }
-  return { disksFrom: 'source', roomBytes: wholeBytes - freedBytes, looksForPages }
+  if (oldCopy?.isOfSameDisks && wholeBytes <= availableBytes) return { disksFrom: 'old copy', roomBytes: wholeBytes }
+  return { disksFrom: 'source', roomBytes: wholeBytes - freedBytes }
 }

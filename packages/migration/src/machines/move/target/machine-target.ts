@@ -232,14 +232,13 @@ export class MachineTarget implements HostingTarget {
     const room = new DiskRoom(id, files.directory)
     this.#room = room
     const oldCopy = await inspectOldCopy(files, id, run)
-    const hasBaseline = this.#site.baselines.find(id) !== undefined
     const plan = chooseArrival({
       hasCurrentReplica: (await this.#replica?.isCurrent(requires['links'] ?? '')) === true,
       oldCopy: oldCopy && { ...oldCopy, isOfSameDisks: await hasCopyOf(files, lineage) },
       roomFor: (state) => (`room ${state}` in requires ? Number(requires[`room ${state}`]) : undefined),
       availableBytes: await room.availableBytes(),
-      hasDisks: definition.disks.length > 0,
-      hasBaseline,
+      disks: definition.disks,
+      hasBaseline: this.#site.baselines.find(id) !== undefined,
       hasAddon: pipeBackend().kind === 'native',
     })
     await room.reserve(plan.roomBytes)
@@ -248,9 +247,8 @@ export class MachineTarget implements HostingTarget {
     if (plan.disksFrom !== 'known state' && oldCopy !== undefined) await tryBeside(files, record, launch, manifest)
     if (plan.disksFrom === 'replica') this.extensions.push(EXTENSION.replica, EXTENSION.lateMark)
     else this.#replica = undefined
-    if (plan.looksForPages) this.extensions.push(EXTENSION.names)
-    const hasOnlyDisks = !hasBaseline && definition.disks.every(({ base }) => base === undefined)
-    if (plan.disksFrom === 'replica' && hasOnlyDisks) this.extensions.push(EXTENSION.disksOnly)
+    if (plan.pagesFrom !== 'nowhere') this.extensions.push(EXTENSION.names)
+    if (plan.pagesFrom === 'equal disks') this.extensions.push(EXTENSION.disksOnly)
     this.former = plan.state
     onLikely?.()
     const { memory, qemu } = await this.#launch(plan, { files, launch, lineage, manifest, record, room })

@@ -5,6 +5,7 @@ import { describe, expect, onTestFinished, test } from 'vitest'
 import { inspectHost } from '../host.js'
 import { MachineSite } from '../machine-site.js'
 import { exportDisk } from '../own-server.js'
+import { missingWrites } from '../primary/missing-writes.js'
 import { QemuProcess } from '../qemu-process.js'
 import { openChangedDisks } from './changed-ranges.js'
 import { addBitmap, readDisks } from './disk-bitmaps.js'
@@ -46,7 +47,7 @@ async function launch() {
       }
     return lines
   }
-  return { qemu, io, disks, changes, list }
+  return { qemu, files, io, disks, changes, list }
 }
 
 describe.runIf((await inspectHost()).problem === undefined)('the changed ranges', { timeout: 30_000 }, () => {
@@ -66,6 +67,18 @@ describe.runIf((await inspectHost()).problem === undefined)('the changed ranges'
     const { io, list } = await launch()
     for (const command of ['write -P 1 0 3M', 'discard 1M 2M']) await io(0, command)
     expect(await list({}, () => io(0, 'write -P 2 2M 1M'))).toEqual(['disk0 0+1 data', 'disk0 1+1 zeros', 'disk0 2+1 data'])
+  })
+
+  test('reach a replica that catches up as data and as zeros, in pieces that it takes', async () => {
+    const { disks, files, io, qemu } = await launch()
+    for (const command of ['discard 0 1536M', 'discard 1536M 1G', 'write -P 1 0 1536k']) await io(0, command)
+    const unused = (): never => expect.unreachable()
+    const parts = { qemu, files, disks: await disks(), since: LIVE, askHashes: unused, pipe: unused, signal: qemu.qmp.closed }
+    const writes = []
+    for await (const read of missingWrites(parts)) writes.push(...('pipe' in read ? unused() : read))
+    expect(Buffer.concat(writes.flatMap(({ bytes }) => bytes ?? [])).equals(Buffer.alloc(1.5 * MIB, 1))).toBe(true)
+    const zeros = writes.filter(({ bytes }) => !bytes).map(({ lengthBytes, offsetBytes }) => `${offsetBytes / MIB}+${lengthBytes / MIB}`)
+    expect(zeros).toEqual(['1.5+1024', '1025.5+1024', '2049.5+510.5'])
   })
 
   test('leave no bitmap and no export behind when they are closed, or an export is refused', async () => {

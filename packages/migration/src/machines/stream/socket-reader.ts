@@ -6,6 +6,8 @@ const MAX_WAITING_PIECES = 2
 /** A buffer for each waiting piece, for the one that is being parsed, and for the next read. */
 const REUSED_BUFFERS = MAX_WAITING_PIECES + 2
 const REUSED_BYTES = 256 << 10
+/** Buffers begin with this size. Each disk gets a connection in a pause, and large ones for all would cause a collection of garbage. */
+const FIRST_BYTES = 16 << 10
 
 /**
  * Lets a socket read into a few buffers in turn, for a {@link SocketReader}. New ones for each read would cost a collection of garbage
@@ -14,9 +16,15 @@ const REUSED_BYTES = 256 << 10
 export function reusedBuffers(socket: () => Socket): OnReadOpts {
   const buffers: Buffer[] = []
   let reads = 0
+  let wantedBytes = FIRST_BYTES
   return {
-    buffer: () => (buffers[reads++ % REUSED_BUFFERS] ??= Buffer.allocUnsafeSlow(REUSED_BYTES)),
+    buffer() {
+      const at = reads++ % REUSED_BUFFERS
+      const former = buffers[at]
+      return (buffers[at] = former?.length === wantedBytes ? former : Buffer.allocUnsafeSlow(wantedBytes))
+    },
     callback(length, buffer) {
+      if (length === buffer.length) wantedBytes = REUSED_BYTES
       socket().emit('data', Buffer.from(buffer.buffer, 0, length))
       return true
     },

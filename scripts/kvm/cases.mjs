@@ -1,7 +1,7 @@
 // Usage: cases.mjs CASE FOLDER. Runs on a host with KVM, and takes the guest in FOLDER through one case. run.sh starts it.
 import assert from 'node:assert/strict'
 import { execFile, spawn } from 'node:child_process'
-import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync } from 'node:fs'
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs'
 import { release, tmpdir } from 'node:os'
 import { join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -9,13 +9,19 @@ import { promisify } from 'node:util'
 import { startControl } from '../../packages/control/dist/index.js'
 import { startNode } from '../../packages/dwcp/dist/index.js'
 import { inspectHost, machineDirectory, openImage } from '../../packages/dwcp/dist/machines.js'
+import { countCalls } from './calls.mjs'
 import { ask, checkGuest, eventually, GUEST_PORT, readClocks, say, writeImage } from './guest.mjs'
 
 const DWCP = 'packages/cli/dist/main.js'
 const ID = 'guest'
+/** A machine whose memory is no multiple of 256 KiB. */
+const ODD = 'odd'
 const PAUSE_MS = 5_000
 /** By how much two readings of the guest's clock may differ beyond their round trips. */
 const JITTER_MS = 20
+const MEMORY_MIB = 128
+/** A QEMU that takes each page by itself makes one call for each in a round, and so far more than this for each dirty log. */
+const MAX_CALLS_PER_PAGE = 0.01
 
 const [name = '', files = ''] = process.argv.slice(2)
 const home = mkdtempSync(join(tmpdir(), 'dwcp-kvm-'))
@@ -34,14 +40,26 @@ const CASES = {
     const first = await boot(a)
     assert.ok(first.hasAvx2, 'a new image gets the AVX2 of its hosts')
     assert.equal(a.workloads()[0]?.whyEmulated, undefined)
-    await moveChecked(a, b, { downtimeMs: 5_000 })
-    await moveChecked(b, a, { downtimeMs: 5_000 })
+    for (const [from, to] of /** @type {const} */ ([
+      [a, b],
+      [b, a],
+    ])) {
+      const calls = await callsPerPage(from.id, ID, MEMORY_MIB, () => moveChecked(from, to, { downtimeMs: 5_000 }))
+      assert.ok(calls < MAX_CALLS_PER_PAGE, 'the system calls of a round do not grow with the pages')
+    }
     const before = await readClocks(port)
     await a.operations.call('pause', { workload: ID })
     await sleep(PAUSE_MS)
     await a.operations.call('resume', { workload: ID })
     await check('after a pause', 'a')
     assert.ok((await readClocks(port)).monotonicMs - before.monotonicMs > PAUSE_MS / 2, 'the pause has left a time to catch up')
+
+    await a.end(ID)
+    writeFileSync(join(definitions, `${ODD}.json`), JSON.stringify({ memory: `${32 * 1024 + 8}KiB`, args: ['-nodefaults'] }))
+    await a.run({ machine: ODD })
+    const calls = await callsPerPage('a', ODD, 32, () => a.migrate(ODD, 'b', { downtimeMs: 60_000 }))
+    await b.end(ODD)
+    assert.ok(calls > MAX_CALLS_PER_PAGE, 'the count notices a memory in which QEMU takes each page by itself')
   },
 
   async throttle() {
@@ -130,7 +148,7 @@ try {
   process.exitCode = 1
 }
 child?.kill('SIGKILL')
-for (const id of ['a', 'b', 'c']) killQemu(id)
+for (const id of ['a', 'b', 'c']) for (const machine of [ID, ODD]) killQemu(id, machine)
 rmSync(home, { recursive: true, force: true, maxRetries: 5 })
 process.exit()
 
@@ -146,7 +164,10 @@ async function open(id, members) {
 
 /** @param {Awaited<ReturnType<typeof open>>} node */
 async function boot(node) {
-  await node.run({ image: await openImage(join(home, ID)), memory: '128MiB', disk: '256MiB', ports: [`${port}:${GUEST_PORT}`] }, { id: ID })
+  await node.run(
+    { image: await openImage(join(home, ID)), memory: `${MEMORY_MIB}MiB`, disk: '256MiB', ports: [`${port}:${GUEST_PORT}`] },
+    { id: ID },
+  )
   say('the guest boots')
   return check('after its start', node.id)
 }
@@ -174,19 +195,28 @@ async function moveChecked(from, to, options, isBusy = false) {
   return { lostMs, pause, pausedMs, throttled }
 }
 
+/** @param {string} id - The node that it leaves. @param {string} machine @param {number} memoryMiB @param {() => Promise<unknown>} move */
+async function callsPerPage(id, machine, memoryMiB, move) {
+  const pid = Number(readFileSync(join(directoryOn(id, machine), 'pid'), 'utf8'))
+  const { calls, logs } = await countCalls(pid, move)
+  const pages = memoryMiB * 256
+  say(`${machine} with ${pages} pages: ${calls} calls of KVM for ${logs} dirty logs`)
+  return calls / logs / pages
+}
+
 /** @param {string} when @param {string} id */
 function check(when, id) {
   return checkGuest(when, port, directoryOn(id))
 }
 
 /** @param {string} id */
-function directoryOn(id) {
-  return machineDirectory(join(home, id, 'machines'), ID)
+function directoryOn(id, machine = ID) {
+  return machineDirectory(join(home, id, 'machines'), machine)
 }
 
 /** The number in the file may be another process's by now. @param {string} id */
-function killQemu(id) {
-  const file = join(directoryOn(id), 'pid')
+function killQemu(id, machine = ID) {
+  const file = join(directoryOn(id, machine), 'pid')
   const pid = existsSync(file) ? Number(readFileSync(file, 'utf8')) : 0
   if (existsSync(`/proc/${pid}`) && readFileSync(`/proc/${pid}/cmdline`, 'utf8').includes(file)) process.kill(pid, 'SIGKILL')
 }

@@ -125,6 +125,22 @@ describe.skipIf(host.problem !== undefined)('in the pause of a durable machine',
     expect(await bytesOf(owner)).toEqual([1, 2])
   })
 
+  test('the first answers do not wait for the filter that watches trims', async () => {
+    const { move, owner, replica } = await start()
+    const nodes = async () => JSON.stringify(await replica.monitor('query-named-block-nodes', { flat: true }))
+    const seen = new Deferred<string>()
+    owner.hooks.wrapCopy = (copy) => ({
+      checkpoint: (...all) =>
+        nodes()
+          .then(seen.resolve)
+          .then(() => copy.checkpoint(...all)),
+    })
+    await move()
+    expect(await seen.promise).toContain('dwcp-tap-0')
+    expect(await seen.promise).not.toContain('dwcp-top-0')
+    await expect.poll(nodes, SOON).toContain('dwcp-top-0')
+  })
+
   test('the former owner boots with the writes that only its journal has', async () => {
     const { move, owner, replica } = await start()
     const allow = await holdQemuNbd()

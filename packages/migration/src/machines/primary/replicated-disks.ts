@@ -6,7 +6,7 @@ import * as v from 'valibot'
 import { Gate } from '../../replication/gate.js'
 import type { StateDisk } from '../../replication/state-disk.js'
 import type { MachineDefinition } from '../definition.js'
-import { addBitmap, readDisks, removeBitmaps } from '../disks/disk-bitmaps.js'
+import { addBitmap } from '../disks/disk-bitmaps.js'
 import { finalMark } from '../disks/final-mark.js'
 import { CatchUps, type SentParts } from './catch-up.js'
 import { type Change, type DiskWrite, encodeChange } from './changes.js'
@@ -16,10 +16,9 @@ import { CheckAnswerSchema } from './disk-check.js'
 import { DiskComparison } from './disk-comparison.js'
 import { linkName } from './linked-disks.js'
 import { KeeperMarks, newMark } from './marks.js'
-import { CATCH_UP_PREFIX } from './missing-writes.js'
 import { ReplicaFeed } from './replica-feed.js'
 import type { ReplicaParts } from './replica-parts.js'
-import { tapWrites } from './write-tap.js'
+import { startTap, type Tap } from './start-tap.js'
 
 /** Sends a question to the store of a keeper. It has the token of that keeper's catch-up. */
 type AskKeeper = (node: string, question: object, signal: AbortSignal) => Promise<unknown>
@@ -61,7 +60,7 @@ export class ReplicatedDisks implements PrimaryReplica {
   readonly #required = new Map<string, object>()
   readonly #marks = new KeeperMarks()
   #lead: { readonly epoch: number; readonly ask: AskKeeper } | undefined
-  #tap: { readonly signal: AbortSignal; readonly ready: Promise<void> } | undefined
+  #tap: Tap | undefined
   /** Counts the writes, the frames and the records of this epoch. */
   #index = 0
   /** The index in the record of this node's copy. */
@@ -336,27 +335,16 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /** QEMU copies the writes from the first keeper on. If that fails, all keepers catch up again. */
-  #tapped(): { readonly signal: AbortSignal; readonly ready: Promise<void> } {
+  #tapped(): Tap {
     if (this.#tap !== undefined && !this.#tap.signal.aborted) return this.#tap
-    const { hold, qemu } = this.#parts
-    const ending = new LinkedAbort(this.#closing.signal)
-    const former = this.#tap?.ready
     this.comparison.forgetDigests()
-    const start = async (): Promise<void> => {
-      await former?.catch(() => undefined)
-      const left = [...((await readDisks(qemu.qmp, this.#definition))[0]?.writtenBytes.keys() ?? [])]
-      if (former === undefined)
-        await removeBitmaps(
-          qemu.qmp,
-          this.#definition,
-          left.filter((name) => name.startsWith(CATCH_UP_PREFIX)),
-        )
-      await tapWrites(qemu, this.#definition, { onWrite: (write) => this.#onWrite(write, ending.signal), hold }, ending)
-      await this.#setMark()
-    }
-    this.#tap = { signal: ending.signal, ready: start() }
-    this.#tap.ready.catch((error: unknown) => ending.abort(error))
-    onAbort(ending.signal, () => ending[Symbol.dispose]())
+    this.#tap = startTap(this.#parts, {
+      former: this.#tap,
+      isAfterMove: this.hasArrived && this.#tap === undefined,
+      closing: this.#closing.signal,
+      onWrite: (write, signal) => this.#onWrite(write, signal),
+      setMark: () => this.#setMark(),
+    })
     return this.#tap
   }
 

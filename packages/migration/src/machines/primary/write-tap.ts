@@ -36,13 +36,15 @@ const sinkNode = (index: number): string => `dwcp-sink-${index}`
 /**
  * Resolves when `onWrite` hears of each further write, in an order that the guest could have caused. QEMU lets the guest go on writing when
  * the copy fails, so `ending` is aborted then. Aborting it ends the copy.
+ *
+ * @returns a function after which the room that the guest trims is given back. It never rejects.
  */
 export async function tapWrites(
   qemu: QemuProcess,
   { disks }: MachineDefinition,
   { hold, onWrite }: { readonly onWrite: OnWrite; readonly hold?: Hold | undefined },
   ending: LinkedAbort,
-): Promise<void> {
+): Promise<() => Promise<void>> {
   const { qmp } = qemu
   const { signal } = ending
   const jobs = disks.map((_, index) => tapNode(index))
@@ -59,7 +61,7 @@ export async function tapWrites(
   }
   qmp.events.on('JOB_STATUS_CHANGE', follow)
   onAbort(signal, () => qmp.events.off('JOB_STATUS_CHANGE', follow))
-  for (const [index, { size }] of disks.entries()) {
+  const mirror = async (index: number, size: number): Promise<void> => {
     const name = `tap${index}.sock`
     let added: Promise<unknown> | undefined
     // QEMU answers this command only after the handshake.
@@ -72,6 +74,9 @@ export async function tapWrites(
     const job = { 'job-id': tapNode(index), 'filter-node-name': tapNode(index), device: diskNode(index), target: sinkNode(index) }
     await qmp.call('blockdev-mirror', { ...job, sync: 'none', 'copy-mode': 'write-blocking' })
   }
+  // After a move, answers wait for this. All commands end before a failure counts, so that the next attempt meets none.
+  await Promise.all(disks.map(({ size }, index) => mirror(index, size).catch(fail)))
+  signal.throwIfAborted()
   const isReady = async (): Promise<boolean> => {
     if ((await qmp.query(Jobs, 'query-jobs')).some(({ id, status }) => jobs.includes(id) && status !== 'ready')) return false
     // A write that began with the job is copied late. A transaction waits for it, and the job's bitmap then shows it.
@@ -80,9 +85,11 @@ export async function tapWrites(
     return nodes.every((node) => node['dirty-bitmaps'].every(({ count, name }) => name !== undefined || count === 0))
   }
   while (!(await isReady())) await sleep(POLL_MS, undefined, { signal })
-  // Best effort: a QEMU without that filter only keeps the room of what its guest trims.
-  for (const each of trims) await each?.begin().catch(() => undefined)
   signal.throwIfAborted()
+  return async () => {
+    // Best effort: a QEMU without that filter only keeps the room of what its guest trims.
+    for (const each of trims) if (!signal.aborted) await each?.begin().catch(() => undefined)
+  }
 }
 
 /** Removes what an earlier attempt, or an earlier process of the node, has left in QEMU. */

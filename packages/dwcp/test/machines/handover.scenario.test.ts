@@ -141,6 +141,19 @@ describe.skipIf(host.problem !== undefined)('in the pause of a durable machine',
     await expect.poll(nodes, SOON).toContain('dwcp-top-0')
   })
 
+  test.each(['verification', 'move back'])('a %s that is ordered at once waits for the former owner', async (order) => {
+    const { move, owner, replica } = await start()
+    const released = new Deferred()
+    owner.hooks.wrapCopy = (copy) => ({ checkpoint: (...all) => released.promise.then(() => copy.checkpoint(...all)) })
+    await move()
+    const { node } = replica
+    const isMove = order === 'move back'
+    const result = isMove ? node.migrate('vm', 'a', { downtimeMs: 10_000 }) : node.operations.call('copies.verify', { workload: 'vm' })
+    await delay(QUIET_MS)
+    released.resolve()
+    expect(await result).toMatchObject(isMove ? { reusedBytes: { disksFromReplica: expect.toSatisfy(Boolean) } } : { findings: [] })
+  })
+
   test('the former owner boots with the writes that only its journal has', async () => {
     const { move, owner, replica } = await start()
     const allow = await holdQemuNbd()

@@ -28,6 +28,8 @@ interface ComparisonParts {
   readonly definition: MachineDefinition
   /** The keepers that have caught up, each with signals of which one aborts when it may have missed a write. */
   readonly keepers: () => ReadonlyMap<string, readonly AbortSignal[]>
+  /** Resolves when the keepers that answers wait for have caught up, or have had a while for that. */
+  readonly caughtUp: (signal: AbortSignal) => Promise<void>
   readonly ask: (keeper: string, question: CheckQuestion, signal: AbortSignal) => Promise<CheckAnswer>
   /** Resolves when these keepers have all writes that were heard of before the call. */
   readonly flush: (keepers: readonly string[], signal: AbortSignal) => Promise<void>
@@ -148,6 +150,8 @@ export class DiskComparison {
 
   async #compare(check: CopyCheck): Promise<CopyVerdict> {
     const { ask, definition, qemu } = this.#parts
+    // Just after a move, the former owner counts as a replica and is still catching up.
+    if (check.isOrdered) await this.#parts.caughtUp(check.signal)
     const links = [...this.#parts.keepers()].filter(([keeper]) => check.canAsk(keeper))
     const keepers = new Set(links.map(([keeper]) => keeper))
     using ending = new LinkedAbort(check.signal, qemu.qmp.closed)

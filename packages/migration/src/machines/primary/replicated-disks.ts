@@ -39,6 +39,8 @@ const TICK_MS = 250
 const MARK_TICKS = 20
 /** How long the last writes of a machine that ends may take to reach its keepers. */
 const LAST_WRITES_MS = 2_000
+/** How long a move, or a comparison that was ordered, waits for a keeper that is catching up. */
+const CATCH_UP_MS = 5_000
 
 /** The owner's side of a durable machine. Its writes go on, and what it says waits at the gate until all keepers have them. */
 export class ReplicatedDisks implements PrimaryReplica {
@@ -82,6 +84,7 @@ export class ReplicatedDisks implements PrimaryReplica {
       definition: this.#definition,
       keepers: () =>
         new Map([...this.#feeds].flatMap(([name, { ending, feed, tap }]) => (feed.isStarted ? [[name, [ending.signal, tap]]] : []))),
+      caughtUp: (signal) => this.#caughtUp(signal),
       ask: async (name, question, signal) =>
         v.parse(CheckAnswerSchema, await this.#ask(name, { ...question, token: this.#feeds.get(name)?.token ?? '' }, signal)),
       flush: (names, signal) => this.#reach(names, signal),
@@ -93,6 +96,8 @@ export class ReplicatedDisks implements PrimaryReplica {
   async requireMovable(): Promise<void> {
     if (!this.#gate.isOpen)
       throw new DwcpError('ERR_MACHINE_STATE', `${this.id} is recovering: try again when it runs`, { retryable: true })
+    // Just after a move, a move back would not find its replica current, and would compare all disks.
+    await this.#caughtUp()
     await this.comparison.requireTrusted()
   }
 
@@ -294,6 +299,11 @@ export class ReplicatedDisks implements PrimaryReplica {
       () => false,
     )
     if (!isAlive) await this.finished
+  }
+
+  #caughtUp(signal?: AbortSignal): Promise<void> {
+    const isCaughtUp = (name: string): boolean => this.#feeds.get(name)?.feed.isStarted === true
+    return this.#changed.until(() => this.#isShut || [...this.#required.keys()].every(isCaughtUp), systemClock, CATCH_UP_MS, signal)
   }
 
   async #flush(feeds: readonly ReplicaFeed[]): Promise<void> {

@@ -1,5 +1,6 @@
 // The 8 KiB by which the memory of a machine without a file is larger for the sake of some hosts.
 import { readFileSync, writeFileSync } from 'node:fs'
+import { freemem } from 'node:os'
 import { join } from 'node:path'
 import type { HostTraits } from '@dwcp/interface'
 import { openDiskImage } from '@dwcp/migration/qemu'
@@ -13,10 +14,10 @@ const KIB = 16 << 10
 const MOVE = { downtimeMs: 10_000 }
 const asReleased = ({ qemu: _version, ...traits }: HostTraits): HostTraits => traits
 
-async function create(site: Site, options: object = {}): Promise<void> {
+async function create(site: Site, options: object = {}, memory = `${KIB}KiB`): Promise<void> {
   const path = join(site.definitions, 'os.raw')
   writeFileSync(path, Buffer.alloc(1 << 20))
-  await site.node.run({ machine: 'vm', diskImage: await openDiskImage(path), memory: `${KIB}KiB`, disk: '4MiB' }, options)
+  await site.node.run({ machine: 'vm', diskImage: await openDiskImage(path), memory, disk: '4MiB' }, options)
 }
 
 /** The memory that the machine's QEMU was given. */
@@ -55,6 +56,13 @@ describe.skipIf(host.problem !== undefined || Number.parseInt(host.version ?? ''
     await expect.poll(() => a.node.workloads().length, SOON).toBe(1)
     await a.node.migrate('vm', b.node.address, MOVE)
     expect(await kibOn(b)).toBe(KIB)
+  })
+
+  test.skipIf(freemem() < 14 * 2 ** 30)('keeps a large machine from moving, and the refusal names the machine and the remedy', async () => {
+    const a = await openSite('a')
+    await joining(a, 'b', asReleased)
+    await create(a, {}, '13GiB')
+    await expect(a.node.migrate('vm', 'b', MOVE)).rejects.toThrow(/the machine vm cannot move: .*stop and start it/)
   })
 
   test('comes back at the first boot after a node has joined that emulates with an old QEMU', async () => {

@@ -2,7 +2,7 @@
 import { DwcpError } from '@dwcp/interface'
 import * as v from 'valibot'
 import type { MachineDefinition } from '../definition.js'
-import type { MachineFiles } from '../machine-files.js'
+import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import { hasNoFile } from '../machine-site.js'
 import { obstaclesInMemory } from '../memory-padding.js'
 import { obstaclesToServer } from '../own-server.js'
@@ -35,7 +35,7 @@ export const MIGRATION_OVER: readonly (string | undefined)[] = [undefined, 'none
  * @returns its drives
  * @throws `ERR_MIGRATION_UNSUPPORTED` with all reasons
  */
-export async function requireMovable(qemu: QemuProcess, files: MachineFiles, definition: MachineDefinition): Promise<readonly Drive[]> {
+export async function requireMovable(qemu: QemuProcess, files: MachineFiles, { definition, id }: MachineRecord): Promise<readonly Drive[]> {
   const { qmp } = qemu
   const drives = await readDrives(qmp, definition)
   const [status, ...reasons] = await Promise.all([
@@ -45,7 +45,7 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
     definition.disks.length > 0 ? obstaclesToServer(qemu) : Promise.resolve([]),
   ])
   const canMove = CAN_GO_ON.includes(status) || (NEEDS_RESET.includes(status) && drives.every(({ kind }) => kind === 'disk'))
-  refuseFor(definition, [
+  refuseFor(id, [
     ...(canMove ? [] : [`QEMU cannot move it in the state ${status} (resume, reboot or stop it first)`]),
     ...reasons.flat(),
     ...detachedDisks(files, definition),
@@ -57,7 +57,7 @@ export async function requireMovable(qemu: QemuProcess, files: MachineFiles, def
 /** Checks again when all is sent, since a monitor can change a machine while it moves. */
 export async function requireStillMovable(
   qmp: Qmp,
-  definition: MachineDefinition,
+  { definition, id }: MachineRecord,
   described: readonly Drive[],
   disks: readonly DiskStatus[],
 ): Promise<void> {
@@ -65,7 +65,7 @@ export async function requireStillMovable(
   const nodesOf = (all: readonly Drive[]): string =>
     all.map(({ image, name, node }) => `${name} ${node} ${image['virtual-size']}`).join('\n')
   const changes = nodesOf(drives) === nodesOf(described) ? [] : ['a drive, its size or its medium was changed during the move (try again)']
-  refuseFor(definition, [...changes, ...(await additions(qmp, drives, disks))])
+  refuseFor(id, [...changes, ...(await additions(qmp, drives, disks))])
 }
 
 /** Says of each disk that lies in the directory, but has been taken out of the definition, that it would stay behind. */
@@ -125,6 +125,6 @@ async function additions(qmp: Qmp, drives: readonly Drive[], disks: readonly Dis
   ]
 }
 
-function refuseFor({ name }: MachineDefinition, reasons: readonly string[]): void {
-  if (reasons.length > 0) throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `the machine ${name} cannot move: ${reasons.join('; ')}`)
+function refuseFor(id: string, reasons: readonly string[]): void {
+  if (reasons.length > 0) throw new DwcpError('ERR_MIGRATION_UNSUPPORTED', `the machine ${id} cannot move: ${reasons.join('; ')}`)
 }

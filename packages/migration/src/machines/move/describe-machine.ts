@@ -21,9 +21,10 @@ export interface Description extends Pick<WorkloadManifest, 'regions' | 'require
 export const MEMORY_STEP_BYTES: number = 64 << 20
 
 /** @throws `ERR_MIGRATION_UNSUPPORTED` or `ERR_MACHINE_DISKS` if the machine cannot move */
-export async function describeMachine(qemu: QemuProcess, files: MachineFiles, { definition, run }: MachineRecord): Promise<Description> {
+export async function describeMachine(qemu: QemuProcess, files: MachineFiles, record: MachineRecord): Promise<Description> {
+  const { definition, run } = record
   const [drives, hardware, disks, lineage] = await Promise.all([
-    requireMovable(qemu, files, definition),
+    requireMovable(qemu, files, record),
     readHardware(qemu.qmp, definition),
     readDisks(qemu.qmp, definition),
     lineageRequirements(files),

@@ -192,7 +192,7 @@ export class MachineSource {
       }
       const left = await readDisks(qemu.qmp, definition)
       requireSentSizes(left, definition)
-      await requireStillMovable(qemu.qmp, definition, this.#drives, left)
+      await requireStillMovable(qemu.qmp, record, this.#drives, left)
       await replica?.handOver(digest.value())
       this.readyToLeave = replica && passGate(replica, control.signal, link)
       // The engine waits for it, unless the move has failed otherwise.

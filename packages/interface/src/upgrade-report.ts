@@ -3,10 +3,12 @@ export interface ClassMigration {
   readonly number: number
   /** The hash of its way up, and of the user's code that this refers to. */
   readonly digest: string
+  /** The same with the whole name of each variable, whose last digits `digest` leaves out. Builds of 3.3.0 have none. */
+  readonly exactDigest?: string | undefined
   /** The digests of the former forms that it corrects. */
   readonly replaces: readonly string[]
   readonly hasDown: boolean
-  /** Whether its way up may run code that the digest does not cover: a library, or a method of a stored value. */
+  /** Is true in each build after 3.3.0, so that a node of 3.3.0 lets no sleeper leave out the release that has added it. */
   readonly usesOtherCode?: boolean | undefined
 }
 

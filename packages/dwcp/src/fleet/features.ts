@@ -91,6 +91,8 @@ const FEATURES = [
   'direct-news',
   // It takes a checkpoint that names its module by a digest.
   'named-modules',
+  // Its shards decide for each object whether it passes a release with a corrected migration.
+  'steps-of-sleepers',
 ] as const
 
 /** Something that a node understands from some version on. */

@@ -72,10 +72,11 @@ describe('objects that sleep', async () => {
     return program
   }
 
-  test('need no build in between', async () => {
+  test('pass each build in between once', async () => {
     const program = await begin()
-    for (const next of [one, two, two]) await program.upgrade(next)
-    expect([await program.object('ann').run('return this.list'), program.logs]).toEqual([[1, 0], []])
+    for (const next of [one, one, two, two]) await program.upgrade(next)
+    expect(await program.object('ann').run('return this.list')).toEqual([1, 0])
+    expect(program.logs.map(({ text }) => text)).toEqual(['in between'])
   })
 
   test('run a migration with the methods that its own release had', async () => {

@@ -5,11 +5,13 @@ import { checkInteger, checkObject, checkSignal, checkString, packageFolder } fr
 import { ProgramError } from '../messages/program-error.js'
 import { bundle } from './bundle.js'
 import { withDeclarations } from './declarations.js'
+import { entryDigestOf } from './entry-digest.js'
 import { withEnvIfUsed } from './env-use.js'
 import { withLineTable } from './line-table.js'
 import { describeMigrations } from './migration-digests.js'
 import { formerlyIgnoredIn, partsFor } from './parts.js'
 import { snapshot } from './snapshot.js'
+import { readSyntax } from './syntax.js'
 import { writeModule } from './write-module.js'
 
 /** The options of {@link buildProgram}. The limits become part of the module. @public */
@@ -74,7 +76,11 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const lined = withLineTable(withDeclarations(code, bundled), map)
   const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
   const subtle = formerlyIgnoredIn(code)
-  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, migrations: await describeMigrations(code, map, migrations) })
+  const syntax = sleeps || migrations.length > 0 ? await readSyntax(code, map) : undefined
+  const entry =
+    syntax && sleeps ? entryDigestOf(code, syntax, bundled.main, [engine, ...scripts, `${maxHeapBytes} ${maxSteps}`]) : undefined
+  const described = syntax ? describeMigrations(syntax, migrations) : []
+  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, entry, migrations: described })
 }
 
 function emitWarning(warning: string): void {

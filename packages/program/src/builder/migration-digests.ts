@@ -3,7 +3,7 @@
 import { createHash } from 'node:crypto'
 import type { ClassMigration } from '@dwcp/interface'
 import { ProgramError } from '../messages/program-error.js'
-import { type Node, readSyntax, type Syntax } from './syntax.js'
+import type { Node, Syntax } from './syntax.js'
 
 type Place = readonly [file: string | null, line: number, column: number]
 
@@ -19,26 +19,19 @@ const DIGEST_DIGITS = 8
 /** What is no part of the meaning of a node. */
 const LAYOUT = new Set(['start', 'end', 'loc', 'raw', 'shorthand'])
 const WAYS_OUT = new Set(['globalThis', 'eval', 'Function'])
-/** The engine calls these without their being named. */
-const CONVERSIONS = ['valueOf', 'toString', 'toJSON', 'toPrimitive', 'iterator']
 const OPERATIONS = new Set(['TemplateLiteral', 'TemplateElement', 'UnaryExpression', 'BinaryExpression', 'Identifier', 'Literal'])
 
 /** @throws `ERR_PROGRAM_BUILD` */
-export async function describeMigrations(code: string, map: string, listed: readonly ListedMigration[]): Promise<ClassMigration[]> {
-  if (listed.length === 0) return []
-  const syntax = await readSyntax(code, map)
+export function describeMigrations(syntax: Syntax, listed: readonly ListedMigration[]): ClassMigration[] {
   return listed.map(({ number, up, down, replaces }) => {
     if (down !== undefined) new Reading(syntax, `down of migration ${number}`).digestAt(down)
-    const reading = new Reading(syntax, `migration ${number}`)
-    const digest = reading.digestAt(up)
-    return { number, digest, hasDown: down !== undefined, replaces, ...(reading.usesOtherCode && { usesOtherCode: true }) }
+    const digest = new Reading(syntax, `migration ${number}`).digestAt(up)
+    return { number, digest, hasDown: down !== undefined, replaces, usesOtherCode: true }
   })
 }
 
 /** The reading of one function. */
 class Reading {
-  /** Nothing says of which class a stored value is, so the name of any method in the bundle counts. */
-  usesOtherCode: boolean
   readonly #syntax: Syntax
   readonly #label: string
   readonly #hash = createHash('sha256')
@@ -49,7 +42,6 @@ class Reading {
   constructor(syntax: Syntax, label: string) {
     this.#syntax = syntax
     this.#label = label
-    this.usesOtherCode = CONVERSIONS.some((name) => syntax.methods.has(name))
   }
 
   digestAt([file, line, column]: Place): string {
@@ -79,7 +71,6 @@ class Reading {
     if ((node.type === 'AssignmentExpression' || node.type === 'UpdateExpression') && this.#isArgument(node['left'] ?? node['argument']))
       throw this.#refusal(node, 'assigns to its argument, which changes no field; write `fields.name = …`')
     if (node.type === 'Identifier' && this.#syntax.isVariable(node)) return this.#readVariable(node)
-    if (node.type === 'Identifier' && this.#syntax.methods.has(node['name'])) this.usesOtherCode = true
     const isMember = node.type === 'FunctionExpression' || node.type === 'FunctionDeclaration' || node.type === 'ClassBody'
     this.#hash.update('(')
     for (const [key, child] of Object.entries(node)) if (!LAYOUT.has(key)) this.#read(child, hasThis || isMember)
@@ -94,7 +85,6 @@ class Reading {
     this.#hash.update(`${name};`)
     if (origin === 'runtime' ? name !== 'Feed' : WAYS_OUT.has(use['name']))
       throw this.#refusal(use, `uses ${name}, and a migration has only the stored fields`)
-    if (origin === 'library') this.usesOtherCode = true
     if (origin !== 'user') return
     const [parent] = ancestorsOf(use)
     const member = parent?.['object'] === use ? parent?.['property'].name : undefined

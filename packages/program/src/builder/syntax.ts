@@ -16,8 +16,7 @@ interface Declaration {
 
 export interface Syntax {
   readonly declarations: ReadonlyMap<string, Declaration>
-  /** The names under which any code keeps a function in a class or an object. */
-  readonly methods: ReadonlySet<string>
+  readonly nodes: readonly Node[]
   /** The nodes around one, from the nearest up to a statement of the top level. */
   ancestorsOf(this: void, node: Node): Node[]
   /** The function that the engine knows by this place. Both count from 1. */
@@ -79,17 +78,9 @@ export async function readSyntax(code: string, sourceMap: string): Promise<Synta
   }
 
   const functions = nodes.filter(({ type }) => type.includes('Function'))
-  const methods = new Set<string>()
-  for (const node of nodes) {
-    const key = node['key'] ?? (node.type === 'AssignmentExpression' ? node['left'].property : undefined)
-    let value = node['value'] ?? node['right']
-    while (value?.type === 'AssignmentExpression') value = value.right
-    const given = value?.type === 'Identifier' ? declarations.get(value.name)?.value : value
-    if (key !== undefined && node['kind'] !== 'constructor' && given?.type?.includes('Function')) methods.add(String(key.name ?? key.value))
-  }
   return {
     declarations,
-    methods,
+    nodes,
     ancestorsOf,
     isVariable,
     functionAt(line, column) {

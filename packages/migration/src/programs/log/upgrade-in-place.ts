@@ -34,10 +34,12 @@ export async function upgradeInPlace(
   instance: Instance,
   options: InPlaceParts & UpgradeOptions & { module: Uint8Array },
 ): Promise<UpgradeReport> {
-  const { checkpointer, disk, hasKeeperOfPresentSettings, hasOlderKeeper, isRepeated, keepFormer, log, revivals } = options
+  const { checkpointer, disk, hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper, isRepeated, keepFormer, log, revivals } =
+    options
   const given = await nextBuildOf(instance, options)
+  const keepers = { hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper }
   // The state from before the first of these upgrades is found by the digest of the module.
-  const next = { ...given, hasKeeperOfPresentSettings, hasOlderKeeper, ...(isRepeated && { isRepeated, module: instance.module }) }
+  const next = { ...given, ...keepers, ...(isRepeated && { isRepeated, module: instance.module }) }
   const converts = hasUpgradedMethod(next.module)
   // What the report says of a conversion must not depend on the load of the host.
   const limits = converts ? { ...TRIALS.upgrade, ms: TRIALS.dryRun.ms } : TRIALS.upgrade

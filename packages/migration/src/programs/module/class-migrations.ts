@@ -20,6 +20,16 @@ export const numberOf = (module: Uint8Array): number => migrationsOf(module).at(
 /** The lowest number from which this module takes an object. */
 export const lowestNumberOf = (module: Uint8Array): number => (migrationsOf(module)[0]?.number ?? 1) - 1
 
+export const isSameMigration = (one: ClassMigration, other: ClassMigration): boolean =>
+  one.digest === other.digest && (one.exactDigest ?? other.exactDigest) === (other.exactDigest ?? one.exactDigest)
+
+/** The digest by which one form of a migration names another in `replaces`. Nodes of 3.3.0 know only the first. */
+const nameOf = (faulty: ClassMigration, { digest }: ClassMigration): string =>
+  faulty.digest === digest ? (faulty.exactDigest ?? digest) : faulty.digest
+
+export const corrects = (correction: ClassMigration, faulty: ClassMigration): boolean =>
+  correction.number === faulty.number && !isSameMigration(correction, faulty) && correction.replaces.includes(nameOf(faulty, correction))
+
 /**
  * Checks the numbered migrations of a class against those of the class that is to replace it.
  *

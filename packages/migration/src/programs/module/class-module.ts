@@ -29,6 +29,7 @@ const MigrationList = v.array(
     digest: v.string(),
     replaces: v.array(v.string()),
     hasDown: v.boolean(),
+    exactDigest: v.optional(v.string()),
     usesOtherCode: v.optional(v.boolean()),
   }),
 )
@@ -128,6 +129,11 @@ function* sectionsOf(module: Uint8Array, wanted: number): Generator<ModuleReader
     if (id === wanted) yield content
   }
 }
+
+const describedBy = (module: Uint8Array): string => new TextDecoder().decode(customSection(module, CLASS_SECTION))
+
+/** The hash of all that can run while an object is carried into a class that sleeps. Builds of 3.3.0 and before have none. */
+export const entryDigestOf = (module: Uint8Array): string | undefined => /"entry":"([\da-f]+)"/.exec(describedBy(module))?.[1]
 
 export const importsEnv = (module: Uint8Array): boolean =>
   /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env')))

@@ -43,6 +43,8 @@ export interface Rules {
 /** Runs one turn of a heap. */
 export type Run = (heap: Heap, turn: Turn) => Outcome
 
+export const NOT_KEPT = 'the shard has had no room to keep a version through which it has to go'
+
 export const runIn =
   (around: Surroundings): Run =>
   (heap, turn) =>
@@ -90,7 +92,7 @@ export class Carrier {
   /** Carries it to a version of the shard. */
   carryTo(record: ObjectRecord, version: number, run: Run, earlier?: Carried): Carried | string {
     const { store, versions } = this.#parts
-    if (!versions.has(version)) return 'the shard has had no room to keep a version through which it has to go'
+    if (!versions.has(version)) return NOT_KEPT
     const target = { code: versions.code(version), ground: versions.ground(version), env: envFor(store.state, version) }
     return this.carry(record, target, run, earlier)
   }

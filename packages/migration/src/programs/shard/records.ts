@@ -120,6 +120,10 @@ export class Records {
     else tree.set(key, Buffer.from(reason.slice(0, MAX_REASON_LENGTH)))
   }
 
+  whyNotUpgraded({ name }: ObjectRecord): string | undefined {
+    return this.#store.tree.get(keyOf(TABLE.notUpgraded, [], name))?.toString()
+  }
+
   /** Answers the request `N` with the first names, how many there are from there on, and why some of them were not upgraded. */
   list([prefix, after, limit, isNotUpgradedOnly]: readonly unknown[]): string {
     const { tree } = this.#store

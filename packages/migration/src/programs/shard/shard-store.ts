@@ -70,6 +70,15 @@ export interface Spooled {
   readonly key?: string | undefined
 }
 
+/** What the versions on the route of the objects have done to their migrations. */
+interface Steps {
+  readonly version: number
+  /** The stops that have a migration which a later version corrects, each with the highest number of one. */
+  readonly corrected: readonly (readonly [stop: number, migration: number])[]
+  /** The versions to which a way down has led, each with its number. */
+  readonly lowered: readonly (readonly [version: number, migration: number])[]
+}
+
 /** What is small and changes often. It is written to the tree only before a checkpoint. */
 export interface ShardState {
   /** The settings and secrets in JSON, and how often they have changed. */
@@ -86,10 +95,14 @@ export interface ShardState {
   modules: number[]
   /** The former versions that no object may skip, as those that have the method `upgraded`, or whose successors have it. */
   stops: number[]
-  /** The stops of a class with migrations. An object that fails at one goes on without it, as it would have done awake. */
+  /** The other stops. An object that fails at one goes on without it, as it would have done awake. */
   optionalStops?: readonly number[] | undefined
-  /** Whether the present version needs to be no stop if the next one has all its migrations. */
-  isSkippable?: true | undefined
+  /** With this, an owner of 3.3.0 would make the present version no stop. */
+  isSkippable?: undefined
+  /** Is noted by an upgrade that follows the rules which came after 3.3.0. Those hold while its version is the present one. */
+  steps?: Steps | undefined
+  /** Whether an object may be listed that has missed an optional stop only for lack of room. */
+  hasLackedRoom?: true | undefined
   /** When the last upgrade was ordered, the methods whose work it may end, and whether its class has `upgraded`. */
   upgradedMs: number
   interruptible: readonly string[]

@@ -21,7 +21,7 @@ import { mustResultWait } from './reserve.js'
 import { badRequest, failureAnswer, type ShardHost, tooMany } from './shard-host.js'
 import { ShardStore } from './shard-store.js'
 import { enterSharedState } from './shared-state.js'
-import { isSkippable } from './stops.js'
+import type { OldestKeeper } from './stops.js'
 import { untried } from './upgrade-trial.js'
 import { Upgrades } from './upgrades.js'
 import { type Code, Versions } from './versions.js'
@@ -36,6 +36,8 @@ export interface NextBuild {
   readonly hasOlderKeeper?: boolean | undefined
   /** Whether such a node carries each object with the present settings, as 3.2.0 does. */
   readonly hasKeeperOfPresentSettings?: boolean | undefined
+  /** Whether such a node has 3.3.0 or less, and so cannot let one object pass a version that another leaves out. */
+  readonly hasKeeperWithoutSteps?: boolean | undefined
   /** Whether it is the present build. The objects that have it already are then not carried again. */
   readonly isRepeated?: boolean | undefined
 }
@@ -145,7 +147,7 @@ export class Shard {
   enter(): void {
     const parts = { store: this.#store, objects: this.#objects, effects: this.#effects, links: this.#links }
     enterSharedState(this.#host, this.#versions.current, parts)
-    this.#upgrades.begin(this.#versions.current)
+    this.#upgrades.begin()
     this.save()
   }
 
@@ -170,7 +172,7 @@ export class Shard {
    */
   prepareUpgrade(
     next: NextBuild,
-    limits: Parameters<Upgrades['rehearse']>[2],
+    limits: Parameters<Upgrades['rehearse']>[1],
   ): { readonly report: UpgradeReport; readonly commit: () => void } {
     const { state } = this.#store
     const memory = this.#memory
@@ -186,9 +188,10 @@ export class Shard {
       : []
     const { answer, env } = this.#upgrades.changeEnv(code, envChange)
     if (answer[0] === 'E'.charCodeAt(0)) throw new Error(JSON.parse(answer.toString('utf8', 1)).message)
+    const oldestKeeper = oldestKeeperOf(next)
     const report = next.isRepeated
       ? untried(state.objects)
-      : { ...this.#upgrades.rehearse(code, env, limits, !next.hasOlderKeeper), ...plan.report }
+      : { ...this.#upgrades.rehearse({ code, env, oldestKeeper }, limits), ...plan.report }
     const commit = (): void => {
       memory.maxBytes = next.maxMemoryBytes
       const mayKeep = !next.hasKeeperOfPresentSettings
@@ -199,7 +202,7 @@ export class Shard {
       if (next.isRepeated) {
         this.#versions.reload()
         this.#upgrades.retry()
-      } else this.#upgrades.begin(code, !next.hasOlderKeeper, isSkippable(next.module, report))
+      } else this.#upgrades.begin({ code, env: state.env, oldestKeeper })
       // Other settings may be the cure for the objects that could not be carried.
       if (mayKeep && (!next.isRepeated || state.notUpgraded > 0)) keepSettings(state)
       state.traps.clear()
@@ -304,6 +307,11 @@ export class Shard {
     const hasUnlinked = this.#links.work()
     return this.#held.work() || atMs <= nowMs || isSweepDue || hasRead || hasUnlinked
   }
+}
+
+function oldestKeeperOf({ hasKeeperOfPresentSettings, hasKeeperWithoutSteps, hasOlderKeeper }: NextBuild): OldestKeeper {
+  if (hasOlderKeeper) return '3.1'
+  return hasKeeperOfPresentSettings ? '3.2' : hasKeeperWithoutSteps ? '3.3' : 'present'
 }
 
 /** The name with which a request begins, if that is quick to tell and the request is for that object. */

@@ -1,47 +1,108 @@
-// Chooses the former versions through which an object that has slept still goes, so that it ends up as one that was awake. The newest class
-// has all migrations, so most versions are left out. But only its own code has what a version's constructor added, its ways down,
-// and the methods and libraries that its migrations have used.
-import type { ClassMigration, UpgradeReport } from '@dwcp/interface'
-import { migrationsOf } from '../module/class-migrations.js'
+// Chooses the former versions, or stops, through which an object that has slept still goes, so that it ends up as one that was awake.
+// Each version is a stop, unless the two builds prove that the next one does the same to any object.
+import { corrects, isSameMigration, migrationsOf, numberOf } from '../module/class-migrations.js'
+import { entryDigestOf } from '../module/class-module.js'
 import type { ShardState } from './shard-store.js'
+
+/** The oldest version whose nodes may have to replay the shard's log. A shard follows only the rules that they know. */
+export type OldestKeeper = '3.1' | '3.2' | '3.3' | 'present'
 
 /** A class that is about to replace the present one. */
 export interface Successor {
   readonly module: Uint8Array
   readonly converts: boolean
+  /** Whether its constructors would see the settings that those of the present class see. */
+  readonly hasSameSettings: boolean
+  readonly oldestKeeper: OldestKeeper
 }
 
-/** The stops when an upgrade has begun. @param moduleOf - Gives the module of a version, if the shard has it. */
-export function stopsAfter(
+/** The versions that objects have to pass. */
+export type Route = Pick<ShardState, 'stops' | 'optionalStops' | 'steps'>
+
+/** Where an object is on its route. */
+export interface Position {
+  /** The version that it runs, and the last one that it was offered. */
+  readonly version: number
+  readonly offered: number
+  /** Gives the number of the last migration that it has passed. */
+  readonly migration: () => number
+}
+
+/**
+ * The route when an upgrade has begun.
+ *
+ * @param moduleOf - Gives the module of a version, if the shard has it.
+ * @returns also whether some object will miss a step, since a keeper knows no better.
+ */
+export function routeAfter(
   state: ShardState,
   next: Successor,
   moduleOf: (version: number) => Uint8Array,
-): Pick<ShardState, 'stops' | 'optionalStops'> {
-  const { converts, optionalStops = [], stops, version } = state
-  const had = migrationsOf(moduleOf(version))
-  const has = migrationsOf(next.module)
-  const isNumbered = had.length + has.length > 0
-  const isRequired = converts || (next.converts && !isNumbered)
-  const isOptional = isNumbered && !isRequired && !(state.isSkippable && had.every((one, at) => isSame(one, has[at])))
-  const replaced = new Set(has.flatMap(({ number, replaces }) => replaces.map((digest) => `${number} ${digest}`)))
-  // An object that has not run a faulty migration gets the corrected one.
-  const isCorrected = (stop: number): boolean =>
-    replaced.size > 0 && migrationsOf(moduleOf(stop)).some(({ number, digest }) => replaced.has(`${number} ${digest}`))
-  const optional = [...optionalStops, ...(isOptional ? [version] : [])].filter((stop) => !isCorrected(stop))
+): Route & { readonly isIncomplete: boolean } {
+  const { converts, optionalStops = [], steps, stops, version } = state
+  const present = moduleOf(version)
+  const from = numberOf(present)
+  const to = numberOf(next.module)
+  const digest = entryDigestOf(present)
+  const isRequired = converts || (next.converts && from + to === 0)
+  const isOptional = !isRequired && !(digest !== undefined && digest === entryDigestOf(next.module) && next.hasSameSettings)
+  const knowsOptional = next.oldestKeeper === '3.3' || next.oldestKeeper === 'present'
+  const knowsSteps = next.oldestKeeper === 'present'
+  // A listed object is not offered these again, and must not fill the shard with their modules.
+  const passed = state.hasLackedRoom ? 0 : Math.min(...state.offered.keys())
+  const all = [...optionalStops.filter((stop) => stop > passed), ...(isOptional && knowsOptional ? [version] : [])]
+  const corrected = correctedStops(all, next.module, moduleOf, new Map(steps?.corrected))
+  const optional = knowsSteps ? all : all.filter((stop) => !corrected.has(stop))
   const required = [...stops.filter((stop) => !optionalStops.includes(stop)), ...(isRequired ? [version] : [])]
+  const oldest = Math.min(...state.offered.keys(), ...Array.from(state.bases.values(), (base) => base.version))
+  const lowered = (steps?.lowered ?? []).filter(([one]) => one > oldest)
+  if (to < from) lowered.push([version + 1, to])
   return {
     stops: [...required, ...optional].toSorted((one, other) => one - other),
     optionalStops: optional.length > 0 ? optional : undefined,
+    steps: knowsSteps ? { version: version + 1, corrected: [...corrected], lowered } : undefined,
+    isIncomplete: (isOptional && !knowsOptional && oldest < version) || all.some((stop) => stop > oldest && !optional.includes(stop)),
   }
 }
 
-/** Whether the trial of a class has shown that it does nothing to the fields of an object but run migrations that any later class runs alike. */
-export function isSkippable(module: Uint8Array, { added, dropped, migrated, notCarried = 0, tried = 0 }: UpgradeReport): boolean {
-  const all = migrationsOf(module)
-  const fresh = all.filter(({ number, replaces }) => number > (migrated?.from ?? Number.POSITIVE_INFINITY) || replaces.length > 0)
-  return all.length > 0 && !fresh.some((one) => one.usesOtherCode) && tried > notCarried && added.length + dropped.length === 0
+/** The stops that have a faulty migration, each with the highest number of one. */
+function correctedStops(
+  stops: readonly number[],
+  next: Uint8Array,
+  moduleOf: (version: number) => Uint8Array,
+  known: ReadonlyMap<number, number>,
+): ReadonlyMap<number, number> {
+  const corrections = migrationsOf(next).filter(({ replaces }) => replaces.length > 0)
+  const faultyIn = (stop: number): number =>
+    migrationsOf(moduleOf(stop)).findLast((one) => corrections.some((correction) => corrects(correction, one)))?.number ?? 0
+  const numbers = stops.map((stop) => [stop, Math.max(known.get(stop) ?? 0, corrections.length > 0 ? faultyIn(stop) : 0)] as const)
+  return new Map(numbers.filter(([, number]) => number > 0))
 }
 
-function isSame(one: ClassMigration, other: ClassMigration | undefined): boolean {
-  return one.number === other?.number && one.digest === other.digest && one.replaces.every((digest) => other.replaces.includes(digest))
+/**
+ * The next stop of an object, if it has one. It is offered an optional stop only once. It leaves out a stop at which it would run a faulty
+ * migration, since a later one has the correction.
+ */
+export function nextStop({ optionalStops = [], steps, stops }: Route, { migration, offered, version }: Position): number | undefined {
+  const isFaulty = (stop: number): boolean => steps?.corrected.some(([one, number]) => one === stop && migration() < number) === true
+  return stops.find((stop) => stop > version && !(optionalStops.includes(stop) && (stop <= offered || isFaulty(stop))))
+}
+
+/** One build on a route. */
+interface Place {
+  readonly version: number
+  readonly module: Uint8Array
+}
+
+/** Says so if an object has failed on a way down, and the other objects have since gone up by another migration of that number. */
+export function missedWayDown({ steps }: Route, from: Place, to: Place): string | undefined {
+  const missed = steps?.lowered.filter(([version]) => version > from.version && version < to.version) ?? []
+  if (missed.length === 0) return undefined
+  const lowest = Math.min(...missed.map(([, number]) => number))
+  const next = migrationsOf(to.module)
+  const isReplaced = (one: (typeof next)[number]): boolean =>
+    next.some((other) => other.number === one.number && !isSameMigration(one, other))
+  const { number } = migrationsOf(from.module).find((one) => one.number > lowest && isReplaced(one)) ?? {}
+  if (number === undefined) return undefined
+  return `it has not come down from the former migration ${number}; go back, upgrade to its code with a corrected down, and go back again`
 }

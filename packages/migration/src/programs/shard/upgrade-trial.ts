@@ -2,9 +2,11 @@
 import { type Context, createContext, runInContext } from 'node:vm'
 import { codeOf, messageOf } from '@dwcp/base'
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
+import { numberOf } from '../module/class-migrations.js'
 import { SILENCE } from './awake-objects.js'
 import { type Carried, type Carrier, type CarrierParts, nameOf, type Run, reportOf, runIn, type Target } from './carrier.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
+import { missedWayDown, nextStop, type routeAfter } from './stops.js'
 
 /** When a trial ends. */
 export interface TrialLimits {
@@ -17,6 +19,8 @@ export interface TrialLimits {
 interface Trial extends CarrierParts {
   readonly carrier: Carrier
   readonly target: Target
+  readonly route: ReturnType<typeof routeAfter>
+  readonly upgradesFrom: readonly string[]
   readonly isOrdered: boolean
 }
 
@@ -28,6 +32,7 @@ const MAX_NAMES = 100
 const MAX_WARNED_OBJECTS = 10
 const OLDER_KEEPER =
   'a replica has an older version, so busy objects hold no calls back, and one that cannot be carried may skip a method upgraded later'
+const INCOMPLETE = 'a replica has an older version, so the objects that have not taken the last upgrade yet may leave it out'
 
 /**
  * Carries copies of the main object and of the first others, and changes nothing. All objects must be saved.
@@ -69,6 +74,7 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
   const warnings = failures.slice(0, MAX_WARNED_OBJECTS)
   if (busy > 0) warnings.push(`${busy} of the objects that were looked at have work under way, and keep their code until that has ended`)
   if (!trial.isOrdered) warnings.push(OLDER_KEEPER)
+  if (trial.route.isIncomplete) warnings.push(INCOMPLETE)
   return { ...counts, ...joinReports(reports, warnings) }
 }
 
@@ -76,19 +82,26 @@ export function rehearse(trial: Trial, limits: TrialLimits): UpgradeReport {
 export const untried = (objects: number): UpgradeReport => ({ objects, tried: 0, notCarried: 0, ...joinReports([], []) })
 
 /** Gives a function that takes a copy of an object the way that the object itself will go. That returns the report, or why it has failed. */
-function attemptsOf({ carrier, isOrdered, objects, target, versions }: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
-  const { converts, upgradesFrom = [] } = carrier.rulesOf(target.code)
-  const { stops, optionalStops = [] } = versions.stopsBefore({ module: target.code.module, converts })
-  const inOrder = (record: ObjectRecord, run: Run, leftOut = optionalStops.filter((stop) => stop <= record.offered)): Carried | string => {
-    const from = isOrdered ? versions.versionOf(record.base) : record.offered
+function attemptsOf(trial: Trial): (record: ObjectRecord, run: Run) => UpgradeReport | string {
+  const { carrier, isOrdered, objects, route, store, target, upgradesFrom, versions } = trial
+  const inOrder = (record: ObjectRecord, run: Run, failed: readonly number[] = []): Carried | string => {
+    const rest = { ...route, stops: route.stops.filter((stop) => !failed.includes(stop)) }
+    let position = versions.positionOf(record, isOrdered)
+    let from = versions.versionOf(record.base)
     let carried: Carried | string | undefined = isOrdered ? versions.gapBefore(record) : undefined
-    for (const stop of stops) {
-      if (stop <= from || leftOut.includes(stop) || typeof carried === 'string') continue
-      carried = carrier.carryTo(record, stop, run, carried)
+    const whyNotTo = (version: number, module: Uint8Array): string | undefined =>
+      from === 0 ? undefined : missedWayDown(route, { version: from, module: versions.code(from).module }, { version, module })
+    for (let stop = nextStop(rest, position); stop !== undefined && typeof carried !== 'string'; stop = nextStop(rest, position)) {
+      const refusal = versions.has(stop) ? whyNotTo(stop, versions.code(stop).module) : undefined
+      const step: Carried | string = refusal ?? carrier.carryTo(record, stop, run, carried)
       // The failed step has used up the copy, so the way begins again.
-      if (typeof carried === 'string' && optionalStops.includes(stop)) return inOrder(record, run, [...leftOut, stop])
+      const mayLeaveOut = route.optionalStops?.includes(stop) && (versions.has(stop) || route.steps === undefined)
+      if (typeof step === 'string' && mayLeaveOut) return inOrder(record, run, [...failed, stop])
+      if (typeof step !== 'string') position = { ...position, version: (from = stop), migration: () => numberOf(step.module) }
+      carried = step
     }
-    if (typeof carried !== 'string') return carrier.carry(record, target, run, carried)
+    if (typeof carried !== 'string')
+      return whyNotTo(store.state.version + 1, target.code.module) ?? carrier.carry(record, target, run, carried)
     if (!isOrdered || upgradesFrom.includes(versions.buildOf(record))) return carrier.carry(record, target, run)
     return versions.withWayOut(record, carried)
   }

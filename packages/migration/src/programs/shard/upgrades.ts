@@ -1,11 +1,13 @@
 import type { UpgradeReport, UpgradeWork } from '@dwcp/interface'
 import { SILENCE } from './awake-objects.js'
-import { type Carried, Carrier, type CarrierParts, nameOf, reportOf, runIn } from './carrier.js'
+import { type Carried, Carrier, type CarrierParts, NOT_KEPT, nameOf, reportOf, runIn } from './carrier.js'
 import { GRACE_MS, type HeldCalls } from './held-calls.js'
 import { nodeRequest } from './objects.js'
 import { type ObjectRecord, PRESENCE } from './records.js'
+import { settingsIn } from './released-settings.js'
 import type { ShardHost } from './shard-host.js'
 import { keyOf, TABLE, textIn } from './shard-store.js'
+import type { OldestKeeper, Successor } from './stops.js'
 import { rehearse, type TrialLimits } from './upgrade-trial.js'
 import { type Code, groundOf } from './versions.js'
 
@@ -13,6 +15,13 @@ interface UpgradesParts extends CarrierParts {
   readonly held: HeldCalls
   /** Is called when an object has got another heap. */
   onCarried(id: number): void
+}
+
+/** A build that is to become the present one, and the env that it gets. */
+interface NextCode {
+  readonly code: Code
+  readonly env: string | undefined
+  readonly oldestKeeper: OldestKeeper
 }
 
 /** After the sweep has carried an object, it rests this many times as long, so that the shard has most of its time for calls. */
@@ -35,16 +44,22 @@ export class Upgrades {
     this.#carrier = new Carrier(host, parts)
   }
 
-  /** Offers an object the versions that it has not seen, in their order, since `upgraded` knows the fields of the one before it. */
+  /** Offers an object the versions that it has not seen, in their order. */
   catchUp(record: ObjectRecord): void {
     const { held, store, versions, objects } = this.#parts
+    // The versions for which the shard had no room were not the object's fault, so it is offered them again.
+    if (record.offered < store.state.version && this.#isForLackOfRoom(objects.records.whyNotUpgraded(record))) {
+      this.#offer(record, versions.versionOf(record.base))
+      objects.touch(record)
+    }
     // A new constructor may begin an effect, and then the next version has to wait.
     while (record.offered < store.state.version && record.presence === PRESENCE.kept && this.#mayLeave(record)) {
       this.#host.note(`{"object":${record.id},"upgrade":true}`)
       objects.awake.save(record)
       const version = versions.nextFor(record)
       const gap = versions.isOrdered && !versions.isWelcome(record) ? versions.gapBefore(record) : undefined
-      const carried = gap ?? this.#carrier.carryTo(record, version, runIn({ ...this.#host, note: SILENCE.note }))
+      const carried =
+        gap ?? versions.whyNotTo(record, version) ?? this.#carrier.carryTo(record, version, runIn({ ...this.#host, note: SILENCE.note }))
       if (typeof carried === 'string') this.giveUp(record, carried)
       else this.#adopt(record, version, carried)
     }
@@ -56,42 +71,41 @@ export class Upgrades {
     const { objects, store, versions } = this.#parts
     const { converts, version } = store.state
     const failed = versions.nextFor(record)
-    const goesOn = failed < version && (!versions.isOrdered || versions.isWelcome(record) || versions.isOptional(failed))
+    const lacksRoom = this.#isForLackOfRoom(reason)
+    const mayLeaveOut = versions.isOptional(failed) && !lacksRoom
+    if (lacksRoom) store.state.hasLackedRoom = true
+    const goesOn = failed < version && (!versions.isOrdered || versions.isWelcome(record) || mayLeaveOut)
     if (!goesOn || !versions.isOrdered) {
       const isStop = versions.isOrdered && reason !== FULL && (converts || failed < version || versions.gapBefore(record) !== undefined)
       const listed = isStop ? versions.withWayOut(record, reason) : reason.split('\n')[0]
       objects.logError(record, `the upgrade could not carry ${nameOf(record)}, which keeps its former code: ${reason}`)
       objects.records.setNotUpgraded(record, listed)
-    }
+    } else objects.logError(record, `${nameOf(record)} leaves out a version to which it cannot be carried: ${reason}`, 'warn')
     this.#offer(record, goesOn ? failed : version)
     objects.touch(record)
   }
 
-  /**
-   * Begins to carry the objects to a build, which becomes the present one.
-   *
-   * @param isOrdered - Whether all nodes that may replay the log know the rules that came after 3.1.0.
-   */
-  begin(code: Code, isOrdered = false, isSkippable = false): void {
+  /** Begins to carry the objects to the present build, or to another one, which becomes the present one. */
+  begin(next?: NextCode): void {
     const { versions } = this.#parts
     const { state } = this.#parts.store
-    const { converts, interruptible, upgradesFrom = [] } = this.#carrier.rulesOf(code)
-    if (code !== versions.current) versions.upgrade(code, converts, isOrdered ? upgradesFrom : undefined)
-    Object.assign(state, { converts, interruptible, isSkippable: isSkippable || undefined, upgradedMs: this.#host.now() })
+    const { converts, interruptible, upgradesFrom = [] } = this.#carrier.rulesOf(next?.code ?? versions.current)
+    if (next) versions.upgrade(next.code, this.#successorOf(next, converts), next.oldestKeeper === '3.1' ? undefined : upgradesFrom)
+    Object.assign(state, { converts, interruptible, upgradedMs: this.#host.now() })
     // If each upgrade began with the first object, frequent ones would never reach the last.
     state.sweep = { after: state.sweep?.after ?? 0, last: state.lastNumber, atMs: 0, ...(state.sweep && { againAfter: 0 }) }
   }
 
   /** Offers the present build once more to the objects that could not be carried. The others keep their heaps. */
   retry(): void {
-    const { objects, store, versions } = this.#parts
+    const { objects, store } = this.#parts
     for (const key of store.keys(keyOf(TABLE.notUpgraded, []), store.state.notUpgraded)) {
       const record = objects.named(textIn(key))
       if (record === undefined || record.offered < store.state.version) continue
       this.#offer(record, store.state.version - 1)
       objects.touch(record)
     }
-    this.begin(versions.current)
+    this.begin()
   }
 
   /** Carries the next object that is behind. It comes back to the busy ones when they have had their time. */
@@ -119,8 +133,22 @@ export class Upgrades {
   }
 
   /** Tries a build on copies of some objects. All objects must be saved. @throws Error if the upgrade must not go ahead. */
-  rehearse(code: Code, env: string | undefined, limits: TrialLimits, isOrdered: boolean): UpgradeReport {
-    return rehearse({ ...this.#parts, carrier: this.#carrier, target: { code, ground: groundOf(code), env }, isOrdered }, limits)
+  rehearse(next: NextCode, limits: TrialLimits): UpgradeReport {
+    const { code, env, oldestKeeper } = next
+    const { converts, upgradesFrom = [] } = this.#carrier.rulesOf(code)
+    const route = this.#parts.versions.routeTo(this.#successorOf(next, converts))
+    const target = { code, ground: groundOf(code), env }
+    return rehearse({ ...this.#parts, carrier: this.#carrier, target, route, upgradesFrom, isOrdered: oldestKeeper !== '3.1' }, limits)
+  }
+
+  #isForLackOfRoom(reason = ''): boolean {
+    return this.#parts.versions.route.steps !== undefined && (reason === FULL || reason.startsWith(NOT_KEPT))
+  }
+
+  #successorOf({ code, env, oldestKeeper }: NextCode, converts: boolean): Successor {
+    const { releasedSettings, version } = this.#parts.store.state
+    const hasSameSettings = !code.importsEnv || releasedSettings?.get(version) === settingsIn(env)
+    return { module: code.module, converts, hasSameSettings, oldestKeeper }
   }
 
   /**

@@ -7,7 +7,7 @@ import { checkModule, WASM_PAGE_BYTES } from '../module/module-check.js'
 import { commonDiff, diffOf, imageOf, SCRATCH } from './heap-diff.js'
 import type { ObjectRecord } from './records.js'
 import { keyOf, type ShardStore, TABLE } from './shard-store.js'
-import { type Successor, stopsAfter } from './stops.js'
+import { missedWayDown, nextStop, type Position, type Route, routeAfter, type Successor } from './stops.js'
 
 /** One build of the class, ready to run. The builds of one version of DWCP share their engine, and so their instances. */
 export interface Code extends ClassEngine {
@@ -96,9 +96,29 @@ export class Versions {
     return this.#store.getBlob(keyOf(TABLE.module, [version])) ?? Buffer.alloc(0)
   }
 
-  /** The stops that there are once a class has replaced the present one. */
-  stopsBefore(next: Successor): ReturnType<typeof stopsAfter> {
-    return stopsAfter(this.#store.state, next, (version) => this.#moduleOf(version))
+  /** The route that objects have once a class has replaced the present one. */
+  routeTo(next: Successor): ReturnType<typeof routeAfter> {
+    return routeAfter(this.#store.state, next, (version) => this.#moduleOf(version))
+  }
+
+  get route(): Route {
+    const { optionalStops, steps, stops, version } = this.#store.state
+    return { stops, optionalStops, steps: steps?.version === version ? steps : undefined }
+  }
+
+  /** @param isOrdered - Is false by the rules of 3.1.0, which offer an object only the versions after its last offer. */
+  positionOf({ base, diff, offered }: ObjectRecord, isOrdered: boolean = this.isOrdered): Position {
+    // The state that a shared heap has left begins with its header.
+    const inHeader = (): number => Number(/"migration":(\d+)/.exec(Buffer.from(diff.subarray(0, 64)).toString())?.[1] ?? 0)
+    const migration = (): number => (base === 0 ? inHeader() : numberOf(this.code(this.versionOf(base)).module))
+    return { version: isOrdered ? this.versionOf(base) : offered, offered, migration }
+  }
+
+  /** Says why an object must not go straight to a version, if it has failed on a way down before that. */
+  whyNotTo(record: ObjectRecord, version: number): string | undefined {
+    if (record.base === 0 || !this.hasFailed(record) || !this.has(version)) return undefined
+    const from = this.versionOf(record.base)
+    return missedWayDown(this.route, { version: from, module: this.code(from).module }, { version, module: this.code(version).module })
   }
 
   /** @throws `ERR_WORKLOAD_VERSION` if a module has given up a migration that some object has not run. */
@@ -117,7 +137,7 @@ export class Versions {
   }
 
   /** Makes `next` the current build. No object is touched. @param upgradesFrom - Is undefined for an upgrade by the rules of 3.1.0. */
-  upgrade(next: Code, converts: boolean, upgradesFrom: readonly string[] | undefined): void {
+  upgrade(next: Code, successor: Successor, upgradesFrom: readonly string[] | undefined): void {
     const { state, reserveBytes, roomBytes } = this.#store
     const version = state.version + 1
     const since = (this.isOrdered ? state.ordered?.since : undefined) ?? version
@@ -126,7 +146,9 @@ export class Versions {
     const spare = upgradesFrom && roomBytes - 2 * this.current.module.length < reserveBytes ? this.#spare : []
     for (const one of spare) this.#store.setBlob(keyOf(TABLE.module, [one]))
     state.modules = state.modules.filter((one) => !spare.includes(one))
-    Object.assign(state, this.stopsBefore({ module: next.module, converts }))
+    if (state.notUpgraded === 0) state.hasLackedRoom = undefined
+    const { optionalStops, steps, stops } = this.routeTo(successor)
+    Object.assign(state, { stops, optionalStops, steps, isSkippable: undefined })
     this.#store.setBlob(keyOf(TABLE.module, [state.version]), this.current.module)
     // They were compiled for the former limit of the memory.
     this.#codes.clear()
@@ -147,8 +169,7 @@ export class Versions {
   nextFor(record: ObjectRecord): number {
     const { state } = this.#store
     if (this.hasFailed(record) && this.isWelcome(record)) return state.version
-    const from = this.isOrdered ? this.versionOf(record.base) : record.offered
-    return state.stops.find((stop) => stop > (this.isOptional(stop) ? Math.max(from, record.offered) : from)) ?? state.version
+    return nextStop(this.route, this.positionOf(record)) ?? state.version
   }
 
   isOptional(stop: number): boolean {

@@ -141,7 +141,11 @@ export class FormerStates implements Disposable {
     let report: UpgradeReport | undefined
     const lacks = (feature: Feature): boolean | undefined =>
       ownership.known(id)?.keepers?.some((node) => node !== self && !peers.supports(node, feature))
-    const older = { hasOlderKeeper: lacks('ordered-upgrades'), hasKeeperOfPresentSettings: lacks('settings-of-sleepers') }
+    const older = {
+      hasOlderKeeper: lacks('ordered-upgrades'),
+      hasKeeperOfPresentSettings: lacks('settings-of-sleepers'),
+      hasKeeperWithoutSteps: lacks('steps-of-sleepers'),
+    }
     await workload
       .upgrade(module, { ...options, ...older, keepFormer, onReport: (given) => (report = given) })
       .catch(async (error: unknown) => {

@@ -76,6 +76,8 @@ export interface NodeRules {
    * @returns what to tell the caller, if it has halted anything.
    */
   beforeManualUpgrade?(workload: WorkloadId, program: string): Promise<string | undefined>
+  /** Whether a revision of the workload's spec has named this program before the first that has migrations. */
+  isBeforeMigrations?(workload: WorkloadId, program: string): Promise<boolean>
   /** Undefined unless a spec declares the workload. */
   declaredOf?(workload: WorkloadId): DeclaredWorkload | undefined
   /** Whether some shards of a program are in another cluster, or on their way. Calls between its shards then wait. */
@@ -158,6 +160,8 @@ export class Rulebook implements NodeRules {
   readonly haltUpgrades: NonNullable<NodeRules['haltUpgrades']> = async (workload, why) => this.#rules?.haltUpgrades?.(workload, why)
   readonly beforeManualUpgrade: NonNullable<NodeRules['beforeManualUpgrade']> = async (workload, program) =>
     this.#rules?.beforeManualUpgrade?.(workload, program)
+  readonly isBeforeMigrations: NonNullable<NodeRules['isBeforeMigrations']> = async (workload, program) =>
+    this.#rules?.isBeforeMigrations?.(workload, program) ?? false
   readonly machineOf: NonNullable<NodeRules['machineOf']> = (workload) => this.#rules?.machineOf?.(workload)
   readonly declaredOf: NonNullable<NodeRules['declaredOf']> = (workload) => this.#rules?.declaredOf?.(workload)
   readonly isSplit: NonNullable<NodeRules['isSplit']> = (program) => this.#rules?.isSplit?.(program) ?? false

@@ -1,4 +1,4 @@
-import { hasUpgradedMethod, planMigrations, type UpgradeReport } from '@dwcp/core'
+import { hasUpgradedMethod, moduleTraits, planMigrations, type UpgradeReport } from '@dwcp/core'
 import { isDwcpError } from '@dwcp/interface'
 import type { Release } from '../plan/health-types.js'
 import type { Revision } from '../store/revisions.js'
@@ -18,6 +18,20 @@ interface Way {
 /** The programs of a revision and of all later ones. */
 export const programsSince = (revisions: readonly Pick<Revision, 'number' | 'spec'>[], first = 0): readonly string[] =>
   revisions.flatMap(({ number, spec: { program } }) => (number >= first && typeof program === 'string' ? [program] : []))
+
+/** Whether a program comes before the first one with migrations, among the `programs` of a spec's revisions. */
+export async function isBeforeMigrations(
+  store: Store,
+  { name, program, programs }: { readonly name: string; readonly program: string | undefined; readonly programs: readonly string[] },
+): Promise<boolean> {
+  let isSeen = false
+  for (const one of new Set(programs)) {
+    const stored = storedAs(store, { name, program: one })
+    if (sourceOf(store, stored) && moduleTraits(await readProgram(store, stored, store.closing)).migrations) return isSeen
+    isSeen ||= one === program
+  }
+  return false
+}
 
 /**
  * Says from the programs alone why no rollback may take this way. Numbered migrations decide as they do in each upgrade. No way passes a

@@ -7,6 +7,7 @@ import { lastBackupOf } from '../store/backup-outcomes.js'
 import { tendImages } from '../store/image-copies.js'
 import { deleteLive, NEW_VERSION, putLive } from '../store/store.js'
 import { sourceOf, storedAs } from '../store/stored-programs.js'
+import { isBeforeMigrations, programsSince } from './going-back.js'
 import { followInlineSpecs } from './inline-orders.js'
 import { forgetDisks, givenUpDisks, giveUpDisks, hadDisks, tendMarks } from './known-disks.js'
 import { allLost, causeOfLoss, keepLoss, lostOf, lostWorkloads, waysOut } from './lost-state.js'
@@ -185,6 +186,12 @@ export function nodeRules(parts: Parts): NodeRules {
       const memo = { revision, halt: why, settings, next, ...(former?.revision === revision && former), manualHalt: why }
       await audit.apply([{ who: 'loop', what: 'halt', subject: workload, why }], [putLive(`memos/${workload}`, memo), NEW_VERSION])
       return `its spec names another program, so the loop has halted: put this one into the spec, since any other change of the spec, or dwcp apply --retry, brings that one back`
+    },
+    async isBeforeMigrations(workload, program) {
+      const { spec } = contents.declared.get(workload) ?? {}
+      if (spec === undefined || store.closing.aborted) return false
+      const programs = programsSince(contents.revisions(spec))
+      return isBeforeMigrations(store, { name: spec.name, programs, program: programOf(parts, workload, program) })
     },
     declaredOf(workload) {
       const { spec } = contents.declared.get(workload) ?? {}

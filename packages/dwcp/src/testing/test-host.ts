@@ -2,7 +2,7 @@
 import timers from 'node:timers/promises'
 import { disposable, SharedAbort, unlessAborted } from '@dwcp/base'
 import { DwcpError, isDwcpError, nodeRequestHead, type UpgradeReport } from '@dwcp/interface'
-import { planMigrations } from '@dwcp/migration'
+import { type MigrationPlan, moduleTraits, planMigrations } from '@dwcp/migration'
 import {
   decodeEffects,
   decodeLogLine,
@@ -42,6 +42,9 @@ export class TestHost {
   readonly logs: TestLogLine[] = []
   readonly #options: TestProgramOptions
   #engine: Engine
+  #module: Uint8Array
+  /** The sources of the classes without migrations that it has run. */
+  readonly #earlier = new Set<string | undefined>()
   readonly #inbox: Ticketed[] = []
   readonly #askers = new Map<number, Asker>()
   /** The effects whose stand-ins have not answered, by their keys. */
@@ -63,6 +66,7 @@ export class TestHost {
     this.#options = options
     this.nowMs = Math.floor(Number(options.now ?? Date.now()))
     this.#engine = new Engine(module)
+    this.#module = module
     this.#tell(first)
     this.#poll(0)
     this.#run()
@@ -131,7 +135,7 @@ export class TestHost {
 
   async upgrade(module: Uint8Array): Promise<UpgradeReport> {
     while (this.#upgrade !== undefined) await this.#upgrade
-    const upgrade = this.#drain().then(() => (this.#engine.sleeps ? this.#upgradeInPlace(module) : this.#handOver(new Engine(module))))
+    const upgrade = this.#drain().then(() => this.#replace(module))
     const end = (): void => void (this.#upgrade = undefined)
     this.#upgrade = upgrade.then(end, end)
     try {
@@ -160,6 +164,15 @@ export class TestHost {
     }
   }
 
+  #replace(module: Uint8Array): UpgradeReport {
+    const plan = planMigrations(this.#module, module, { isEarlier: this.#earlier.has(moduleTraits(module).source) })
+    const report = this.#engine.sleeps ? this.#upgradeInPlace(module) : this.#handOver(new Engine(module), plan)
+    const { migrations, source } = moduleTraits(this.#module)
+    if (migrations === undefined) this.#earlier.add(source)
+    this.#module = module
+    return report
+  }
+
   #upgradeInPlace(module: Uint8Array): UpgradeReport {
     const { trap, replies } = this.#engine.upgrade(this.nowMs, module)
     if (isDwcpError(trap?.cause, 'ERR_WORKLOAD_VERSION')) throw trap.cause
@@ -169,8 +182,7 @@ export class TestHost {
     return JSON.parse(String(replies.at(-1))).report
   }
 
-  #handOver(next: Engine): UpgradeReport {
-    const plan = planMigrations(this.#engine.module, next.module)
+  #handOver(next: Engine, plan: MigrationPlan): UpgradeReport {
     const left = this.#engine.leave(this.nowMs, plan.orders)
     const entered = left.trap ? left : next.enter(this.nowMs, left.replies)
     const { report, obstacles = [] }: { report: UpgradeReport; obstacles?: string[] } = JSON.parse(String(entered.replies.at(-1) ?? '{}'))

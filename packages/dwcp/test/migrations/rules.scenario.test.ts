@@ -129,3 +129,41 @@ describe('objects that sleep', async () => {
     expect(await program.object('ann').run('return this.list')).toEqual(['upgraded', 1, 0])
   })
 })
+
+describe('an upgrade of objects that have passed a migration', async () => {
+  const LIST = '{ 1: { up(f) { f.cents *= 100 }, down(f) { f.cents /= 100 } } }'
+  const [first, migrating] = await Promise.all([build('cents = 70;'), build(`static migrations = ${LIST}; cents = 7000;`)])
+
+  test.each([
+    ['is deleted', ''],
+    ['lacks the word static', `migrations = ${LIST};`],
+    ['is misspelt', `static migration = ${LIST};`],
+    ['is ignored', `static migrations = ${LIST}; upgraded() {}`],
+  ])('is refused if the list %s, and goes back to the release before it', async (_, members) => {
+    const program = await testProgram<Subject>(first)
+    await program.upgrade(migrating)
+    await expect(program.upgrade(await build(`${members} cents = 7000;`))).rejects.toMatchObject({ details: { reason: 'lost' } })
+    expect(await program.main.run('return this.cents')).toBe(7000)
+    await program.upgrade(first)
+    expect(await program.main.run('return this.cents')).toBe(70)
+  })
+
+  test('goes back to a release that they have never had only if its list is empty', async () => {
+    const program = await testProgram<Subject>(migrating)
+    await expect(program.upgrade(first)).rejects.toThrow('write `static migrations = {}`')
+    await program.upgrade(await build(`${listing('')} cents = 0;`))
+    expect(await program.main.run('return this.cents')).toBe(70)
+  })
+
+  test('is refused if only the digit of a variable has changed, unless that form is named', async () => {
+    const taking = (line: string, more = '', before = ''): Promise<Uint8Array> =>
+      build(listing(`1: { up(f) { const { line1, line2 } = f; f.street = ${line} }, ${more} }`), before)
+    const [faulty, corrected] = await Promise.all([taking('line2'), taking('line1')])
+    const program = await testProgram<Subject>(faulty)
+    // The bundler renames the variables of the migration here.
+    await program.upgrade(await taking('line2', '', 'export const f = [], line1 = [], line2 = []'))
+    const refusal = await program.upgrade(corrected).then(() => '', String)
+    expect([refusal, digestOf(corrected)]).toEqual([expect.stringContaining('migration 1 has changed'), digestOf(faulty)])
+    await program.upgrade(await taking('line1', /replaces: \[.*\]/.exec(refusal)?.[0]))
+  })
+})

@@ -10,6 +10,9 @@ const MAX_MIGRATIONS = 1000
 
 export const migrations: Map<number, Migration> = new Map()
 
+/** Whether the class has a list that runs, which may be empty. */
+let hasList = false
+
 /** The number that the objects of this program have reached. */
 export const newestMigration = (): number => Math.max(0, ...migrations.keys())
 
@@ -20,6 +23,7 @@ export function addMigrations(Main: object): void {
   const entries = Object.entries(listed)
   const ignored = whyIgnored(Main, listed)
   if (ignored !== undefined) return void noted.warnings.add(`static migrations was not run, since ${ignored}`)
+  hasList = true
   if (entries.length > MAX_MIGRATIONS) throw new Error(`a class has at most ${MAX_MIGRATIONS} migrations; remove the oldest`)
   for (const [key, value] of entries) {
     if (!/^[1-9]\d{0,8}$/.test(key)) throw new Error(`migrations are numbered from 1, and one is ${JSON.stringify(key)}; write ${FORM}`)
@@ -55,6 +59,7 @@ function whyIgnored(Main: object, listed: object): string | undefined {
 
 /** Tells the builder where in the bundle each function is. */
 function placesOfMigrations(): string {
+  if (!hasList) return 'null'
   const placeOf = (run: object): unknown[] => ['fileName', 'lineNumber', 'columnNumber'].map((key) => Reflect.get(run, key))
   return JSON.stringify(
     [...migrations].map(([number, { up, down, replaces = [] }]) => ({ number, up: placeOf(up), down: down && placeOf(down), replaces })),

@@ -76,11 +76,11 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const lined = withLineTable(withDeclarations(code, bundled), map)
   const { memory, sleeps, migrations } = await snapshot(engine, { scripts, name: basename(path), ...lined, maxHeapBytes, maxSteps })
   const subtle = formerlyIgnoredIn(code)
-  const syntax = sleeps || migrations.length > 0 ? await readSyntax(code, map) : undefined
+  const syntax = sleeps || migrations?.length ? await readSyntax(code, map) : undefined
   const entry =
     syntax && sleeps ? entryDigestOf(code, syntax, bundled.main, [engine, ...scripts, `${maxHeapBytes} ${maxSteps}`]) : undefined
-  const described = syntax ? describeMigrations(syntax, migrations) : []
-  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, entry, migrations: described })
+  const described = syntax ? describeMigrations(syntax, migrations ?? []) : []
+  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, entry, hasEmptyList: migrations?.length === 0, migrations: described })
 }
 
 function emitWarning(warning: string): void {

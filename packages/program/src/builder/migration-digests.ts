@@ -19,14 +19,16 @@ const DIGEST_DIGITS = 8
 /** What is no part of the meaning of a node. */
 const LAYOUT = new Set(['start', 'end', 'loc', 'raw', 'shorthand'])
 const WAYS_OUT = new Set(['globalThis', 'eval', 'Function'])
+/** The variables that the bundler adds. */
+const GENERATED = /^(__|import_|require_)/
 const OPERATIONS = new Set(['TemplateLiteral', 'TemplateElement', 'UnaryExpression', 'BinaryExpression', 'Identifier', 'Literal'])
 
 /** @throws `ERR_PROGRAM_BUILD` */
 export function describeMigrations(syntax: Syntax, listed: readonly ListedMigration[]): ClassMigration[] {
   return listed.map(({ number, up, down, replaces }) => {
     if (down !== undefined) new Reading(syntax, `down of migration ${number}`).digestAt(down)
-    const digest = new Reading(syntax, `migration ${number}`).digestAt(up)
-    return { number, digest, hasDown: down !== undefined, replaces, usesOtherCode: true }
+    const digests = new Reading(syntax, `migration ${number}`).digestAt(up)
+    return { number, ...digests, hasDown: down !== undefined, replaces, usesOtherCode: true }
   })
 }
 
@@ -35,6 +37,8 @@ class Reading {
   readonly #syntax: Syntax
   readonly #label: string
   readonly #hash = createHash('sha256')
+  /** Has the names of the variables, of which the other hash lacks the digits. */
+  readonly #names = createHash('sha256')
   readonly #seen = new Set<Node>()
   /** Whether a variable is the argument of the migration, or a part that it has taken out of that. */
   #isArgument: (use: Node) => boolean = () => false
@@ -44,7 +48,7 @@ class Reading {
     this.#label = label
   }
 
-  digestAt([file, line, column]: Place): string {
+  digestAt([file, line, column]: Place): Pick<ClassMigration, 'digest' | 'exactDigest'> {
     const { ancestorsOf, functionAt } = this.#syntax
     const root = file === 'program.js' ? functionAt(line, column) : undefined
     if (root === undefined || ancestorsOf(root).some(isFunction))
@@ -59,7 +63,8 @@ class Reading {
     const names = (first?.properties?.map((one: Node) => one['value']?.left ?? one['value']) ?? [first]).map((one?: Node) => one?.['name'])
     this.#isArgument = (use) => use.type === 'Identifier' && names.includes(use['name']) && ancestorsOf(use).includes(root)
     this.#read([root['params'], root['body']], false)
-    return this.#hash.digest('hex').slice(0, DIGEST_DIGITS)
+    const digest = this.#hash.digest('hex').slice(0, DIGEST_DIGITS)
+    return { digest, exactDigest: this.#names.update(digest).digest('hex').slice(0, DIGEST_DIGITS) }
   }
 
   /** @param hasThis - Whether `this` is an instance here. Elsewhere it is a class or a list, whose properties can change. */
@@ -78,11 +83,12 @@ class Reading {
   }
 
   #readVariable(use: Node): void {
-    const { ancestorsOf, declarations } = this.#syntax
+    const { ancestorsOf, declarations, originalNameOf } = this.#syntax
     // The bundler tells variables of one name apart by numbers, which depend on the rest of the program.
     const name = String(use['name']).replace(/^_|\d+$/g, '')
     const { value, origin, isAssigned } = declarations.get(use['name']) ?? {}
     this.#hash.update(`${name};`)
+    this.#names.update(`${GENERATED.test(use['name']) ? name : (originalNameOf(use) ?? use['name'])};`)
     if (origin === 'runtime' ? name !== 'Feed' : WAYS_OUT.has(use['name']))
       throw this.#refusal(use, `uses ${name}, and a migration has only the stored fields`)
     if (origin !== 'user') return

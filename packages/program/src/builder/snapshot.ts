@@ -35,11 +35,11 @@ const LARGEST_BLOCK_BYTES = 16 << 10
 const WITH_STACK_TRACES = 8
 const WITHOUT_SOURCE_TEXT = 16
 
-/** @throws `ERR_PROGRAM_BUILD` if the top level of the user's code throws. */
+/** @returns null as the migrations if the class has no list that runs. @throws `ERR_PROGRAM_BUILD` if the top level of the user's code throws. */
 export async function snapshot(
   engine: Uint8Array,
   options: SnapshotOptions,
-): Promise<{ readonly memory: Buffer; readonly sleeps: boolean; readonly migrations: readonly ListedMigration[] }> {
+): Promise<{ readonly memory: Buffer; readonly sleeps: boolean; readonly migrations: readonly ListedMigration[] | null }> {
   const random = seededRandom(1)
   const refused = (text: string): ProgramError => refusedIn(options.name, text)
   let shared = 0

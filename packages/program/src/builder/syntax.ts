@@ -1,5 +1,5 @@
 // The syntax tree of a bundle. The bundler has given each variable of the top level a name that no inner variable has.
-import { originalPositionFor, TraceMap } from '@jridgewell/trace-mapping'
+import { originalPositionFor, TraceMap, traceSegment } from '@jridgewell/trace-mapping'
 
 /** A node of ESTree. */
 // oxlint-disable-next-line typescript/no-explicit-any -- One walk serves all kinds of nodes.
@@ -23,6 +23,8 @@ export interface Syntax {
   functionAt(this: void, line: number, column: number): Node | undefined
   /** Whether an identifier names a variable, and no property. */
   isVariable(this: void, node: Node): boolean
+  /** What the source calls a variable that the bundler has renamed. */
+  originalNameOf(this: void, node: Node): string | null
   /** The file, the line and the column in the source. */
   placeOf(this: void, node: Node): string
 }
@@ -87,6 +89,10 @@ export async function readSyntax(code: string, sourceMap: string): Promise<Synta
       // The engine names the start of a method, and the tree that of its parameters.
       const later = functions.filter(({ loc: { start } }) => start.line === line && start.column >= column - 1)
       return later.toSorted((one, other) => one['start'] - other['start'])[0]
+    },
+    originalNameOf({ loc: { start } }) {
+      const [column, , , , name] = traceSegment(map, start.line - 1, start.column) ?? []
+      return column === start.column && name !== undefined ? (map.names[name] ?? null) : null
     },
     placeOf(node) {
       const { source, line, column } = originalPositionFor(map, node['loc'].start)

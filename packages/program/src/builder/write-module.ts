@@ -21,6 +21,8 @@ interface Description {
   readonly sleeps: boolean
   /** The hash of all that can run while an object is carried into a class that sleeps. */
   readonly entry?: string | undefined
+  /** Whether the class says that it comes before the first migration. */
+  readonly hasEmptyList?: boolean
   readonly migrations: readonly ClassMigration[]
   /** The options of `crypto.subtle` that the code names and that older builds have ignored. */
   readonly subtle: readonly string[]
@@ -28,7 +30,7 @@ interface Description {
 
 /** The engine with this memory as its data, with only the exports of a program, and with the sections that describe a class. */
 export function writeModule(engine: Uint8Array, memory: Buffer, description: Description): Uint8Array {
-  const { source, importsEnv, sleeps, entry, migrations, subtle } = description
+  const { source, importsEnv, sleeps, entry, hasEmptyList = false, migrations, subtle } = description
   const module = new ByteWriter().raw(engine.subarray(0, 8))
   const section = (id: number, content: Uint8Array): unknown => module.varint(id).varint(content.length).raw(content)
   const pages = memory.length / 65_536
@@ -41,7 +43,7 @@ export function writeModule(engine: Uint8Array, memory: Buffer, description: Des
     else if (id === EXPORTS) section(id, onlyExports(sleeps ? SLEEPER_EXPORTS : PROGRAM_EXPORTS, content, migrations.length > 0))
     else section(id, id === DATA ? segments(memory) : content)
   }
-  const described = { 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source, subtle, entry } }
+  const described = { 'dwcp.env': { isImported: importsEnv }, 'dwcp.program': { format: 1, source, subtle, entry, hasEmptyList } }
   for (const [name, content] of Object.entries({ ...(migrations.length > 0 && { 'dwcp.migrations': migrations }), ...described }))
     section(CUSTOM, Buffer.concat([Uint8Array.of(name.length), Buffer.from(name + JSON.stringify(content))]))
   return module.finish()

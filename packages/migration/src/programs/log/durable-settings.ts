@@ -6,13 +6,15 @@ import { durableSettings, Positive, SettingsSchema } from '../../replication/set
 import { unsupported } from '../errors.js'
 import type { MailboxLimits } from '../worker/client-requests.js'
 
-/** What each checkpoint says about a durable workload. Only `stoppedBy` ever changes. */
+/** What each checkpoint says about a durable workload. Only `stoppedBy` and `earlier` ever change. */
 export interface Profile {
   readonly life: string
   readonly settings: DurableSettings
   /** The limits of the first node. A replay under other limits could differ. */
   readonly limits: MailboxLimits
   readonly stoppedBy?: StoppedBy | undefined
+  /** Names the sources of the last classes without migrations that it has run. Nodes of 3.3.0 and before drop it. */
+  readonly earlier?: readonly string[] | undefined
 }
 
 export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({
@@ -20,6 +22,7 @@ export const ProfileSchema: v.GenericSchema<unknown, Profile> = v.object({
   settings: SettingsSchema,
   limits: v.object({ maxClients: Positive, maxRequestBytes: Positive, maxReplyBytes: Positive, maxMailboxBytes: Positive }),
   stoppedBy: v.optional(v.picklist(['order', 'spec'])),
+  earlier: v.optional(v.array(Name)),
 })
 
 /** What a manifest requires of the target of a durable workload. A node that does not know these entries refuses the workload. */

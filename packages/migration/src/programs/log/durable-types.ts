@@ -70,6 +70,10 @@ export interface UpgradeOptions {
    * of its memory, and only the objects that could not be carried are tried again. `keepFormer` is not called.
    */
   readonly isRepeated?: boolean | undefined
+  /** The digest of the program before the last upgrade. The state itself knows its earlier releases only as far as no node of 3.3.0 has had it. */
+  readonly formerProgram?: string | undefined
+  /** Whether the workload's spec has named the module before it named any with migrations. The ways down may then lead to it. */
+  readonly isEarlierRevision?: boolean | undefined
   /** Is given the report of a class when the upgrade has succeeded. */
   readonly onReport?: (report: UpgradeReport) => void
 }
@@ -132,7 +136,7 @@ export interface DurableWorkload extends WasmWorkload {
    */
   upgrade(module: Uint8Array, options?: UpgradeOptions): Promise<void>
   /** Upgrades a copy of the state, and throws it away. The program runs on meanwhile, and no effect of the copy is carried out. @throws as `upgrade` */
-  tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined>
+  tryUpgrade(module: Uint8Array, options?: Pick<UpgradeOptions, 'formerProgram' | 'isEarlierRevision'>): Promise<UpgradeReport | undefined>
   /**
    * Goes on from a checkpoint that `keepFormer` was given. What has happened since is lost, and held requests are answered with zero bytes.
    *

@@ -13,6 +13,7 @@ import { CurrentWork } from '../worker/current-work.js'
 import type { CheckpointBatch } from '../worker/recorder.js'
 import { type CheckpointPart } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
+import { profileAfter } from './earlier-releases.js'
 import { MemoryDigest } from './memory-digest.js'
 
 /** What all durable workloads of a node share. */
@@ -52,7 +53,7 @@ export class Instance {
   readonly thread: WorkerThread
   readonly workload: WorkerWasmWorkload
   program: string
-  readonly profile: Profile
+  profile: Profile
   /** Only a class has one, since only its failures can be laid to one request. */
   readonly currentWork: CurrentWork | undefined
   readonly #runtime: Runtime
@@ -104,7 +105,8 @@ export class Instance {
 
   /** Call this when the worker of a class that sleeps has taken another build. */
   replaceModule(module: Uint8Array, maxMemoryBytes: number): void {
-    this.#options = { ...this.#options, module, maxMemoryBytes }
+    this.profile = profileAfter(this.profile, this.module)
+    this.#options = { ...this.#options, module, maxMemoryBytes, profile: this.profile }
     this.program = programDigest(module)
     this.outline = outlineOf(module, this.program)
     this.workload.replaceModule(module, maxMemoryBytes)

@@ -10,6 +10,7 @@ import { NO_WAY_BACK } from '../shard/shard-upgrade.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Checkpointer } from './checkpointer.js'
 import type { UpgradeOptions } from './durable-types.js'
+import { planUpgrade } from './earlier-releases.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import type { Revivals } from './revivals.js'
@@ -23,6 +24,8 @@ export interface InPlaceParts {
   /** The workload's log, with the index of its end. */
   readonly log: { readonly index: number }
 }
+
+type NewBuild = UpgradeOptions & { readonly runtime: Runtime; readonly module: Uint8Array }
 
 /** On how many objects a new build is tried, and for how long. Calls wait for that of an upgrade, and not for that of a dry run. */
 const TRIALS = { upgrade: { objects: 16, ms: 50 }, dryRun: { objects: 1000, ms: 5000 } }
@@ -63,7 +66,7 @@ export async function upgradeInPlace(
 }
 
 /** Tries a build on the objects of a copy. */
-export async function tryInPlace(copy: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<UpgradeReport> {
+export async function tryInPlace(copy: Instance, options: NewBuild): Promise<UpgradeReport> {
   const next = await nextBuildOf(copy, options)
   copy.watch()
   return trial(copy, next, { ...TRIALS.dryRun, ...options.runtime.limits })
@@ -87,8 +90,10 @@ async function trial(
   }
 }
 
-async function nextBuildOf({ workload: { id } }: Instance, options: { runtime: Runtime; module: Uint8Array }): Promise<NextBuild> {
+async function nextBuildOf(instance: Instance, options: NewBuild): Promise<NextBuild> {
+  const { id } = instance.workload
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, options.runtime)
   if (!moduleTraits(module).sleeps) throw wasmError('ERR_MIGRATION_UNSUPPORTED', NO_WAY_BACK)
+  planUpgrade(instance, module, options)
   return { module, maxMemoryBytes, firstPart: await options.runtime.firstPartOf?.(id, module) }
 }

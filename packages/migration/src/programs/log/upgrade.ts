@@ -4,7 +4,7 @@ import { checkRun } from '../driver/wasm-driver.js'
 import { wasmError } from '../errors.js'
 import { hasUpgradedMethod } from '../fields/upgraded-method.js'
 import { cryptoWarnings } from '../module/changed-crypto.js'
-import { type MigrationPlan, planMigrations } from '../module/class-migrations.js'
+import type { MigrationPlan } from '../module/class-migrations.js'
 import { drainNotice, importsEnv, moduleTraits } from '../module/class-module.js'
 import { checkFunction } from '../module/module-check.js'
 import { readModule } from '../module/module-layout.js'
@@ -12,6 +12,7 @@ import type { LeftState } from '../worker/worker-protocol.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import type { UpgradeOptions } from './durable-types.js'
+import { planUpgrade, profileAfter } from './earlier-releases.js'
 import { Instance } from './instance.js'
 import { type InPlaceParts, tryInPlace, upgradeInPlace } from './upgrade-in-place.js'
 import { readEntered } from './upgrade-report.js'
@@ -25,7 +26,7 @@ export interface Change extends InPlaceParts {
   holdBack(chainMs: number): void
 }
 
-type NewProgram = Pick<Change, 'profile' | 'runtime'> & { readonly module: Uint8Array }
+type NewProgram = Pick<Change, 'profile' | 'runtime'> & UpgradeOptions & { readonly module: Uint8Array }
 
 /** What the two programs get beside the state. */
 interface Handover {
@@ -55,7 +56,7 @@ const UNDERSTOOD_BYTE = 0x4a
  *
  * @throws `ERR_MIGRATION_UNSUPPORTED`, `ERR_WORKLOAD_BUSY`, `ERR_WORKLOAD_TRAPPED`, `ERR_WORKLOAD_VERSION`
  */
-export async function successorOf(former: Instance, options: Change & NewProgram & UpgradeOptions): Promise<Successor> {
+export async function successorOf(former: Instance, options: Change & NewProgram): Promise<Successor> {
   if (moduleTraits(former.module).sleeps) return { next: former, report: await upgradeInPlace(former, options) }
   return withNew(former, options, async (next, handover) => {
     const busy = await stopWhenIdle(former, options)
@@ -124,9 +125,9 @@ async function withNew<Result>(
   const { module, maxMemoryBytes } = checkRun({ id, module: options.module }, runtime)
   checkExport('running', former.module, 'leave')
   checkExport('new', module, 'enter')
-  const plan = planMigrations(former.module, module)
+  const plan = planUpgrade(former, module, options)
   const firstPart = await runtime.firstPartOf?.(id, module)
-  const next = new Instance(runtime, { id, profile, module, maxMemoryBytes })
+  const next = new Instance(runtime, { id, profile: profileAfter(profile, former.module), module, maxMemoryBytes })
   try {
     await next.load({ seed: 0, restoring: false, memoryBytes: 0 })
     next.watch()

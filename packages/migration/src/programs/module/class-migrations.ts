@@ -1,8 +1,8 @@
 // Decides from two modules alone whether the objects of one class can go to the other. So all shards, and all who order it, get one answer.
-import { checkBytes } from '@dwcp/base'
+import { checkBytes, checkObject } from '@dwcp/base'
 import type { ClassMigration, DwcpError, UpgradeReport } from '@dwcp/interface'
 import { wasmError } from '../errors.js'
-import { moduleTraits } from './class-module.js'
+import { hasEmptyList, moduleTraits } from './class-module.js'
 
 /** What an upgrade does to the number of the objects. @public */
 export interface MigrationPlan {
@@ -34,21 +34,44 @@ export const corrects = (correction: ClassMigration, faulty: ClassMigration): bo
  * Checks the numbered migrations of a class against those of the class that is to replace it.
  *
  * @public
+ * @param options - `isEarlier` says whether `next` is a release from before the first migration. If it is false, a class without a list is refused.
  * @throws `ERR_WORKLOAD_VERSION` if one has changed, if one that the objects need is gone, or if a way down is missing.
  */
-export function planMigrations(present: Uint8Array, next: Uint8Array): MigrationPlan {
+export function planMigrations(present: Uint8Array, next: Uint8Array, options: { readonly isEarlier?: boolean } = {}): MigrationPlan {
   checkBytes('present', present)
   checkBytes('next', next)
+  checkObject('options', options)
+  const plan = planStep(present, next)
+  const migrated = { from: numberOf(present), to: numberOf(next) }
+  const { from, to } = migrated
+  for (const one of migrationsOf(next)) {
+    const former = migrationsOf(present).find(({ number }) => number === one.number)
+    if (former && !isSameMigration(former, one) && !corrects(one, former) && !corrects(former, one)) throw changed(former, one, migrated)
+  }
+  const isSameSource = moduleTraits(present).source === moduleTraits(next).source
+  if (from !== to && isSameSource) {
+    const what = 'both builds have one source, and one is of 3.2.0 or before, which ignores `static migrations`'
+    const remedy = 'new objects have had the new form already, so let each `up` test whether it has anything to do'
+    throw refusal(`${what}; ${to === 0 ? 'build it with this version' : remedy}`, 'ignored', { migration: from + to, ...migrated })
+  }
+  if (to < from && to === 0 && options.isEarlier === false && !hasEmptyList(next)) {
+    const what = `the objects have passed migration ${from}, and the new code has no list that runs, and is no release that they have had before`
+    const remedy = 'keep `static migrations` with at least the newest, in a class without `upgraded`, and build it with 3.3.0 or later'
+    throw refusal(`${what}; ${remedy}. To run every \`down\`, write \`static migrations = {}\``, 'lost', { migration: from, ...migrated })
+  }
+  return plan
+}
+
+/** The plan for one object that sleeps. Its refusals are stored, so a replay needs them to stay as those of 3.3.0. @throws `ERR_WORKLOAD_VERSION` */
+export function planStep(present: Uint8Array, next: Uint8Array): MigrationPlan {
   const migrated = { from: numberOf(present), to: numberOf(next) }
   const { from, to } = migrated
   const had = new Map(migrationsOf(present).map((one) => [one.number, one]))
   requireMigrationsFrom(from, next)
-  for (const { number, digest, replaces } of migrationsOf(next)) {
-    const former = had.get(number)
-    if (former === undefined || former.digest === digest || replaces.includes(former.digest) || former.replaces.includes(digest)) continue
-    const what = `migration ${number} has changed, or a function, a constant or a constructor that it uses, and it never runs twice`
-    const correction = `If the change only corrects it for the objects that have not passed it, write \`${number}: { up, replaces: ['${former.digest}'] }\``
-    throw refusal(`${what}; restore it, and add migration ${from + 1}. ${correction}`, 'changed', { migration: number, ...migrated })
+  for (const one of migrationsOf(next)) {
+    const former = had.get(one.number)
+    if (former && former.digest !== one.digest && !one.replaces.includes(former.digest) && !former.replaces.includes(one.digest))
+      throw changed(former, one, migrated)
   }
   for (let number = from; number > to; number--) {
     if (had.get(number)?.hasDown) continue
@@ -66,6 +89,13 @@ export function requireMigrationsFrom(from: number, next: Uint8Array): void {
   throw refusal(`${what}; keep it until all objects have been upgraded`, 'removed', { migration: from + 1, from, to: numberOf(next) })
 }
 
-function refusal(message: string, reason: 'changed' | 'no-way-down' | 'removed', details: object): DwcpError {
+function changed(former: ClassMigration, next: ClassMigration, migrated: { readonly from: number; readonly to: number }): DwcpError {
+  const { number } = next
+  const what = `migration ${number} has changed, or a function, a constant or a constructor that it uses, and it never runs twice`
+  const correction = `If the change only corrects it for the objects that have not passed it, write \`${number}: { up, replaces: ['${nameOf(former, next)}'] }\``
+  return refusal(`${what}; restore it, and add migration ${migrated.from + 1}. ${correction}`, 'changed', { migration: number, ...migrated })
+}
+
+function refusal(message: string, reason: 'changed' | 'ignored' | 'lost' | 'no-way-down' | 'removed', details: object): DwcpError {
   return wasmError('ERR_WORKLOAD_VERSION', `the upgrade is refused: ${message}`, { reason, ...details })
 }

@@ -135,5 +135,11 @@ const describedBy = (module: Uint8Array): string => new TextDecoder().decode(cus
 /** The hash of all that can run while an object is carried into a class that sleeps. Builds of 3.3.0 and before have none. */
 export const entryDigestOf = (module: Uint8Array): string | undefined => /"entry":"([\da-f]+)"/.exec(describedBy(module))?.[1]
 
+/** Whether a class has `static migrations = {}`, and so says that it comes before the first. */
+export const hasEmptyList = (module: Uint8Array): boolean => describedBy(module).includes('"hasEmptyList":true')
+
+/** Whether a version after 3.3.0 has built a class. One of 3.2.0 has no migrations whatever its source says, and looks like one of 3.3.0. */
+export const statesItsList = (module: Uint8Array): boolean => describedBy(module).includes('"hasEmptyList":')
+
 export const importsEnv = (module: Uint8Array): boolean =>
   /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env')))

@@ -244,10 +244,10 @@ export class DurableProgram implements DurableWorkload {
     if (report !== undefined) options.onReport?.(report)
   }
 
-  async tryUpgrade(module: Uint8Array): Promise<UpgradeReport | undefined> {
+  async tryUpgrade(module: Uint8Array, options: UpgradeOptions = {}): Promise<UpgradeReport | undefined> {
     const runtime = { ...this.#options.runtime, logger: silentLogger, onLog: undefined }
     const copy = await this.#exclusive(() => recover(runtime, this.#options.disk, [...this.#disks.records], { isCopy: true }))
-    return tryUpgrade(copy, { runtime, profile: this.#instance.profile, module })
+    return tryUpgrade(copy, { ...options, runtime, profile: this.#instance.profile, module })
   }
 
   async revert(...[checkpoint, options]: Parameters<DurableWorkload['revert']>): Promise<void> {

@@ -1,6 +1,6 @@
 import { messageOf } from '@dwcp/base'
 import type { UpgradeReport } from '@dwcp/interface'
-import { planMigrations } from '../module/class-migrations.js'
+import { planStep } from '../module/class-migrations.js'
 import { NODE_REQUEST_BYTE } from '../module/class-module.js'
 import { SILENCE } from './awake-objects.js'
 import type { Heap, Outcome, Surroundings, Turn } from './heap.js'
@@ -127,7 +127,7 @@ export class Carrier {
 /** @returns what `leave` has to receive, or why an object cannot go from the one module to the other. */
 function ordersFor(former: Uint8Array, next: Uint8Array): readonly Uint8Array[] | string {
   try {
-    return planMigrations(former, next).orders
+    return planStep(former, next).orders
   } catch (error) {
     return messageOf(error)
   }

@@ -24,6 +24,7 @@ import {
   programDigest,
   type StateDisk,
 } from '@dwcp/migration/durable'
+import { moduleTraits } from '@dwcp/migration/host'
 import type { DurableParts, LifeCycleHooks } from '../../../durable/durable-parts.js'
 import type { DurableWorkloads } from '../../../durable/durable-workloads.js'
 import { ForeignArrival } from '../../../workloads/handed-over.js'
@@ -204,8 +205,10 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
         table.changed(id)
         return { isRepeated: true, note: [repeatNote(id), note].filter(Boolean).join('; ') }
       }
-      const warning = returnWarning(workload, module, this.formerStates.formerProgramOf(workload))
-      const outcome = withWarning({ report: await this.formerStates.upgrade(this.require(id), module, { interruptible }), note }, warning)
+      const past = await this.#pastOf(workload, module)
+      const warning = returnWarning(workload, module, past.formerProgram)
+      const report = await this.formerStates.upgrade(this.require(id), module, { ...past, interruptible })
+      const outcome = withWarning({ report, note }, warning)
       table.changed(id)
       logUpgrade(logger, id, outcome.report)
       return outcome
@@ -220,8 +223,16 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     const workload = this.require(id)
     requireNotStopped(workload)
     if (isRepeated(workload, module)) return { isRepeated: true, note: repeatNote(id) }
-    const warning = returnWarning(workload, module, this.formerStates.formerProgramOf(workload))
-    return withWarning({ report: await workload.tryUpgrade(module) }, warning)
+    const past = await this.#pastOf(workload, module)
+    const warning = returnWarning(workload, module, past.formerProgram)
+    return withWarning({ report: await workload.tryUpgrade(module, past) }, warning)
+  }
+
+  /** What this node knows of the programs that a workload has had, beyond what its state says. */
+  async #pastOf(workload: DurableWorkload, next: Uint8Array): Promise<{ formerProgram: string | undefined; isEarlierRevision: boolean }> {
+    const losesList = traitsOf(workload).migrations !== undefined && moduleTraits(next).migrations === undefined
+    const isEarlierRevision = losesList && (await this.#parts.rules.isBeforeMigrations(workload.id, programDigest(next)))
+    return { formerProgram: this.formerStates.formerProgramOf(workload), isEarlierRevision }
   }
 
   /** The state to which `revert` would return. @throws `ERR_CORE_NO_FORMER_STATE` */

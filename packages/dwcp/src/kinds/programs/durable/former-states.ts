@@ -119,7 +119,7 @@ export class FormerStates implements Disposable {
   async upgrade(
     workload: DurableWorkload,
     module: Uint8Array,
-    options: Pick<UpgradeOptions, 'interruptible' | 'isRepeated'>,
+    options: Pick<UpgradeOptions, 'formerProgram' | 'interruptible' | 'isEarlierRevision' | 'isRepeated'>,
   ): Promise<UpgradeReport | undefined> {
     const { clock, logger, ownership, peers, self } = this.#parts
     const { id, program: formerProgram } = workload

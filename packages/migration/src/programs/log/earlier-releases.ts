@@ -1,0 +1,31 @@
+// A class without a list of migrations may be a release from before the first, or may have lost its list. Only the workload's past tells.
+import { migrationsOf, planMigrations } from '../module/class-migrations.js'
+import { moduleTraits, statesItsList } from '../module/class-module.js'
+import { programDigest } from '../module/shared-modules.js'
+import type { Profile } from './durable-settings.js'
+import type { UpgradeOptions } from './durable-types.js'
+
+/** With these, the profile still fits into one requirement of a manifest. */
+const MAX_RELEASES = 24
+const SOURCE_DIGITS = 12
+
+const nameOf = (module: Uint8Array): string | undefined =>
+  migrationsOf(module).length === 0 ? moduleTraits(module).source?.slice(0, SOURCE_DIGITS) : undefined
+
+/** The profile of a workload that leaves this module. */
+export function profileAfter(profile: Profile, module: Uint8Array): Profile {
+  const name = nameOf(module)
+  const others = profile.earlier?.filter((one) => one !== name) ?? []
+  return name === undefined ? profile : { ...profile, earlier: [...others, name].slice(-MAX_RELEASES) }
+}
+
+/** @throws `ERR_WORKLOAD_VERSION` */
+export function planUpgrade(
+  present: { readonly module: Uint8Array; readonly profile: Profile },
+  next: Uint8Array,
+  { formerProgram, isEarlierRevision = false }: Pick<UpgradeOptions, 'formerProgram' | 'isEarlierRevision'>,
+): ReturnType<typeof planMigrations> {
+  const isFormer = statesItsList(next) ? formerProgram?.includes(`;source=${moduleTraits(next).source}`) : formerProgram === programDigest(next)
+  const hasRun = present.profile.earlier?.some((one) => one === nameOf(next))
+  return planMigrations(present.module, next, { isEarlier: isEarlierRevision || isFormer === true || hasRun === true })
+}

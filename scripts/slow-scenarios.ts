@@ -71,6 +71,7 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/wanted.scenario.test.ts',
   'packages/dwcp/test/migrations/model.scenario.test.ts',
   'packages/dwcp/test/migrations/nodes.scenario.test.ts',
+  'packages/dwcp/test/migrations/routes.scenario.test.ts',
   'packages/dwcp/test/migrations/rules.scenario.test.ts',
   'packages/dwcp/test/programs/accepted-work.scenario.test.ts',
   'packages/dwcp/test/programs/export-model.scenario.test.ts',

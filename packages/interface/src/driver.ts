@@ -119,8 +119,12 @@ export interface ReplicaStore extends AsyncDisposable {
   takes(firstByte: number | undefined): boolean
   /** Makes a new workload, and this node's copy of it. With `isCheckpoint`, the image of the spec is what `copy` has given. */
   create(spec: WorkloadSpec, start: DurableStart): Promise<HostedWorkload>
-  /** Makes a workload from this node's copy, to go on in a higher epoch. It does not run before its `start`. */
-  boot(id: WorkloadId, epoch: number): Promise<HostedWorkload>
+  /**
+   * Makes a workload from this node's copy, to go on in a higher epoch. It does not run before its `start`.
+   *
+   * @param options - With `lacksAnswers` a later state has been lost, whose random values and keys must not be given out again.
+   */
+  boot(id: WorkloadId, epoch: number, options?: { readonly lacksAnswers?: boolean }): Promise<HostedWorkload>
   /** The target of a migration. When its `import` resolves, this node has a copy from which the workload can go on. */
   target(id: WorkloadId): Promise<HostingTarget>
   /** Records that a workload writes this node's copy from this epoch on. It precedes each `open` of the workload's replica. */

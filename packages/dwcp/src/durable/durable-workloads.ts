@@ -240,6 +240,7 @@ export class DurableWorkloads implements AsyncDisposable {
       const grant = await ownership.current(id)
       if (grant?.ended === undefined || grant.keepers === undefined || !this.keepers?.isLeftOver(id))
         throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has been restored, begun anew or given up meanwhile`)
+      await this.#marks.noteLoss(id, this.closing)
       await ownership.create(id, { durable: true })
     })
     await this.keepers?.retry(id)
@@ -353,12 +354,13 @@ export class DurableWorkloads implements AsyncDisposable {
       // Without a copy, the store of the kind that this node expects says what is missing.
       const kind = this.stores.kindOf(id) ?? kinds.require(room.needsOf(id).kind).kind
       if (survivor !== undefined) return await this.#run(survivor, { kind, grant, start: () => survivor.resume() })
-      await this.#marks.check(id, stored?.content, this.closing)
+      const lacksAnswers = await this.#marks.check(id, stored?.content, this.closing)
       room.restore(id, withKind(needsIn(stored?.settings), kind))
       // A machine's clients send no requests, which would hurry it.
       if (stored?.outlivesNode) queue.hurry(id)
-      const booted = await queue.run(id, () => this.stores.of(kind).boot(id, epoch), this.closing, 'healing')
+      const booted = await queue.run(id, () => this.stores.of(kind).boot(id, epoch, { lacksAnswers }), this.closing, 'healing')
       workload = booted
+      if (lacksAnswers) await this.#marks.endLoss(id, this.stores.get(id)?.content, this.closing)
       await this.#run(booted, { kind, grant, found: stored?.content, start: () => booted.start(grant) })
     } catch (error) {
       if (!this.closing.aborted) this.loaded.failures.set(id, error)

@@ -12,6 +12,8 @@ interface Run {
   readonly epoch: number
   /** Where the log ended on the disk. It is infinite if no mark can tell anything about this run. */
   readonly foundIndex: number
+  /** No mark before this place is stored, since the group has to remember a loss until all keepers have the new seeds. */
+  readonly firstIndex: number
   stored?: { readonly index: number; readonly atMs: number }
 }
 
@@ -21,6 +23,9 @@ interface Mark {
 }
 
 const KEY_PREFIX = 'dwcp/durable/'
+/** Follows a mark, or is the note, while the workload has not got new seeds for answers that were given up. Nodes of 3.3.0 ignore it. */
+const LOSS = 'lost'
+const NO_MARK = '- 0 0'
 const LOOK_MS = 1_000
 /** Each mark is a revision of the group's store, and pushes an older one out of its history. */
 const STORE_MS = 10_000
@@ -39,25 +44,33 @@ export class WorkloadMarks {
   readonly #shown = new Map<WorkloadId, Mark & { readonly life: string }>()
   /** The operator has accepted the loss. Clients may still show marks from before. */
   readonly #accepted = new Set<WorkloadId>()
+  /** The places in the logs at which workloads have just got new seeds. */
+  readonly #reseededAt = new Map<WorkloadId, number>()
 
   constructor(parts: DurableParts) {
     this.#parts = parts
     this.#notes = workloadNotes(parts.dataDirectory, 'old', 1024)
   }
 
-  /** Call this before a copy is loaded. @throws `ERR_CORE_STORED_WORKLOAD` if it is an old one */
-  async check(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
+  /**
+   * Call this before a copy is loaded.
+   *
+   * @returns whether it goes on in the place of a later state, which an operator has given up
+   * @throws `ERR_CORE_STORED_WORKLOAD` if it is an old one
+   */
+  async check(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<boolean> {
     const end = content?.ends.at(-1)
-    if (content === undefined || end === undefined || this.#accepted.has(id)) return
-    if (await this.#notes.says(id, content.life)) throw oldCopy(id, 'a client')
-    const entry = await (await groupStore(this.#parts, signal))?.get(KEY_PREFIX + id, { signal })
-    const [life, epoch, index] = Buffer.from(entry?.value ?? [])
-      .toString()
-      .split(' ')
+    if (content === undefined || end === undefined) return false
+    const isAccepted = this.#accepted.has(id)
+    if (!isAccepted && (await this.#notes.says(id, content.life))) throw oldCopy(id, 'a client')
+    const [life, epoch, index, loss] = await wordsOfMark(await groupStore(this.#parts, signal), id, signal)
+    const lacksAnswers = loss === LOSS || (await this.#notes.says(id, LOSS))
+    if (isAccepted) return lacksAnswers
     const isBehind = Number(index) > end.index
     // Epochs also grow from one workload to the next with the same name. Without a life, the index begins anew in each.
     const isOfEarlierEpoch = Number(epoch) > end.term || (life === content.life && Number(epoch) === end.term && isBehind)
     if (life === content.life && life !== '' ? isBehind : isOfEarlierEpoch) throw oldCopy(id, 'the group')
+    return lacksAnswers
   }
 
   /**
@@ -71,7 +84,8 @@ export class WorkloadMarks {
     const foundIndex = (this.#accepted.has(id) ? undefined : found?.ends.at(-1)?.index) ?? Number.POSITIVE_INFINITY
     const shown = this.#shown.get(id)
     this.#shown.delete(id)
-    this.#runs.set(workload, { name: randomBytes(6).toString('base64url'), epoch, foundIndex })
+    this.#runs.set(workload, { name: randomBytes(6).toString('base64url'), epoch, foundIndex, firstIndex: this.#reseededAt.get(id) ?? 0 })
+    this.#reseededAt.delete(id)
     return shown !== undefined && shown.life === found?.life ? this.#judge(workload, shown) : undefined
   }
 
@@ -106,9 +120,21 @@ export class WorkloadMarks {
 
   /** Lets an old copy go on. */
   async accept(id: WorkloadId, signal: AbortSignal): Promise<void> {
-    await (await groupStore(this.#parts, signal))?.delete(KEY_PREFIX + id, { signal })
-    await this.#notes.remove(id)
+    await (await groupStore(this.#parts, signal))?.put(KEY_PREFIX + id, `${NO_MARK} ${LOSS}`, { signal })
+    await this.#notes.write(id, LOSS)
     this.#accepted.add(id)
+  }
+
+  /** Call this before a workload goes on from a copy that may lack answers. */
+  async noteLoss(id: WorkloadId, signal: AbortSignal): Promise<void> {
+    await noteLossIn(await groupStore(this.#parts, signal), id, signal)
+  }
+
+  /** Call this when this node's copy has the new seeds. The group remembers the loss until its next mark, when all keepers have them. */
+  async endLoss(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
+    if (this.#hasWitnesses) this.#reseededAt.set(id, content?.ends.at(-1)?.index ?? 0)
+    else await (await groupStore(this.#parts, signal))?.delete(KEY_PREFIX + id, { signal })
+    await this.#notes.remove(id)
   }
 
   /** Call this when a workload has ended. A mark that stays in the store says nothing about the next workload of this name. */
@@ -157,7 +183,7 @@ export class WorkloadMarks {
       const run = this.#runs.get(workload)
       const { index = -1, life = '' } = workload.position ?? {}
       const isDue = index > (run?.stored?.index ?? -1) && atMs >= (run?.stored?.atMs ?? Number.NEGATIVE_INFINITY) + pauseMs
-      return run !== undefined && isDue ? [{ id: workload.id, run, life, index }] : []
+      return run !== undefined && isDue && index >= run.firstIndex ? [{ id: workload.id, run, life, index }] : []
     })
     if (due.length === 0 || !this.#hasWitnesses) return
     for (const { run } of due) run.stored = { index: run.stored?.index ?? -1, atMs }
@@ -174,6 +200,19 @@ export class WorkloadMarks {
 /** The group's store, with the roles of its administrators. */
 export async function groupStore({ group }: DurableParts, signal: AbortSignal): Promise<Kv | undefined> {
   return group && asAdministrator(group.kv, signal)
+}
+
+/** Lets whichever node loads a workload next give it new seeds and idempotency keys. Its mark stays. */
+export async function noteLossIn(kv: Kv | undefined, id: WorkloadId, signal: AbortSignal): Promise<void> {
+  const mark = (await wordsOfMark(kv, id, signal)).slice(0, 3).join(' ')
+  await kv?.put(KEY_PREFIX + id, `${mark || NO_MARK} ${LOSS}`, { signal })
+}
+
+async function wordsOfMark(kv: Kv | undefined, id: WorkloadId, signal: AbortSignal): Promise<readonly string[]> {
+  const entry = await kv?.get(KEY_PREFIX + id, { signal })
+  return Buffer.from(entry?.value ?? [])
+    .toString()
+    .split(' ')
 }
 
 /** Whether an error says that the copy of a workload is an old one. */

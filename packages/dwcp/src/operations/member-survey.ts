@@ -3,8 +3,9 @@ import { withoutUndefined } from '@dwcp/base'
 import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
 import { clusterOf } from '../durable/stored-cluster.js'
+import { noteLossIn } from '../durable/workload-marks.js'
 import type { OffWorkloadStatus } from '../fleet/disk-records.js'
-import { membersOf } from '../membership/group-members.js'
+import { asAdministrator, membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
 import { groupHealthOf } from './health.js'
@@ -217,8 +218,9 @@ export function unseenBy(survivors: readonly Holdings[], fates: readonly Fate[],
 }
 
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */
-export async function keepNewestCopies(fates: readonly Fate[], { node: { ownership } }: OperationContext): Promise<void> {
+export async function keepNewestCopies(fates: readonly Fate[], { node: { kv, ownership }, signal }: OperationContext): Promise<void> {
   for (const { id, fate, node } of fates) {
+    if (fate === 'stale') await noteLossIn(await asAdministrator(kv, signal), id, signal)
     const grant = ownership.known(id)
     if (
       (fate === 'resumes' || fate === 'stale') &&

@@ -208,9 +208,10 @@ export interface DurableStore extends AsyncDisposable {
    * Loads a workload from the disk, verifies it and replays its log. It runs after `start`. One that sleeps is read only when it wakes.
    *
    * @param epoch - If other disks have copies, this must be higher than every epoch under which the workload has run.
+   * @param options - With `lacksAnswers` a later state has been lost, so the program gets new seeds and idempotency keys.
    * @throws `ERR_WORKLOAD_DAMAGED`, `ERR_WORKLOAD_DIVERGED`
    */
-  recover(id: string, epoch: number): Promise<DurableWorkload>
+  recover(id: string, epoch: number, options?: { readonly lacksAnswers?: boolean }): Promise<DurableWorkload>
   /**
    * A target for a workload whose manifest has `requires.durable`.
    *

@@ -25,7 +25,9 @@ export function planUpgrade(
   next: Uint8Array,
   { formerProgram, isEarlierRevision = false }: Pick<UpgradeOptions, 'formerProgram' | 'isEarlierRevision'>,
 ): ReturnType<typeof planMigrations> {
-  const isFormer = statesItsList(next) ? formerProgram?.includes(`;source=${moduleTraits(next).source}`) : formerProgram === programDigest(next)
+  const isFormer = statesItsList(next)
+    ? formerProgram?.includes(`;source=${moduleTraits(next).source}`)
+    : formerProgram === programDigest(next)
   const hasRun = present.profile.earlier?.some((one) => one === nameOf(next))
   return planMigrations(present.module, next, { isEarlier: isEarlierRevision || isFormer === true || hasRun === true })
 }

@@ -6,7 +6,6 @@ import { STACK_MB, WorkerThread } from '../driver/worker-thread.js'
 import { invalidState } from '../errors.js'
 import { batchBuffers } from '../module/buffers.js'
 import { checkModule } from '../module/module-check.js'
-import { readModule } from '../module/module-layout.js'
 import { programDigest } from '../module/shared-modules.js'
 import { decodeHostState } from '../worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../worker/record-format.js'
@@ -18,6 +17,7 @@ import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
 import { isWorthPiping } from './piped-pages.js'
+import { renumber } from './rewinding.js'
 
 const MAX_STACK_MB = 512
 
@@ -25,7 +25,7 @@ interface Attempt {
   readonly stackSizeMb?: number
   /** Whether an announced slice at the end of the log is run. */
   readonly runsUnconfirmed?: boolean
-  /** Whether the checkpoint is that of a backup, whose later states were lost. */
+  /** Whether later states than the checkpoint's were lost, as those after a backup are. */
   readonly isFromBackup?: boolean
   /** Whether another instance goes on writing checkpoints to the disk, so that this one cannot read its pages from there later. */
   readonly isCopy?: boolean
@@ -71,10 +71,7 @@ export async function recover(
     const state = decodeHostState(host, profile.limits)
     // Requests that no slice had seen come with the record of the slice that saw them.
     await thread.call('restore', { ...state, mailbox: { ...state.mailbox, arrivals: [] } })
-    if (isFromBackup && failure === null && readModule(instance.module).exports.has('rewind')) {
-      await thread.call('tellRewound', state.begun)
-      instance.isUnsaved = true
-    }
+    if (isFromBackup) await renumber(instance, state)
     // Tracking begins before the replay, because the pages that it writes belong to the next checkpoint.
     await thread.call('record', { failure, refused })
     const startedMs = performance.now()

@@ -9,6 +9,7 @@ import { Instance } from './instance.js'
 import { MemoryDigest } from './memory-digest.js'
 import { isWorthPiping } from './piped-pages.js'
 import { fillMemory } from './recovery.js'
+import { newSeeds } from './rewinding.js'
 import type { Change, Successor } from './upgrade.js'
 
 /**
@@ -48,7 +49,7 @@ export async function predecessorOf(
     const { host, refused } = await present.thread.call('retire', undefined)
     const saved = decodeHostState(state.host, state.profile.limits)
     // The clock of a namesake may be behind the one that the memory knows.
-    await next.thread.call('rewind', { saved, present: { ...host, nowMs: Math.max(host.nowMs, saved.nowMs) } })
+    await next.thread.call('rewind', { saved, present: newSeeds()({ ...host, nowMs: Math.max(host.nowMs, saved.nowMs) }) })
     await next.thread.call('record', { failure: null, refused })
     if (payload !== undefined) next.thread.request({ client: `${NOTICE_CLIENT}env`, sequence: log.index, payload }).catch(() => undefined)
     return { next, report: undefined }

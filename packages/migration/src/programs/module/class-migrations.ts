@@ -93,7 +93,10 @@ function changed(former: ClassMigration, next: ClassMigration, migrated: { reado
   const { number } = next
   const what = `migration ${number} has changed, or a function, a constant or a constructor that it uses, and it never runs twice`
   const correction = `If the change only corrects it for the objects that have not passed it, write \`${number}: { up, replaces: ['${nameOf(former, next)}'] }\``
-  return refusal(`${what}; restore it, and add migration ${migrated.from + 1}. ${correction}`, 'changed', { migration: number, ...migrated })
+  return refusal(`${what}; restore it, and add migration ${migrated.from + 1}. ${correction}`, 'changed', {
+    migration: number,
+    ...migrated,
+  })
 }
 
 function refusal(message: string, reason: 'changed' | 'ignored' | 'lost' | 'no-way-down' | 'removed', details: object): DwcpError {

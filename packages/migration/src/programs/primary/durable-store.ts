@@ -27,7 +27,7 @@ import type { WorkloadLog, WriteAheadLog } from '../log/write-ahead-log.js'
 import { ModuleFiles } from '../module/module-files.js'
 import { wasmLimits } from '../worker/worker-limits.js'
 import { DurableProgram } from './durable-program.js'
-import { restore } from './restore.js'
+import { restore, restoreOwn, saved } from './restore.js'
 
 /** Options of {@link openDurableStore}. */
 export interface DurableStoreOptions extends WasmDriverOptions {
@@ -170,16 +170,7 @@ class FileStore implements DurableStore {
     return this.#load(id, epoch, async (disk) => {
       // A workload that is handed over keeps its life, and has lost nothing.
       const instance = await this.#restore(disk, checkpoint, epoch, { ...profile, isFromBackup: profile.life === undefined })
-      try {
-        if (!instance.isUnsaved) return [instance, []]
-        // As after an upgrade, the new checkpoint takes a place of its own in the log.
-        instance.startIndex = disk.state.index + 1
-        await disk.write(instance.checkpoint(epoch), this.#closed.signal)
-        return [instance, []]
-      } catch (error) {
-        await instance.close()
-        throw error
-      }
+      return [await saved(instance, disk, { term: epoch, signal: this.#closed.signal }), []]
     })
   }
 
@@ -195,10 +186,11 @@ class FileStore implements DurableStore {
     }
   }
 
-  recover(id: string, epoch: number): Promise<DurableWorkload> {
+  recover(id: string, epoch: number, { lacksAnswers = false } = {}): Promise<DurableWorkload> {
     return this.#load(id, epoch, async (disk) => {
       const { term } = disk.records.at(-1) ?? disk.state
       if (epoch < term) throw wasmError('ERR_WORKLOAD_STATE', `"${id}" has run under epoch ${term}, so it cannot resume under ${epoch}`)
+      if (lacksAnswers) return [await restoreOwn(this.#runtime, disk, { term: epoch, signal: this.#closed.signal }), []]
       const sleeper = this.#runtime.sleepAfterMs > 0 ? Sleeper.storedOn(disk) : undefined
       return [sleeper ?? (await recover(this.#runtime, disk, disk.records)), disk.records]
     })

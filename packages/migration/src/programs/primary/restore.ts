@@ -1,16 +1,14 @@
-import { randomBytes } from 'node:crypto'
 import { isDeepStrictEqual } from 'node:util'
 import type { DurableSettings } from '@dwcp/interface'
 import { whole } from '../log/checkpoint-copies.js'
 import { partsOfFile, pipedPath, stateOfFile } from '../log/checkpoint-file.js'
-import { type CheckpointPart, type CheckpointState, decodeParts } from '../log/checkpoint-format.js'
+import { type CheckpointPart, type CheckpointState, decodeParts, encodeParts } from '../log/checkpoint-format.js'
 import type { Instance, Runtime } from '../log/instance.js'
 import type { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
+import { newSeeds } from '../log/rewinding.js'
 import { checkModule } from '../module/module-check.js'
-import { SECRET_KEY_BYTES } from '../secret-random.js'
-import { SeededRandom } from '../seeded-random.js'
 import { decodeHostState, encodeHostState } from '../worker/host-state.js'
 
 interface RestoreOptions {
@@ -57,6 +55,41 @@ export async function restore(
   return recover(runtime, disk, [], { isFromBackup })
 }
 
+/** Gives an instance of `restore` a checkpoint if it has changed since it was loaded, and closes it if that fails. */
+export async function saved(
+  instance: Instance,
+  disk: LocalDisk,
+  { signal, term }: Pick<RestoreOptions, 'signal' | 'term'>,
+): Promise<Instance> {
+  try {
+    if (!instance.isUnsaved) return instance
+    // As after an upgrade, the new checkpoint takes a place of its own in the log.
+    instance.startIndex = disk.state.index + 1
+    await disk.write(instance.checkpoint(term), signal)
+    return instance
+  } catch (error) {
+    await instance.close()
+    throw error
+  }
+}
+
+/** Loads a copy that lacks answers. It is restored from its own last state, as if that were a backup, and keeps its life. */
+export async function restoreOwn(runtime: Runtime, disk: LocalDisk, options: Pick<RestoreOptions, 'signal' | 'term'>): Promise<Instance> {
+  const { life, settings } = disk.state.profile
+  const last = await recover(runtime, disk, disk.records)
+  last.startIndex = (disk.records.at(-1) ?? disk.state).index + 1
+  try {
+    const bytes = encodeParts(last.checkpoint(options.term))
+    return await saved(
+      await restore(runtime, disk, bytes, { ...options, life, settings, path: undefined, isFromBackup: true }),
+      disk,
+      options,
+    )
+  } finally {
+    await last.close()
+  }
+}
+
 /**
  * Gives the function that makes a checkpoint the first one of a new life, so that no copy and no mark of the former workload counts for it.
  *
@@ -64,12 +97,8 @@ export async function restore(
  * checkpoint, so every replay and every replica has them.
  */
 function rebirth({ isFromBackup, life, settings, term }: RestoreOptions): (state: CheckpointState) => CheckpointState {
-  const seed = randomBytes(6).readUIntBE(0, 6)
-  const secret = { key: new Uint8Array(randomBytes(SECRET_KEY_BYTES)), position: 0 }
-  function reseeded({ host, profile }: CheckpointState): Uint8Array {
-    const saved = decodeHostState(host, profile.limits)
-    return encodeHostState({ ...saved, seed, random: SeededRandom.seeded(seed).state(), ...(saved.secret && { secret }) })
-  }
+  const reseed = newSeeds()
+  const reseeded = ({ host, profile }: CheckpointState): Uint8Array => encodeHostState(reseed(decodeHostState(host, profile.limits)))
   return (state) => ({
     ...state,
     term,

@@ -106,8 +106,8 @@ export class DurablePrograms implements ReplicaStore, LifeCycleHooks {
     return arrival === undefined ? workload : this.#stoppedIfHeld(workload, first.epoch)
   }
 
-  async boot(id: WorkloadId, epoch: number): Promise<HostedWorkload> {
-    return this.#stoppedIfHeld(await this.#store.recover(id, epoch), epoch)
+  async boot(id: WorkloadId, epoch: number, options?: { readonly lacksAnswers?: boolean }): Promise<HostedWorkload> {
+    return this.#stoppedIfHeld(await this.#store.recover(id, epoch, options), epoch)
   }
 
   async target(id: WorkloadId): Promise<HostingTarget> {

@@ -37,6 +37,10 @@ test.for<[string, string | Uint8Array]>([
   expect(await read(content)).toEqual([{ ...WRITTEN[0], program: counter(1) }, WRITTEN[1]])
 })
 
+test.each(['[', '- ', '{ a: '])('refuses a file that is nested without end by %j', async (opening) => {
+  await expect(read(`\n${opening.repeat(200_000)}`)).rejects.toThrow('shop.yaml:2: this is nested more than 100 levels deep')
+})
+
 test.for<[string, string]>([
   [`${CART}replica: 2\n`, ':4: "replica" is unknown: did you mean "replicas"?'],
   [`${CART}demand:\n  cpu: 1\n  memroy: 1GiB\n`, ':6: "demand.memroy" is unknown: did you mean "memory"?'],

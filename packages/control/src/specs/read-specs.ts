@@ -2,12 +2,15 @@ import { access } from 'node:fs/promises'
 import { dirname, resolve } from 'node:path'
 import { checkString, isSystemError, messageOf, readFileLimited, readStreamLimited } from '@dwcp/base'
 import { decodeText, isDwcpError, type WorkloadImage } from '@dwcp/interface'
+import type { CST } from 'yaml'
 import { checkSpecs, type Mistake, refusal } from './check-specs.js'
 import { isSealed, SEED_PARTS } from './cloud-init.js'
 import { isBundled, isDigest, PROGRAM_BYTES_MAX, requireModule } from './modules.js'
 import type { Spec, WorkloadSpec } from './spec.js'
 
 const LIMIT = { maxBytes: 2 ** 20 }
+/** The parser needs memory for each open level, and a file of nothing else would use up a small heap. */
+const MAX_DEPTH = 100
 /** The usual causes of two errors of the parser. */
 const HINTS: Readonly<Record<string, string>> = {
   DUPLICATE_KEY: '; write --- between two specs',
@@ -105,13 +108,22 @@ async function parse(
   name: string,
 ): Promise<{ readonly values: readonly unknown[]; placeOf(this: void, path: Mistake['path']): string }> {
   // A node never reads a file of specs, so it does not load the parser.
-  const { isMap, isNode, isScalar, isSeq, LineCounter, parseAllDocuments } = await import('yaml')
+  const { Composer, isMap, isNode, isScalar, isSeq, Lexer, LineCounter, Parser } = await import('yaml')
   const lineCounter = new LineCounter()
   const at = (offset = 0): string => `${name}:${lineCounter.linePos(offset).line}`
   const startOf = (node: unknown): number | undefined => (isNode(node) ? node.range?.[0] : undefined)
   const values: unknown[] = []
   const nodes: unknown[] = []
-  for (const document of parseAllDocuments(text, { lineCounter, merge: true, stringKeys: true, prettyErrors: false, logLevel: 'error' })) {
+  function* tokens(): Generator<CST.Token> {
+    const parser = new Parser(lineCounter.addNewLine)
+    lineCounter.addNewLine(0)
+    for (const lexeme of new Lexer().lex(text)) {
+      yield* parser.next(lexeme)
+      if (parser.stack.length > MAX_DEPTH) throw refusal([`${at(parser.offset)}: this is nested more than ${MAX_DEPTH} levels deep`])
+    }
+    yield* parser.end()
+  }
+  for (const document of new Composer({ merge: true, stringKeys: true, logLevel: 'error' }).compose(tokens())) {
     // One mistake of syntax causes further ones, which would only mislead.
     const [error] = [...document.errors, ...document.warnings]
     if (error !== undefined) throw refusal([`${at(error.pos[0])}: ${error.message}${HINTS[error.code] ?? ''}`])

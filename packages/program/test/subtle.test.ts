@@ -81,6 +81,15 @@ test('keys that come and go leave nothing in the heap', () => {
   expect(fresh.exports.memory.buffer.byteLength - before).toBeLessThanOrEqual(65_536)
 })
 
+test('a key has its class, and gives the same objects at each reading', async () => {
+  const looking = new Host(
+    await buildText(`export default class { async look() {
+      const key = await crypto.subtle.importKey('raw', new Uint8Array(16), 'AES-GCM', false, ['encrypt'])
+      return [key.constructor === CryptoKey, key.constructor.name, key.algorithm === key.algorithm, key.usages === key.usages] } }`),
+  )
+  expect(looking.call('look')).toEqual([true, 'CryptoKey', true, true])
+})
+
 test('only a class that does more than digests gets the part', () => {
   for (const code of ['crypto.subtle.sign()', 'const { subtle } = crypto', 'crypto["subtle"]', 'key instanceof CryptoKey'])
     expect(partsFor(code)).toEqual(['subtle'])

@@ -91,10 +91,16 @@ const GETTERS: Readonly<Record<string, (key: Key) => unknown>> = {
   algorithm: describe,
   usages: ({ usages }) => [...usages],
 }
+const CryptoKey: Function = Reflect.get(globalThis, 'CryptoKey')
+Object.defineProperty(CryptoKey.prototype, 'constructor', { value: CryptoKey, writable: true, configurable: true })
 for (const [name, read] of Object.entries(GETTERS)) {
-  Object.defineProperty(Reflect.get(globalThis, 'CryptoKey').prototype, name, {
-    get(this: unknown) {
-      return read(keyOf(this, 'this'))
+  // Each reading gives the same object. What code writes into that changes no key.
+  const given = new WeakMap<object, unknown>()
+  Object.defineProperty(CryptoKey.prototype, name, {
+    get(this: object) {
+      const value = given.get(this) ?? read(keyOf(this, 'this'))
+      if (typeof value === 'object') given.set(this, value)
+      return value
     },
   })
 }

@@ -24,6 +24,7 @@ describe('a migration', async () => {
           case 'missing': f.cents = f.euros * 100; break
           case 'deep': f.price = { parts: [{ cents: f.euros * 100 }] }; break
           case 'date': f.times = new Map([[1, new Date(f.at)]]); break
+          case 'absent': f.added = f.labels; break
           case 'moved': f.after = f.before; delete f.before; break
           case 'friend': f.name = f.friend.added; break
           case 'shared': f.prices.tea *= 100; break
@@ -69,6 +70,12 @@ describe('a migration', async () => {
     const program = await testProgram<Subject>(first)
     await program.main.run(`this.attempt = 'moved'; this.before = [NaN]`)
     expect((await program.upgrade(second)).warnings).toContainEqual(expect.stringContaining('NaN or an invalid Date into after'))
+  })
+
+  test('is warned of if it hides an initial value behind undefined', async () => {
+    const program = await testProgram<Subject>(first)
+    await program.main.run(`this.attempt = 'absent'`)
+    expect((await program.upgrade(second)).warnings).toContainEqual(expect.stringContaining('has made added undefined'))
   })
 
   test('may read data that objects share, and not change it', async () => {

@@ -98,6 +98,8 @@ function give(object: Fields, fields: Fields, isKept: (key: string) => boolean):
     if (transient.has(name)) continue
     const key = name.startsWith('#') ? privateFields.get(name) : name
     if (key === undefined) throw new Error(`the new class lacks the field ${name}; declare it, or delete it in a migration`)
+    if (fields[name] === undefined && !isKept(name) && !hasSetter(object, key) && object[key] !== undefined)
+      noted.warnings.add(`a migration has made ${name} undefined, which hides its initial value; deleting the field gives it that`)
     if (hasSetter(object, key)) object[key] = fields[name]
     else assign(object, key, fields[name])
   }

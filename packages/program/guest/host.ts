@@ -2,7 +2,7 @@
 import type { SourceFile } from '../src/messages/source-file.js'
 
 interface Host {
-  (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING): number
+  (operation: typeof RANDOM | typeof HOLD | typeof IS_ENTERING | typeof STEPS_LEFT): number
   /** Gives bits for the clock and for randomness if they were used since the last time, and one if a job of a promise waits. */
   (operation: typeof TAKE_USES): number
   /** Runs the jobs of promises until there are none. */
@@ -66,3 +66,4 @@ export const COLLECT = 14
 export const GRANT = 15
 export const TAKE_USES = 16
 export const KEY_COUNT = 17
+export const STEPS_LEFT = 18

@@ -141,6 +141,64 @@ describe('an object that arrives without a part of its data', async () => {
   })
 })
 
+describe('an instance of which a library keeps a part', async () => {
+  const FILES = {
+    'node_modules/lines/index.js': `const texts = []
+      export class Line {
+        constructor(cents) { this.values = [cents]; Object.defineProperty(Line.prototype, 'cents', { configurable: true, get() { return this.values[0] } }) }
+      }
+      export class Interned { constructor(text) { this.at = texts.push(text) - 1 } toJSON() { return texts[this.at] } }
+      export class Queue {
+        #reads = 0; items = [1, 2]
+        get reads() { return this.#reads++ }
+        get age() { return Date.now() + Math.random() }
+        get empty() { throw new Error('always') }
+        *[Symbol.iterator]() { while (this.items.length > 0) yield this.items.shift() }
+      }
+      export class Slow { get sum() { let sum = 0; for (let i = 0; i < 100_000; i++) sum += i; return sum } }
+      export class Day { static MONDAY = new Day(1); constructor(number) { this.number = number } }`,
+  }
+  const build = (members = '', before = ''): Promise<Uint8Array> =>
+    buildText(
+      `import * as lines from 'lines'; class Own extends lines.Interned {}; ${before}; ${RUN('lines, Own').replace('{ run', `{ ${members}; run`)}`,
+      FILES,
+    )
+  const plain = await build()
+
+  test.each([
+    ['new lines.Line(450)', 'cents is missing'],
+    [`[new Own('tea')]`, 'toJSON differs'],
+  ])('is refused if it shows something else: %s', (value, how) => {
+    expect(() => after(plain, `this.value = ${value}`, plain)).toThrow(`is a value of lines whose ${how} in the new program`)
+  })
+
+  test('passes with each remedy', async () => {
+    const LINE = 'this.value = new lines.Line(450)'
+    const replacing = (read: string): Promise<Uint8Array> => build(`static migrations = { 1(f) { f.value = f.value.${read} } }`)
+    expect(after(plain, LINE, await build('', 'new lines.Line(0)')).call('run', 'return this.value.cents')).toBe(450)
+    expect(after(plain, LINE, await replacing('values[0]')).call('run', 'return this.value')).toBe(450)
+    const misreading = await replacing('cents')
+    expect(() => after(plain, LINE, misreading)).toThrow('it has read a value of lines whose cents is missing')
+    const { report } = after(plain, LINE, await build(`static acceptedChanges = ['lines']`))
+    expect(report?.warnings).toEqual([expect.stringContaining('acceptedChanges has let it pass')])
+  })
+
+  test('is not changed by the comparison, and may depend on the clock or always throw', () => {
+    const next = after(plain, 'this.value = new lines.Queue()', plain)
+    expect(next.call('run', 'return [this.value.reads, [...this.value]]')).toEqual([0, [1, 2]])
+  })
+
+  test('is refused if there are too many to compare, and not for lack of steps', () => {
+    const many = 'this.all = Array.from({ length: 500 }, () => new lines.Slow())'
+    expect(() => after(plain, many, plain)).toThrow(/one of too many to compare.*acceptedChanges/)
+  })
+
+  test('stays the constant of its class', () => {
+    const next = after(plain, 'this.days = [new lines.Day(1), lines.Day.MONDAY, new lines.Day(1)]', plain)
+    expect(next.call('run', 'return this.days.map((day) => day === lines.Day.MONDAY)')).toEqual([false, true, false])
+  })
+})
+
 describe('values of libraries', async () => {
   async function build(suffix: string): Promise<Uint8Array> {
     const folder = await mkdtemp(join(tmpdir(), 'dwcp-libraries-'))

@@ -90,7 +90,7 @@
 
 // guest/host.ts has the same numbers.
 const enum Event { Start, Request, Timer, Leave, Enter, Stop, Thrown, Rejected, Handled, Settled, Rewind, Split, Filled, Ended }
-const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount }
+const enum Operation { Random, Wake, Busy, Log, Fail, Answer, NextPart, ClassOf, PrivateKeys, Note, Hold, RunJobs, IsEntering, ResultOf, Collect, Grant, TakeUses, KeyCount, StepsLeft }
 const enum Use { Clock = 1, Randomness = 2, Job = 4 }
 const enum Reason { Steps, Memory, Granted }
 
@@ -350,6 +350,7 @@ export function host_call(name: usize, nameLength: i32, self: usize, count: i32,
     return newNumber(random())
   }
   if (operation == Operation.TakeUses) return newNumber(takeUses())
+  if (operation == Operation.StepsLeft) return newNumber(load<f64>(STEPS))
   if (operation == Operation.NextPart) return nextPart()
   if (operation == Operation.Hold) return newNumber(hold())
   if (operation == Operation.IsEntering) return newNumber(load<i32>(IS_ENTERING))

@@ -4,11 +4,12 @@ import { logWarning } from '../console.js'
 import { areAlike, contentsOf } from '../contents.js'
 import { envStatus, takeEnv } from '../env.js'
 import { home } from '../home.js'
-import { ANSWER, host, NEXT_PART } from '../host.js'
+import { ANSWER, host } from '../host.js'
 import { type Fields, objectNamed, objects } from '../objects.js'
 import { allSchedules, type Schedule } from '../schedules.js'
 import { constructing } from '../set-up.js'
 import { type CarriedSessions, takeSessions } from '../sockets/sessions.js'
+import { compareViews } from './compare-views.js'
 import { assign, define, endedTimers, type Key, whenFilled } from './fields.js'
 import {
   AGAIN,
@@ -31,6 +32,7 @@ import { LEAVES } from './leaves.js'
 import { hasLost, Lost, lose, refuseLost, UseOfLost } from './lost.js'
 import { isBehind, migrateUp, storedPlanOf } from './migrated-fields.js'
 import { warnOfUnrun } from './migration-list.js'
+import { nextPart } from './parts.js'
 import { type Plan, planOf, rootPlanOf, SHELLS, type Way } from './plans.js'
 import { countByMethod, noted, notedLists } from './report.js'
 import { takeOver } from './take-over.js'
@@ -40,6 +42,8 @@ import { checkSchedules, checkSetUp, endWork, obstaclesOf, takeEffects, takePosi
 interface State {
   /** Where the fields of each object went, if not into the object itself. */
   readonly formers: ReadonlyMap<string, Fields>
+  /** All that was read, by its index. */
+  readonly values: readonly unknown[]
   readonly schedules: readonly Schedule[]
   readonly sessions: CarriedSessions | undefined
   /** The fields, other than those of the named objects, that hold the id of a timer which has ended. */
@@ -66,12 +70,13 @@ export function enter(): void {
   if (envStatus.isUsed || home.isOwn) objectNamed(home.name)
   takeEffects(header)
   for (const id of header.work?.timerIds ?? []) endedTimers.add(id)
-  const { formers, schedules, sessions, timerFields, hasChanged } = readState(header, tokens)
+  const { formers, values, schedules, sessions, timerFields, hasChanged } = readState(header, tokens)
   takeSchedules(schedules, header)
   takePositions(header)
   if (sessions !== undefined) takeSessions(sessions)
   try {
     for (const finish of whenFilled.splice(0)) finish()
+    compareViews(values, header.hasViews === true)
     if (isBehind(header)) migrateUp(formers, header)
     else for (const [name, former] of formers) takeOver(objectNamed(name), former)
   } catch (thrown) {
@@ -205,6 +210,7 @@ function readState(header: Header, tokens: any[]): State {
   }
   return {
     formers,
+    values: seen,
     schedules,
     sessions,
     timerFields,
@@ -223,16 +229,6 @@ function fill(node: Fields, key: Key, value: unknown, way: Way | undefined): voi
   else if (way === 'unlessLost' && value instanceof Lost)
     noted.warnings.add('the former program could not name the function in a field `constructor`, so it has become the class of its object')
   else define(node, key, value, way !== 'hide')
-}
-
-export function nextPart(): unknown[] {
-  let text = ''
-  for (let piece = host(NEXT_PART); piece !== undefined; piece = host(NEXT_PART)) {
-    if (!/^[J+]/.test(piece)) break
-    text += piece.slice(1)
-    if (piece.startsWith('J')) return JSON.parse(text)
-  }
-  throw new Error('the former program is no class, so its state cannot be carried to one')
 }
 
 /** The items take the place of those that a constructor has added. */

@@ -15,6 +15,7 @@ import type { StoredEnv } from '../env.js'
 import { host, PRIVATE_KEYS } from '../host.js'
 import type { Fields } from '../objects.js'
 import type { Order } from '../outbox.js'
+import type { Constant } from './constants.js'
 import type { Origin } from './origins.js'
 
 export const VERSION = 4
@@ -50,6 +51,8 @@ export interface ShapeDetails {
   readonly shadows?: readonly string[] | undefined
   /** Is absent for a built-in class, and if a program of 3.2.0 or before has written the shape. */
   readonly origin?: Origin | undefined
+  /** The static field of a library's class that has held the one object of this shape. */
+  readonly constant?: Constant | undefined
   /** Whether its objects were keys of a weak collection that the top level of the program had made. */
   readonly isWeakKey?: boolean | undefined
 }
@@ -85,6 +88,8 @@ export interface Header {
   readonly hasSchedules?: boolean
   /** Whether the sessions follow after that, as one value. */
   readonly hasSessions?: boolean
+  /** Whether the last part goes on with the views of all instances of libraries. Programs of 3.3.0 and before neither write nor read those. */
+  readonly hasViews?: boolean
   readonly work?: Work
   readonly env?: StoredEnv | undefined
 }

@@ -1,11 +1,12 @@
 import { env, envStatus } from '../env.js'
 import { dismissReader } from '../feeds.js'
 import { home } from '../home.js'
-import { ANSWER, host } from '../host.js'
 import { endTrials, type Fields, objects } from '../objects.js'
 import { numbering } from '../outbox.js'
 import { allSchedules } from '../schedules.js'
 import { sessionsToCarry } from '../sockets/sessions.js'
+import { sendViews } from './compare-views.js'
+import { constantOf, constantsOf } from './constants.js'
 import { DINERO, makerOfDinero } from './dinero.js'
 import { type Family, familyOf } from './families.js'
 import {
@@ -27,12 +28,14 @@ import {
 import { EXTENDED, FUNCTION, LEAVES } from './leaves.js'
 import { migrateDown, shapeOfStored } from './migrated-fields.js'
 import { isKnown, weakMapsOfProgram } from './origins.js'
+import { sendLastPart, sendPart } from './parts.js'
 import { describeWork } from './work.js'
 
 type Key = string | symbol
 
 /** How the objects of one prototype are written. */
 interface Layouts extends Family {
+  readonly constants: ReadonlyMap<unknown, string>
   readonly layouts: Map<string, Layout>
   last: Layout | undefined
 }
@@ -49,8 +52,6 @@ interface Layout {
 }
 
 const PART_TOKENS = 8192
-/** A character takes at most three bytes. */
-const PIECE_LENGTH = 300_000
 /** The keys of a typed array can only be listed with all its indexes, so that is done for at most so many items in all. */
 const LISTED_ITEMS = 250_000
 
@@ -66,9 +67,12 @@ export function leave(): void {
   let mentioned = 0
   let listedItems = 0
   let tokens: unknown[] = []
+  /** The part before these tokens, which may turn out to be the last. */
+  let held: unknown[] = []
 
   function flush(): void {
-    sendPart(tokens)
+    if (held.length > 0) sendPart(held)
+    held = tokens
     tokens = []
   }
 
@@ -109,7 +113,11 @@ export function leave(): void {
   function mention(value: Fields): void {
     const prototype = Reflect.getPrototypeOf(value)
     let family = families.get(prototype)
-    if (family === undefined) families.set(prototype, (family = { ...familyOf(value, prototype), layouts: new Map(), last: undefined }))
+    if (family === undefined)
+      families.set(
+        prototype,
+        (family = { ...familyOf(value, prototype), constants: constantsOf(prototype), layouts: new Map(), last: undefined }),
+      )
     if (family.name === '' && 'toJSON' in value && makerOfDinero(value) !== undefined) return writeLeaf(value, DINERO)
     if (family.leaf !== undefined) {
       const own = ownKeysOfLeaf(value)
@@ -153,7 +161,8 @@ export function leave(): void {
 
   function layoutOf(value: Fields, family: Layouts, sealed?: unknown[]): Layout | undefined {
     const isWeakKey = mayBeWeakKeys && weakMapsOfProgram.some((map) => map.has(value)) ? true : undefined
-    const last = family.last?.isWeakKey === isWeakKey ? family.last : undefined
+    const constant = family.constants.has(value) ? constantOf(value) : undefined
+    const last = family.last?.isWeakKey === isWeakKey && constant === undefined ? family.last : undefined
     let own = Reflect.ownKeys(value)
     if (family.kind === 'Array') own = own.slice(own.indexOf('length') + 1)
     const shown = family.kind === 'Array' || own.length === 0 ? own.length : Object.keys(value).length
@@ -166,7 +175,7 @@ export function leave(): void {
     const hidden = shown === own.length ? [] : own.filter((key) => !Object.prototype.propertyIsEnumerable.call(value, key)).map(String)
     // The engine keeps the stack of an error behind a getter.
     const unlisted = family.kind === 'Error' && !own.includes('stack') ? ['stack'] : []
-    const signature = JSON.stringify([own, hidden, sealed, isWeakKey])
+    const signature = JSON.stringify([own, hidden, sealed, isWeakKey, constant])
     family.last = family.layouts.get(signature)
     if (family.last !== undefined) return family.last
     const keys = [...own, ...unlisted, ...family.privateKeys].filter(
@@ -174,12 +183,13 @@ export function leave(): void {
     )
     const names = keys.map((key) => (typeof key === 'string' ? key : ([key.description ?? ''] as const)))
     const shadows = family.origin && own.filter((key) => key in Object(Reflect.getPrototypeOf(value))).map(String)
-    const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, isWeakKey }
+    const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, constant, isWeakKey }
     const shape: Shape = [family.kind, family.name, names, details]
     tokens.push(SHAPE, shape)
-    family.last = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
-    family.layouts.set(signature, family.last)
-    return family.last
+    const layout = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
+    family.layouts.set(signature, layout)
+    if (constant === undefined) family.last = layout
+    return layout
   }
 
   /** Writes other fields in the place of those that a named object has. */
@@ -215,6 +225,7 @@ export function leave(): void {
     timers,
     hasSchedules: schedules.length > 0,
     hasSessions,
+    hasViews: true,
     work,
   }
   tokens.push({ ...header, env: home.isOwn ? undefined : envStatus.stored } satisfies Header)
@@ -247,15 +258,6 @@ export function leave(): void {
     const { keys } = layout
     for (let i = 0; i < keys.length; i++) write(node[keys[i] ?? ''])
   }
-  flush()
-}
-
-export function sendPart(tokens: readonly unknown[]): void {
-  const text = JSON.stringify(tokens)
-  for (let start = 0, end = 0; start < text.length; start = end) {
-    end = start + PIECE_LENGTH
-    // A piece must not end in half a character.
-    if ((text.codePointAt(end - 1) ?? 0) > 0xffff) end--
-    host(ANSWER, -1, (end < text.length ? '+' : 'J') + text.slice(start, end))
-  }
+  if (tokens.length > 0) flush()
+  sendLastPart(held, (add) => sendViews(seen, add))
 }

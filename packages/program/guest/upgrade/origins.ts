@@ -42,6 +42,8 @@ export const weakMapsOfProgram: WeakSet<object>[] = []
 let privateLines: readonly (readonly [first: number, last: number])[] = []
 export const needingArguments: Set<unknown> = new Set()
 let sources: readonly SourceFile[] = []
+/** How many named members the prototypes of libraries had when the top level had run. */
+export const firstMemberCounts: Map<object, number> = new Map()
 
 /** The builder calls this with all functions and weak collections of the heap, before the top level runs. */
 export function meetRuntime(all: readonly unknown[]): void {
@@ -78,6 +80,7 @@ export function meet(all: readonly unknown[]): void {
     for (const key of Reflect.ownKeys(Object(prototype)))
       if (key !== 'constructor') methods.add(Reflect.getOwnPropertyDescriptor(prototype, key)?.value)
   for (const one of inner) if (!methods.has(one) || isClass(one)) addInner(one)
+  for (const one of inner) if (packageOf(one)) firstMemberCounts.set(one.prototype, Object.getOwnPropertyNames(Object(one.prototype)).length)
   values = [...met]
   for (const file of files) Object.assign(file, { renamed: undefined })
 }
@@ -105,6 +108,14 @@ export function sourceOf(value: unknown): SourceFile | undefined {
   if (typeof value !== 'function' || scriptOf(value) !== 'program.js') return undefined
   return sourceAt(Reflect.get(Function.prototype, 'lineNumber', value))
 }
+
+/** The package that has the code of a function, unless that is the user's own or a part of the runtime. */
+export function packageOf(value: unknown): string | undefined {
+  const source = sourceOf(value)
+  return source?.file ? source.place : undefined
+}
+
+export const hasLibraries = (): boolean => sources.some(({ file }) => file !== '')
 
 /** Whether a class or one of its parents gives its instances #private members. */
 export function declaresPrivate(Class: unknown): boolean {

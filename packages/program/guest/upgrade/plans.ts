@@ -2,6 +2,7 @@
 import { Feed } from '../../src/feed.js'
 import { type Class, classes, type Fields } from '../objects.js'
 import { construct } from '../set-up.js'
+import { resolveConstant } from './constants.js'
 import { hasSetter, type Key, nameOfKey } from './fields.js'
 import { ERRORS, FEED, type Kind, privateKeysOf, type Shape, transientOf } from './format.js'
 import { asInstance, asUnconstructed, asWeakKey } from './incomplete.js'
@@ -22,7 +23,7 @@ export interface Plan {
   /** Where each value goes. It is dropped where there is no key. */
   readonly keys: readonly (Key | undefined)[]
   readonly ways: readonly Way[]
-  /** Whether its objects cannot be carried. */
+  /** Whether the written values are dropped: its objects cannot be carried, or the new program has them already. */
   readonly isLost?: boolean
 }
 
@@ -72,7 +73,7 @@ function planOfClass([
   kind,
   name,
   given,
-  { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], sealed, shadows, origin } = {},
+  { hidden = kind === 'Error' ? HIDDEN_IN_ERRORS : [], constant, sealed, shadows, origin } = {},
 ]: Shape): Plan {
   const keys = given.map(String)
   const planFor = (make: () => Fields, sample?: object): Plan => {
@@ -89,6 +90,8 @@ function planOfClass([
   const Class = origin === undefined ? resolveBareName(name) : resolve([name, origin])
   if (typeof Class !== 'function') return { ...planFor(() => loseInstance(name, origin, Class === 'several')), isLost: true }
   const { prototype } = Class
+  const own = constant && resolveConstant(prototype, constant)
+  if (own !== undefined) return { ...planFor(() => Object(own)), isLost: true }
   const shown = origin?.isExported === false ? origin.name : name
   if (Class !== classes.get('default')) warnOfUnrun(Class, `of ${shown}`, 'only those of the class that is exported as default run')
   // Only its constructor can give an object its #private members and its transient fields.

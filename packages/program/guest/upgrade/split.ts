@@ -5,10 +5,10 @@ import { fromBase64 } from '../bytes.js'
 import { envStatus } from '../env.js'
 import { tellShard } from '../home.js'
 import { timers } from '../timers.js'
-import { firstParts, nextPart } from './enter.js'
+import { firstParts } from './enter.js'
 import { type Header, NUMBER } from './format.js'
-import { sendPart } from './leave.js'
 import { FUNCTION } from './leaves.js'
+import { nextPart, sendPart } from './parts.js'
 import {
   collectionOf,
   fieldOf,

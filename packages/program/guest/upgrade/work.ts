@@ -164,7 +164,7 @@ export function upgradeRules(): object {
   return { interruptible: interruptible(), converts, upgradesFrom: converts || migrations.size > 0 ? staticList('upgradesFrom') : [] }
 }
 
-function staticList(name: string): string[] {
+export function staticList(name: string): string[] {
   const listed: unknown = Reflect.get(classes.get('default') ?? {}, name)
   return Array.isArray(listed) ? listed.filter((item) => typeof item === 'string') : []
 }

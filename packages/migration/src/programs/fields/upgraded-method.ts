@@ -15,14 +15,21 @@ const BYTES_PER_READ = 16
  * code, so it answers for the builds of every version of DWCP.
  */
 export function hasUpgradedMethod(module: Uint8Array): boolean {
+  return hasMember(module, 'upgraded', (heap, Main) => heap.object(heap.property(Main, 'prototype')))
+}
+
+/** The same for a static field. */
+export const hasStaticField = (module: Uint8Array, name: string): boolean => hasMember(module, name, (_, Main) => Main)
+
+function hasMember(module: Uint8Array, name: string, holderOf: (heap: EngineHeap, Main: number) => number): boolean {
   if (moduleTraits(module).source === undefined) return false
   try {
     const heap = snapshotOf(module)
     const classes = heap.object(heap.variables().get('classes'))
     const main = [...heap.keys(classes)].find((key) => heap.text(key) === 'default')
     if (main === undefined) return false
-    let holder = heap.object(heap.property(heap.object(main + VALUE_BYTES), 'prototype'))
-    while (holder !== 0 && heap.property(holder, 'upgraded') === undefined) holder = heap.prototypeOf(holder)
+    let holder = holderOf(heap, heap.object(main + VALUE_BYTES))
+    while (holder !== 0 && heap.property(holder, name) === undefined) holder = heap.prototypeOf(holder)
     return holder !== 0
   } catch {
     // No builder has written this module, so it has no runtime that would call the method.

@@ -1,6 +1,7 @@
 // A class without a list of migrations may be a release from before the first, or may have lost its list. Only the workload's past tells.
+import { hasStaticField } from '../fields/upgraded-method.js'
 import { migrationsOf, planMigrations } from '../module/class-migrations.js'
-import { moduleTraits, statesItsList } from '../module/class-module.js'
+import { knowsMigrations, moduleTraits } from '../module/class-module.js'
 import { programDigest } from '../module/shared-modules.js'
 import type { Profile } from './durable-settings.js'
 import type { UpgradeOptions } from './durable-types.js'
@@ -19,13 +20,21 @@ export function profileAfter(profile: Profile, module: Uint8Array): Profile {
   return name === undefined ? profile : { ...profile, earlier: [...others, name].slice(-MAX_RELEASES) }
 }
 
+/** Warns if the present class may have made objects in the form to which the next one migrates them. */
+export function unrunWarnings(present: Uint8Array, next: Uint8Array): string[] {
+  if (knowsMigrations(present) || migrationsOf(next).length === 0 || !hasStaticField(present, 'migrations')) return []
+  return [
+    'the running class was built by DWCP 3.2.0 or older, which ignored its static migrations; objects that it has made are migrated too',
+  ]
+}
+
 /** @throws `ERR_WORKLOAD_VERSION` */
 export function planUpgrade(
   present: { readonly module: Uint8Array; readonly profile: Profile },
   next: Uint8Array,
   { formerProgram, isEarlierRevision = false }: Pick<UpgradeOptions, 'formerProgram' | 'isEarlierRevision'>,
 ): ReturnType<typeof planMigrations> {
-  const isFormer = statesItsList(next)
+  const isFormer = knowsMigrations(next)
     ? formerProgram?.includes(`;source=${moduleTraits(next).source}`)
     : formerProgram === programDigest(next)
   const hasRun = present.profile.earlier?.some((one) => one === nameOf(next))

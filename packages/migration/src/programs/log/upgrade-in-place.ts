@@ -10,7 +10,7 @@ import { NO_WAY_BACK } from '../shard/shard-upgrade.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Checkpointer } from './checkpointer.js'
 import type { UpgradeOptions } from './durable-types.js'
-import { planUpgrade } from './earlier-releases.js'
+import { planUpgrade, unrunWarnings } from './earlier-releases.js'
 import type { Instance, Runtime } from './instance.js'
 import type { LocalDisk } from './local-disk.js'
 import type { Revivals } from './revivals.js'
@@ -82,7 +82,10 @@ async function trial(
   try {
     const limits = { objects, ms, objectMs: Math.min(stopTimeoutMs, upgradeTimeoutMs / 3) }
     const report = await instance.thread.call('prepareUpgrade', { next, limits })
-    return { ...report, warnings: [...cryptoWarnings(instance.module, next.module), ...report.warnings] }
+    return {
+      ...report,
+      warnings: [...cryptoWarnings(instance.module, next.module), ...unrunWarnings(instance.module, next.module), ...report.warnings],
+    }
   } finally {
     // The watch counts the time of the trial until the worker has answered its question, which it has before this one.
     await instance.thread.call('stats', undefined).catch(() => undefined)

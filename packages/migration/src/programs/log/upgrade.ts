@@ -12,7 +12,7 @@ import type { LeftState } from '../worker/worker-protocol.js'
 import { encodeParts } from './checkpoint-format.js'
 import type { Profile } from './durable-settings.js'
 import type { UpgradeOptions } from './durable-types.js'
-import { planUpgrade, profileAfter } from './earlier-releases.js'
+import { planUpgrade, profileAfter, unrunWarnings } from './earlier-releases.js'
 import { Instance } from './instance.js'
 import { type InPlaceParts, tryInPlace, upgradeInPlace } from './upgrade-in-place.js'
 import { readEntered } from './upgrade-report.js'
@@ -103,7 +103,12 @@ async function carry(
   const parts = firstPart ? new ByteWriter().varint(firstPart.length).raw(firstPart).raw(left.parts).finish() : left.parts
   const { report, obstacles = [] } = readEntered(await next.thread.call('enter', { ...left, parts })) ?? {}
   const isLate = moduleTraits(next.module).sleeps && importsEnv(next.module) && hasUpgradedMethod(next.module)
-  const warnings = [...cryptoWarnings(former.module, next.module), ...(report?.warnings ?? []), ...(isLate ? [PRESENT_SETTINGS] : [])]
+  const warnings = [
+    ...cryptoWarnings(former.module, next.module),
+    ...unrunWarnings(former.module, next.module),
+    ...(report?.warnings ?? []),
+    ...(isLate ? [PRESENT_SETTINGS] : []),
+  ]
   return { refused: left.refused, report: report && { ...report, ...plan.report, warnings }, obstacles }
 }
 

@@ -138,8 +138,8 @@ export const entryDigestOf = (module: Uint8Array): string | undefined => /"entry
 /** Whether a class has `static migrations = {}`, and so says that it comes before the first. */
 export const hasEmptyList = (module: Uint8Array): boolean => describedBy(module).includes('"hasEmptyList":true')
 
-/** Whether a version after 3.3.0 has built a class. One of 3.2.0 has no migrations whatever its source says, and looks like one of 3.3.0. */
-export const statesItsList = (module: Uint8Array): boolean => describedBy(module).includes('"hasEmptyList":')
+/** Whether 3.3.0 or a later version has built a class. An older build has no migrations, whatever its source says. */
+export const knowsMigrations = (module: Uint8Array): boolean => describedBy(module).includes('"subtle":')
 
 export const importsEnv = (module: Uint8Array): boolean =>
   /"isImported":\s*true/.test(new TextDecoder().decode(customSection(module, 'dwcp.env')))

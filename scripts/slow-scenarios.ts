@@ -69,7 +69,6 @@ export const SLOW_SCENARIOS: readonly string[] = [
   'packages/dwcp/test/machines/pipe.scenario.test.ts',
   'packages/dwcp/test/machines/snapshots.scenario.test.ts',
   'packages/dwcp/test/machines/wanted.scenario.test.ts',
-  'packages/dwcp/test/migrations/model.scenario.test.ts',
   'packages/dwcp/test/migrations/nodes.scenario.test.ts',
   'packages/dwcp/test/migrations/routes.scenario.test.ts',
   'packages/dwcp/test/migrations/rules.scenario.test.ts',

@@ -1,102 +1,172 @@
-// An object ends up the same whether it slept or not. This draws calls, sleeps, upgrades in both directions, repeats and crashes, and
-// compares the objects with a model that migrates all of them at once. DWCP_UPGRADE_SEEDS counts the runs.
-import { IS_WHOLE, SeededRandom } from '@dwcp/sim'
+// An object ends up the same whether it slept or not. This draws releases and what happens between them, and compares a class that sleeps
+// and the same class in a shared heap with a plain model. DWCP_UPGRADE_SEEDS counts the sequences, of which each tenth runs on a node.
+import { cpSync, renameSync, rmSync } from 'node:fs'
+import { join } from 'node:path'
+import { Readable } from 'node:stream'
+import { IS_WHOLE, reservePort, SeededRandom } from '@dwcp/sim'
 import { expect, test } from 'vitest'
+import { connectClient, formatAddress } from '../../src/index.ts'
 import { testProgram } from '../../src/testing.ts'
-import { buildSource, CROWD } from '../sleepers/builds.ts'
+import { TestNodes } from '../fleet/nodes.ts'
+import { changedIn, PlainModel, type Refusal } from './plain-model.ts'
+import { drawRelease, FIRST, type Fields, moduleOf, type Release, runningListOf } from './releases.ts'
 
-type Fields = Record<string, unknown>
-
-const SEED = Number(process.env['DWCP_SEED'] ?? 1)
-const SEEDS = Number(process.env['DWCP_UPGRADE_SEEDS'] ?? (IS_WHOLE ? 10 : 1))
-const STEPS = 24
-const NAMES = ['', 'ann', 'bob', 'cem', 'dan']
-/** Each leaves a mark in the trail, so one that is left out or runs twice shows. The third has no way down. */
-const MIGRATIONS = [
-  {
-    up: `f.trail.push('+1'); f.cents = f.euros * 100; delete f.euros`,
-    down: `f.trail.push('-1'); f.euros = f.cents / 100; delete f.cents`,
-  },
-  { up: `f.trail.push('+2 ' + f.bonus); delete f.bonus; f.level = 1`, down: `f.trail.push('-2'); delete f.level` },
-  { up: `f.trail.push('+3 ' + f.note); f.level++` },
-]
-/** Some builds differ from their neighbours only in an initial value, or in a transient field. */
-const BUILDS: readonly { number: number; initial: Fields; transient?: string[] }[] = [
-  { number: 0, initial: { euros: 0 } },
-  { number: 1, initial: { cents: 0 } },
-  { number: 1, initial: { cents: 0, bonus: 5 } },
-  { number: 1, initial: { cents: 0, bonus: 7, note: 'fresh' }, transient: ['note'] },
-  { number: 2, initial: { cents: 0, level: 0 } },
-  { number: 3, initial: { cents: 0, level: 0, bonus: 9 } },
-]
-
-function sourceOf({ number, initial, transient = [] }: (typeof BUILDS)[number], sleeps: boolean): string {
-  const listed = MIGRATIONS.slice(0, number).map(
-    ({ up, down }, at) => `${at + 1}: { up(f) { ${up} }, ${down ? `down(f) { ${down} }` : ''} }`,
-  )
-  return `import { forget } from '@dwcp/program'
-  export default class {
-    static sleeps = ${sleeps}
-    static transient = ${JSON.stringify(transient)}
-    static migrations = { ${listed.join()} }
-    trail = []
-    constructor() { Object.assign(this, ${JSON.stringify(initial)}) }
-    set(fields) { Object.assign(this, fields) }
-    look() { return { ...this } }
-    leave() { forget() }
-  }`
+interface Cart {
+  change(fields: Fields): Promise<void>
+  look(): Promise<Fields>
+  order(): Promise<string[]>
 }
 
-const built = new Map<string, Promise<Uint8Array>>()
-const moduleOf = (source: string): Promise<Uint8Array> => built.get(source) ?? (built.set(source, buildSource(source)) && moduleOf(source))
+/** What runs the class. The test kit is quick and its sleepers stay asleep, and only a node has a past to go back to. */
+interface Host {
+  object(name: string): Cart
+  upgrade(module: Uint8Array): Promise<unknown>
+  restart(): Promise<unknown>
+  wait?(ms: number): Promise<void>
+  revert?(): Promise<unknown>
+  /** @returns the function that brings the present state back. */
+  save?(how: 'backup' | 'disk'): Promise<() => Promise<void>>
+}
 
-const runs = Array.from({ length: SEEDS }, (_, at) => ['shared', 'own', 'shared, then own'].map((heaps) => [heaps, SEED + at] as const))
+const SEED = Number(process.env['DWCP_SEED'] ?? 1)
+const SEEDS = Number(process.env['DWCP_UPGRADE_SEEDS'] ?? (IS_WHOLE ? 60 : 2))
+const STEPS = 15
+/** The sweep carries one object after each upgrade, so these keep it from the others. Every release can carry them. */
+const FIRST_NAMES = ['', 'a', 'b', 'c']
+const NAMES = ['ann', 'bob', 'cem']
+const ACTIONS = ['change', 'change', 'release', 'release', 'release', 'release', 'rollback', 'rollback', 'other'] as const
 
-test.each(runs.flat())('random steps in %s heaps with the seed %i', { timeout: 300_000 }, async (heaps, seed) => {
-  const random = new SeededRandom(seed)
-  const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
-  let build = BUILDS[0] as (typeof BUILDS)[number]
-  const program = await testProgram<{ set(fields: Fields): void; look(): Fields; leave(): void }>(
-    await moduleOf(sourceOf(build, heaps === 'own')),
-  )
-  const models = new Map<string, Fields>()
-  const reach = (name: string): Fields => models.get(name) ?? (models.set(name, { trail: [], ...build.initial }) && reach(name))
-  for (const name of NAMES.slice(0, -1)) expect(await program.object(name).look()).toEqual(reach(name))
+function charge(this: { idempotencyKey: string }): string {
+  return this.idempotencyKey
+}
 
-  for (let step = 0; step < STEPS; step++) {
-    const name = pick(NAMES)
-    const action = pick(['set', 'look', 'sleep', 'wait', 'crash', 'repeat', 'upgrade', 'upgrade', 'upgrade', 'upgrade'] as const)
-    if (action === 'set') {
-      const fields = { ...(build.number === 0 ? { euros: step } : { cents: 100 * step }), ...('note' in reach(name) && { note: step }) }
-      Object.assign(reach(name), fields)
-      await program.object(name).set(fields)
-    } else if (action === 'look') expect(await program.object(name).look(), `${name} at step ${step}`).toEqual(reach(name))
-    else if (action === 'sleep')
-      for (const method of ['look', 'leave'] as const) await Promise.all(CROWD.slice(0, 32).map((one) => program.object(one)[method]()))
-    else if (action === 'wait') await program.advance(pick([20, 60]))
-    else if (action === 'crash') await program.crash()
-    else {
-      // There is no way back from the last build, so it comes late.
-      const next = action === 'repeat' ? build : pick(BUILDS.slice(0, step < 0.7 * STEPS ? -1 : undefined))
-      const upgrade = program.upgrade(await moduleOf(sourceOf(next, heaps === 'own' || (heaps !== 'shared' && step > STEPS / 4))))
-      const from = build.number
-      const to = next.number
-      if (MIGRATIONS.slice(to, from).some(({ down }) => down === undefined)) {
-        await expect(upgrade).rejects.toMatchObject({ code: 'ERR_WORKLOAD_VERSION', details: { reason: 'no-way-down', from, to } })
-        continue
-      }
-      expect((await upgrade).migrated).toEqual(from === to ? undefined : { from, to })
-      const downs = MIGRATIONS.slice(to, from).map(({ down = '' }) => down)
-      for (const [key, fields] of models) {
-        for (const field of build.transient ?? []) delete fields[field]
-        // oxlint-disable-next-line typescript/no-implied-eval -- The model runs the text from which the classes are built.
-        for (const code of [...downs.toReversed(), ...MIGRATIONS.slice(from, to).map(({ up }) => up)]) new Function('f', code)(fields)
-        for (const field of next.transient ?? []) delete fields[field]
-        models.set(key, { ...next.initial, ...fields })
-      }
-      build = next
+async function inKit(module: Uint8Array): Promise<Host> {
+  const program = await testProgram<Cart>(module, { effects: { charge } })
+  return {
+    object: (name) => program.object(name),
+    upgrade: (next) => program.upgrade(next),
+    restart: () => program.crash(),
+    wait: (ms) => program.advance(ms),
+  }
+}
+
+async function onNode(module: Uint8Array): Promise<Host> {
+  const nodes = new TestNodes()
+  const options = { listen: { port: await reservePort() }, effects: { charge }, group: { members: ['a'] } }
+  let node = await nodes.start('a', options)
+  const [disk = '', snapshot = ''] = ['a', 'snapshot'].map((name) => join(nodes.home, name))
+  async function restart(between = (): void => {}): Promise<void> {
+    await node.close()
+    between()
+    node = await nodes.start('a', options)
+    await node.program<Cart>('cart').look()
+  }
+  async function saveBackup(): Promise<() => Promise<void>> {
+    const pieces: Buffer[] = []
+    await node.backups.copy('cart', async (bytes) => {
+      for await (const piece of bytes) pieces.push(Buffer.from(piece))
+    })
+    const image = { lengthBytes: Buffer.concat(pieces).length, stream: () => Readable.from(pieces) }
+    return async () => expect(await node.backups.replace?.('cart', image, AbortSignal.timeout(120_000))).toBe(true)
+  }
+  async function saveDisk(): Promise<() => Promise<void>> {
+    rmSync(snapshot, { recursive: true, force: true })
+    await restart(() => cpSync(disk, snapshot, { recursive: true }))
+    return async () => {
+      await using client = await connectClient({ nodes: [formatAddress(node.address)], plaintext: true })
+      const witness = client.program<Cart>('cart', undefined, { timeoutMs: 120_000 })
+      await witness.change({})
+      await restart(() => {
+        rmSync(disk, { recursive: true })
+        renameSync(snapshot, disk)
+      })
+      await expect(witness.look()).rejects.toMatchObject({ code: 'ERR_CORE_STORED_WORKLOAD' })
+      await node.revive('cart')
     }
   }
-  for (const [name, fields] of models) expect(await program.object(name).look(), name).toEqual(fields)
-  expect(program.logs.filter(({ level }) => level === 'error')).toEqual([])
+  await node.run(module, { id: 'cart', durable: true })
+  return {
+    object: (name) => node.program<Cart>('cart', name, { timeoutMs: 120_000 }),
+    upgrade: (next) => node.upgrade('cart', next),
+    restart: () => restart(),
+    revert: () => node.operations.call('revert', { workload: 'cart' }),
+    save: (how) => (how === 'backup' ? saveBackup() : saveDisk()),
+  }
+}
+
+/** The release that an error advises, if there is one. */
+function advised(present: Release, next: Release, refusal: Refusal, message: string): Release | undefined {
+  if (refusal === 'lost' && message.includes('`static migrations = {}`')) return { ...next, list: [], hasUpgraded: false }
+  if (refusal === 'failed' && message.includes('make one at the top level')) return { ...next, setsUp: true }
+  const [, number, digest] = /`(\d): \{ up, replaces: \['(\w+)'\]/.exec(message) ?? []
+  const at = Number(number) - 1
+  const { form } = runningListOf(present)[at] ?? {}
+  if (form === undefined || digest === undefined || changedIn(runningListOf(present), runningListOf(next)) < 0) return undefined
+  return { ...next, list: next.list?.map((one, index) => (index === at ? { ...one, replaces: { form, digest } } : one)) }
+}
+
+const runs = Array.from({ length: SEEDS }, (_, at) => SEED + at).flatMap((seed) => [true, false].map((sleeps) => [seed, sleeps] as const))
+
+test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000 }, async (seed, sleeps) => {
+  const random = new SeededRandom(seed)
+  const pick = <Item>(items: readonly Item[]): Item => random.pick(items) as Item
+  const host = await (seed % 10 === 0 ? onNode : inKit)(await moduleOf(FIRST, sleeps))
+  const model = new PlainModel(FIRST, sleeps)
+  const steps: string[] = []
+  const given = new Set<string>()
+  let beforeUpgrade: (() => void) | undefined
+
+  async function look(name: string, change?: Fields): Promise<void> {
+    const shown = await host.object(name).look()
+    expect(model.look(name, shown, change) ?? [shown], `${name} after ${steps.join('\n')}`).toEqual([shown])
+    if (change !== undefined) await host.object(name).change(change)
+  }
+
+  async function order(): Promise<void> {
+    for (const value of await host.object('').order()) {
+      expect(given, steps.join('\n')).not.toContain(value)
+      given.add(value)
+    }
+  }
+
+  async function upgrade(next: Release | undefined): Promise<void> {
+    const { present } = model
+    // The method `upgraded` does not run twice for one build.
+    if (next === undefined || (next.hasUpgraded && JSON.stringify(next) === JSON.stringify(present))) return
+    const undo = model.save()
+    const refusal = model.upgrade(next)
+    steps.push(`${JSON.stringify(next)} ${refusal ?? ''}`)
+    const error = await host.upgrade(await moduleOf(next, sleeps)).then(() => undefined, Object)
+    const reason = error?.code === 'ERR_WORKLOAD_TRAPPED' ? 'failed' : (error?.details?.reason ?? error?.message)
+    expect(reason, `${steps.join('\n')}\n${error}`).toBe(refusal)
+    if (refusal === undefined) beforeUpgrade = undo
+    else if (pick([true, true, false])) await upgrade(advised(present, next, refusal, error.message))
+  }
+
+  async function discard(how: 'revert' | 'backup' | 'disk'): Promise<void> {
+    if (how === 'revert' && beforeUpgrade === undefined) return
+    const undo = how === 'revert' ? beforeUpgrade : model.save()
+    const restore = how === 'revert' ? () => host.revert?.() : await host.save?.(how)
+    await order()
+    await look(pick(NAMES), { price: 1 })
+    await restore?.()
+    undo?.()
+    beforeUpgrade = undefined
+    await order()
+  }
+
+  for (const name of [...FIRST_NAMES, ...NAMES]) await look(name)
+  for (let step = 0; step < STEPS; step++) {
+    const action = pick(ACTIONS)
+    const other = pick(host.revert ? (['restart', 'revert', 'backup', 'disk'] as const) : (['restart', 'wait'] as const))
+    steps.push(action === 'other' ? other : action)
+    if (action === 'release') await upgrade(drawRelease(random, model.present))
+    else if (action === 'rollback') await upgrade(pick([model.history.at(-2), model.history.at(-2), pick(model.history)]))
+    else if (action === 'change')
+      await look(pick([...NAMES, 'new']), pick([{ price: step }, { isOdd: true }, { isOdd: false }, { line: 450 }]))
+    else if (other === 'restart') await host.restart()
+    else if (other === 'wait') await host.wait?.(pick([20, 60]))
+    else await discard(other)
+  }
+  for (const name of [...FIRST_NAMES, ...NAMES]) await look(name)
 })

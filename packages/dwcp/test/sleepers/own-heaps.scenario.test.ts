@@ -136,15 +136,15 @@ test('an upgrade reaches each object when it is quiet, version by version, and o
   expect(await ann.version()).toBe(4)
 })
 
-test('an object that has missed upgrades skips those that no method upgraded depends on', async () => {
+test('an object that has missed upgrades takes each of them', async () => {
   const rooms = await open()
   const waiting = rooms.object('ann').waitForDoor()
   await rooms.object('ann').list()
   const born = (text: string): Promise<Uint8Array> => buildRoom(['peer: unknown', `born = '${text}'\n  peer: unknown`])
-  for (const module of [await born('skipped'), await born('visited')]) await rooms.upgrade(module)
+  for (const module of [await born('first'), await born('second')]) await rooms.upgrade(module)
   await rooms.upgrade(await buildVersion(4, ['/* more */', 'this.items.push(former.born)']))
   await rooms.object('ann').knock('open')
-  expect([await waiting, await rooms.object('ann').list()]).toEqual(['open', ['v4', 'visited']])
+  expect([await waiting, await rooms.object('ann').list()]).toEqual(['open', ['v4', 'first']])
 })
 
 test('an upgrade fails if none of three named objects can be carried', async () => {

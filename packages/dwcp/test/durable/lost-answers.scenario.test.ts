@@ -11,20 +11,21 @@ import { buildSource } from '../sleepers/builds.ts'
 interface Shop {
   order(): string[]
   begin(): void
+  push(): number
 }
 
 vi.setConfig({ testTimeout: 180_000 })
 const build = (sleeps: boolean): Promise<Uint8Array> =>
-  buildSource(`import { effects } from '@dwcp/program'
+  buildSource(`import { effects, Feed } from '@dwcp/program'
   export default class { static sleeps = ${sleeps}
     async order() { return [crypto.randomUUID(), String(Math.random()), await effects().charge()] }
+    events = new Feed()
+    push() { this.events.push(1); return this.events.next }
     begin() { void effects().hang() } }`)
 
 function charge(this: { idempotencyKey: string }): string {
   return this.idempotencyKey
 }
-
-const numberIn = ([, , key = '']: string[]): number => Number(/\d+$/.exec(key)?.[0])
 
 test.each([false, true])('a revived copy has new seeds and keys, and a restart changes neither (sleeps: %s)', async (sleeps) => {
   const nodes = new TestNodes()
@@ -59,8 +60,10 @@ test.each([false, true])('a revived copy has new seeds and keys, and a restart c
   expect(later.filter((one) => lost.includes(one))).toEqual([])
   await vi.waitUntil(() => underWay.length > 1, { timeout: 30_000 })
   expect(new Set(underWay).size).toBe(1)
+  // Whatever renumbers the effects also renumbers the feeds.
+  const position = await shop.push()
   await restart()
-  expect(numberIn(await shop.order())).toBe(numberIn(later) + 1)
+  expect(await shop.push()).toBe(position + 1)
 })
 
 test('an older copy that is left of a buried owner has new seeds and keys', async () => {

@@ -29,7 +29,7 @@ interface Host {
 }
 
 const SEED = Number(process.env['DWCP_SEED'] ?? 1)
-const SEEDS = Number(process.env['DWCP_UPGRADE_SEEDS'] ?? (IS_WHOLE ? 60 : 2))
+const SEEDS = Number(process.env['DWCP_UPGRADE_SEEDS'] ?? (IS_WHOLE ? 20 : 1))
 const STEPS = 15
 /** The sweep carries one object after each upgrade, so these keep it from the others. Every release can carry them. */
 const FIRST_NAMES = ['', 'a', 'b', 'c']

@@ -38,23 +38,27 @@ test.each([false, true])('shards go up once, and down only by a way down (sleeps
   expect(await all()).toEqual(NAMES.map(() => ({ euros: 12.5 })))
 })
 
-test.each([false, true])('a workload knows its earlier releases after a move and a restart (sleeps: %s)', { timeout: 180_000 }, async (sleeps) => {
-  const list = `static migrations = { 1: { ${UP}, ${DOWN} } }`
-  const [euros, cents, later, cleaned] = await Promise.all([
-    build(sleeps, 'euros = 12'),
-    build(sleeps, `${list}; cents = 0`),
-    build(sleeps, `${list}; cents = 1`),
-    build(sleeps, 'cents = 1'),
-  ])
-  const stage = openStage()
-  const [first, second] = await Promise.all([stage.node('a'), stage.node('b')])
-  await first.run(euros, { id: 'bank', durable: true })
-  for (const next of [cents, later]) await first.upgrade('bank', next)
-  await first.migrate('bank', second.address)
-  await second.close()
-  const node = await stage.node('b')
-  expect(await node.program<Account>('bank').look()).toEqual({ cents: 1200 })
-  await expect(node.upgrade('bank', cleaned)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_VERSION', details: { reason: 'lost' } })
-  await node.upgrade('bank', euros)
-  expect(await node.program<Account>('bank').look()).toEqual({ euros: 12 })
-})
+test.each([false, true])(
+  'a workload knows its earlier releases after a move and a restart (sleeps: %s)',
+  { timeout: 180_000 },
+  async (sleeps) => {
+    const list = `static migrations = { 1: { ${UP}, ${DOWN} } }`
+    const [euros, cents, later, cleaned] = await Promise.all([
+      build(sleeps, 'euros = 12'),
+      build(sleeps, `${list}; cents = 0`),
+      build(sleeps, `${list}; cents = 1`),
+      build(sleeps, 'cents = 1'),
+    ])
+    const stage = openStage()
+    const [first, second] = await Promise.all([stage.node('a'), stage.node('b')])
+    await first.run(euros, { id: 'bank', durable: true })
+    for (const next of [cents, later]) await first.upgrade('bank', next)
+    await first.migrate('bank', second.address)
+    await second.close()
+    const node = await stage.node('b')
+    expect(await node.program<Account>('bank').look()).toEqual({ cents: 1200 })
+    await expect(node.upgrade('bank', cleaned)).rejects.toMatchObject({ code: 'ERR_WORKLOAD_VERSION', details: { reason: 'lost' } })
+    await node.upgrade('bank', euros)
+    expect(await node.program<Account>('bank').look()).toEqual({ euros: 12 })
+  },
+)

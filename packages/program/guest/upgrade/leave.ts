@@ -186,7 +186,7 @@ export function leave(): void {
     const details = { hidden: [...hidden, ...unlisted], sealed, shadows, origin: family.origin, constant, isWeakKey }
     const shape: Shape = [family.kind, family.name, names, details]
     tokens.push(SHAPE, shape)
-    const layout = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
+    const layout: Layout = { token: NODE + shapes++, kind: family.kind, own, keys, shown, isWeakKey }
     family.layouts.set(signature, layout)
     if (constant === undefined) family.last = layout
     return layout

@@ -80,7 +80,8 @@ export function meet(all: readonly unknown[]): void {
     for (const key of Reflect.ownKeys(Object(prototype)))
       if (key !== 'constructor') methods.add(Reflect.getOwnPropertyDescriptor(prototype, key)?.value)
   for (const one of inner) if (!methods.has(one) || isClass(one)) addInner(one)
-  for (const one of inner) if (packageOf(one)) firstMemberCounts.set(one.prototype, Object.getOwnPropertyNames(Object(one.prototype)).length)
+  for (const one of inner)
+    if (packageOf(one)) firstMemberCounts.set(one.prototype, Object.getOwnPropertyNames(Object(one.prototype)).length)
   values = [...met]
   for (const file of files) Object.assign(file, { renamed: undefined })
 }

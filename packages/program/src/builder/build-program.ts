@@ -80,7 +80,15 @@ export async function buildProgram(file: string | URL, options: BuildOptions = {
   const entry =
     syntax && sleeps ? entryDigestOf(code, syntax, bundled.main, [engine, ...scripts, `${maxHeapBytes} ${maxSteps}`]) : undefined
   const described = syntax ? describeMigrations(syntax, migrations ?? []) : []
-  return writeModule(engine, memory, { source, importsEnv, sleeps, subtle, entry, hasEmptyList: migrations?.length === 0, migrations: described })
+  return writeModule(engine, memory, {
+    source,
+    importsEnv,
+    sleeps,
+    subtle,
+    entry,
+    hasEmptyList: migrations?.length === 0,
+    migrations: described,
+  })
 }
 
 function emitWarning(warning: string): void {

@@ -9,6 +9,7 @@ import { checkModule } from '../module/module-check.js'
 import { programDigest } from '../module/shared-modules.js'
 import { decodeHostState } from '../worker/host-state.js'
 import { kindOf, RECORD_KINDS } from '../worker/record-format.js'
+import { renumber } from '../worker/rewinding.js'
 import { type CheckpointPart } from './checkpoint-format.js'
 import { damaged, isDamage } from './disk-health.js'
 import type { Profile } from './durable-settings.js'
@@ -17,7 +18,6 @@ import type { LocalDisk } from './local-disk.js'
 import { firstBatch } from './log-records.js'
 import { MemoryDigest } from './memory-digest.js'
 import { isWorthPiping } from './piped-pages.js'
-import { renumber } from './rewinding.js'
 
 const MAX_STACK_MB = 512
 

@@ -4,12 +4,12 @@ import { invalidState, unsupported } from '../errors.js'
 import { NOTICE_CLIENT } from '../module/class-module.js'
 import { checkModule } from '../module/module-check.js'
 import { decodeHostState } from '../worker/host-state.js'
+import { newSeeds } from '../worker/rewinding.js'
 import { stateOf, wholeParts } from './checkpoint-copies.js'
 import { Instance } from './instance.js'
 import { MemoryDigest } from './memory-digest.js'
 import { isWorthPiping } from './piped-pages.js'
 import { fillMemory } from './recovery.js'
-import { newSeeds } from './rewinding.js'
 import type { Change, Successor } from './upgrade.js'
 
 /**

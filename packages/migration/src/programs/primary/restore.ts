@@ -7,9 +7,9 @@ import type { Instance, Runtime } from '../log/instance.js'
 import type { LocalDisk } from '../log/local-disk.js'
 import { MemoryDigest } from '../log/memory-digest.js'
 import { recover } from '../log/recovery.js'
-import { newSeeds } from '../log/rewinding.js'
 import { checkModule } from '../module/module-check.js'
 import { decodeHostState, encodeHostState } from '../worker/host-state.js'
+import { newSeeds } from '../worker/rewinding.js'
 
 interface RestoreOptions {
   readonly term: number

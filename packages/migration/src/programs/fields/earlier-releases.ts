@@ -1,10 +1,19 @@
 // A class without a list of migrations may be a release from before the first, or may have lost its list. Only the workload's past tells.
-import { hasStaticField } from '../fields/upgraded-method.js'
 import { migrationsOf, planMigrations } from '../module/class-migrations.js'
 import { knowsMigrations, moduleTraits } from '../module/class-module.js'
 import { programDigest } from '../module/shared-modules.js'
-import type { Profile } from './durable-settings.js'
-import type { UpgradeOptions } from './durable-types.js'
+import { hasStaticField } from './upgraded-method.js'
+
+/** The part of a workload's profile that names its earlier releases. */
+interface Past {
+  readonly earlier?: readonly string[] | undefined
+}
+
+/** What the node knows beyond that. */
+interface Hints {
+  readonly formerProgram?: string | undefined
+  readonly isEarlierRevision?: boolean | undefined
+}
 
 /** With these, the profile still fits into one requirement of a manifest. */
 const MAX_RELEASES = 24
@@ -14,7 +23,7 @@ const nameOf = (module: Uint8Array): string | undefined =>
   migrationsOf(module).length === 0 ? moduleTraits(module).source?.slice(0, SOURCE_DIGITS) : undefined
 
 /** The profile of a workload that leaves this module. */
-export function profileAfter(profile: Profile, module: Uint8Array): Profile {
+export function profileAfter<Profile extends Past>(profile: Profile, module: Uint8Array): Profile {
   const name = nameOf(module)
   const others = profile.earlier?.filter((one) => one !== name) ?? []
   return name === undefined ? profile : { ...profile, earlier: [...others, name].slice(-MAX_RELEASES) }
@@ -30,9 +39,9 @@ export function unrunWarnings(present: Uint8Array, next: Uint8Array): string[] {
 
 /** @throws `ERR_WORKLOAD_VERSION` */
 export function planUpgrade(
-  present: { readonly module: Uint8Array; readonly profile: Profile },
+  present: { readonly module: Uint8Array; readonly profile: Past },
   next: Uint8Array,
-  { formerProgram, isEarlierRevision = false }: Pick<UpgradeOptions, 'formerProgram' | 'isEarlierRevision'>,
+  { formerProgram, isEarlierRevision = false }: Hints,
 ): ReturnType<typeof planMigrations> {
   const isFormer = knowsMigrations(next)
     ? formerProgram?.includes(`;source=${moduleTraits(next).source}`)

@@ -4,8 +4,14 @@ import { randomBytes } from 'node:crypto'
 import { readModule } from '../module/module-layout.js'
 import { SECRET_KEY_BYTES } from '../secret-random.js'
 import { SeededRandom } from '../seeded-random.js'
-import type { HostState } from '../worker/host-state.js'
-import type { Instance } from './instance.js'
+import type { HostState } from './host-state.js'
+
+/** A program that was loaded into a worker. */
+interface Loaded {
+  readonly module: Uint8Array
+  readonly thread: { call(command: 'tellRewound', hasBegun: boolean): Promise<unknown> }
+  isUnsaved: boolean
+}
 
 /** Draws new seeds. @returns the function that puts them into a state. That must be in a checkpoint before the program runs. */
 export function newSeeds(): (state: HostState) => HostState {
@@ -15,7 +21,7 @@ export function newSeeds(): (state: HostState) => HostState {
 }
 
 /** Lets a class go on with new numbers of effects and events. An effect that is under way keeps its key. The change is in no checkpoint yet. */
-export async function renumber(instance: Instance, { begun }: HostState): Promise<void> {
+export async function renumber(instance: Loaded, { begun }: HostState): Promise<void> {
   if (!readModule(instance.module).exports.has('rewind')) return
   await instance.thread.call('tellRewound', begun)
   instance.isUnsaved = true

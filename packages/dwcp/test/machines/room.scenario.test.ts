@@ -95,3 +95,14 @@ test('the way back needs no room for what the guest has written and trimmed, and
   await moveChecked(b, a)
   await a.expectRunning()
 })
+
+test('a target whose disk is full says so, also for a machine that needs no room', PATIENT, async ({ skip }) => {
+  const [a, b] = await twoSites({ definition: { disks: [] } })
+  if (!limitRoom(b, 1)) skip('this process may not mount')
+  await writeFile(join(dirname(b.directory), 'filler'), Buffer.alloc(1 << 20))
+  await start(a)
+  await expect(a.node.migrate('vm', 'b')).rejects.toMatchObject({
+    message: expect.stringMatching(/there is no room for vm: the disk of .* is full/),
+    details: { peerCode: 'ERR_MACHINE_NO_ROOM' },
+  })
+})

@@ -36,7 +36,10 @@ export function durableArrival(parts: ArrivalParts, source: Grant): DurableArriv
       await sleep(clock, CHECK_MS, over.signal)
       requireSource()
     } while (!isOwnerOverdue())
-    throw new DwcpError('ERR_MIGRATION_CANCELLED', `${from} cannot be reached, and this node may have to take ${id} over`)
+    throw new DwcpError(
+      'ERR_MIGRATION_CANCELLED',
+      `${from} is silent, or its disk or its process has failed, so this node may have to take ${id} over`,
+    )
   }
   if (group !== undefined) watch().catch((error: unknown) => over.signal.aborted || abandoned.abort(error))
   const discard = (): Promise<void> => target.discard().finally(() => over.abort())

@@ -177,6 +177,8 @@ describe('an instance of which a library keeps a part', async () => {
     const replacing = (read: string): Promise<Uint8Array> => build(`static migrations = { 1(f) { f.value = f.value.${read} } }`)
     expect(after(plain, LINE, await build('', 'new lines.Line(0)')).call('run', 'return this.value.cents')).toBe(450)
     expect(after(plain, LINE, await replacing('values[0]')).call('run', 'return this.value')).toBe(450)
+    const settingUp = await build('', 'new lines.Line(0)')
+    expect(() => after(settingUp, LINE, plain)).toThrow('cents is missing')
     const misreading = await replacing('cents')
     expect(() => after(plain, LINE, misreading)).toThrow('it has read a value of lines whose cents is missing')
     const { report } = after(plain, LINE, await build(`static acceptedChanges = ['lines']`))

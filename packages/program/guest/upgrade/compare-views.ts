@@ -5,12 +5,12 @@ import { objects } from '../objects.js'
 import { constantOf } from './constants.js'
 import { keepContents } from './kept-contents.js'
 import { Lost, objectTo } from './lost.js'
-import { hasLibraries } from './origins.js'
+import { hasFileWith, hasLibraries } from './origins.js'
 import { nextSection } from './parts.js'
 import { budgetOfViews, forgetMembers, ITERATOR, MISSING, membersOf, THROWS, TOUCHES_LOST, VARIES, viewOf } from './views.js'
 import { staticList } from './work.js'
 
-type Naming = readonly [library: string, names: readonly string[], late: readonly string[]]
+type Naming = readonly [library: string, names: readonly string[], late: readonly string[], hash: string]
 /** The views are null if the former program had no steps left for them. */
 type Entry = readonly [index: number, naming: Naming | null, views: readonly string[] | null]
 
@@ -41,7 +41,7 @@ export function sendViews(indexes: ReadonlyMap<object, number>, send: (part: rea
     const members = membersOf(value)
     if (members !== last) names = [...members.byName.keys()]
     const views = hasSteps() ? names.map((name) => viewOf(value, name, indexes)) : null
-    part.push([index, members === last ? null : [members.library, names, members.late], views])
+    part.push([index, members === last ? null : [members.library, names, members.late, members.hash], views])
     last = members
     length += 16 + (views?.join().length ?? 0) + names.length * 16
     if (length < PART_LENGTH) continue
@@ -71,13 +71,15 @@ export function compareViews(values: readonly unknown[], hasViews: boolean): voi
   const objection = objectionsOf(staticList('acceptedChanges'))
   for (const { instance, naming, views } of hasViews ? written(values) : assumed(instances)) {
     if (!isObject(instance) || instance instanceof Lost) continue
-    const [library, names, late] = naming
+    const [library, names, late, hash] = naming
     if (views === null || !hasSteps()) {
       objections.push(() => objection(instance, library, UNCOMPARED, []))
       continue
     }
     const now = names.map((name) => viewOf(instance, name, carried))
-    const differing = names.filter((name, at) => (now[at] === MISSING ? late.includes(name) : differs(views[at] ?? '', now[at] ?? '')))
+    const differing = names.filter((name, at) =>
+      now[at] === MISSING ? late.includes(name) || hasFileWith(hash) : differs(views[at] ?? '', now[at] ?? ''),
+    )
     const [first] = differing
     if (first === undefined || constantOf(instance) !== undefined) continue
     const view = now[names.indexOf(first)]
@@ -90,7 +92,7 @@ export function compareViews(values: readonly unknown[], hasViews: boolean): voi
 }
 
 function* written(values: readonly unknown[]): Generator<Expected> {
-  let naming: Naming = ['', [], []]
+  let naming: Naming = ['', [], [], '']
   for (let part = nextSection(); part !== undefined; part = nextSection()) {
     const entries: readonly Entry[] = Object(part)
     for (const [index, given, views] of entries) yield { instance: Object(values[index]), naming: (naming = given ?? naming), views }
@@ -101,7 +103,7 @@ function* assumed(instances: readonly object[]): Generator<Expected> {
   for (const instance of instances) {
     const { byName, library } = membersOf(instance)
     const names = ASSUMED.filter((name) => byName.has(name))
-    if (names.length > 0) yield { instance, naming: [library, names, []], views: names.map(() => VARIES) }
+    if (names.length > 0) yield { instance, naming: [library, names, [], ''], views: names.map(() => VARIES) }
   }
 }
 

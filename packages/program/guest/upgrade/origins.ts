@@ -116,6 +116,8 @@ export function packageOf(value: unknown): string | undefined {
   return source?.file ? source.place : undefined
 }
 
+export const hasFileWith = (hash: string): boolean => sources.some((source) => source.hash === hash)
+
 export const hasLibraries = (): boolean => sources.some(({ file }) => file !== '')
 
 /** Whether a class or one of its parents gives its instances #private members. */

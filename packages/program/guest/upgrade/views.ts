@@ -5,15 +5,17 @@ import { isObject } from '../contents.js'
 import { host, STEPS_LEFT, TAKE_USES } from '../host.js'
 import type { Fields } from '../objects.js'
 import { UseOfLost } from './lost.js'
-import { firstMemberCounts, packageOf } from './origins.js'
+import { firstMemberCounts, packageOf, sourceOf } from './origins.js'
 
 /** The members of a class that a library has defined, and that show something without arguments. */
 interface Members {
   /** The name of the package. It is empty if there are no such members. */
   readonly library: string
   readonly byName: ReadonlyMap<string, Function>
-  /** Those that the library has added while the program ran. Only these are state; another version may lack any other. */
+  /** Those that the library has added while the program ran. Another version of it may lack any other. */
   readonly late: readonly string[]
+  /** The hash of the file with the first member. A program that has the same file must have all members. */
+  readonly hash: string
 }
 
 /** Says whether an object is a part of the state. Such a one is carried and compared by itself, so a view only mentions it. */
@@ -58,7 +60,7 @@ export function membersOf(value: object): Members {
       library ||= place
     }
   }
-  const members = { library, byName, late }
+  const members = { library, byName, late, hash: sourceOf([...byName.values()][0])?.hash ?? '' }
   membersByPrototype.set(prototype, members)
   return members
 }

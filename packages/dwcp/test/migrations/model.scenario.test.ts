@@ -168,5 +168,7 @@ test.each(runs)('random steps with the seed %i (sleeps: %s)', { timeout: 600_000
     else if (other === 'wait') await host.wait?.(pick([20, 60]))
     else await discard(other)
   }
+  // These are seldom drawn, and few sequences run on a node.
+  for (const how of host.revert ? (['revert', 'backup', 'disk'] as const) : []) await discard(how)
   for (const name of [...FIRST_NAMES, ...NAMES]) await look(name)
 })

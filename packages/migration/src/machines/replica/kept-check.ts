@@ -35,18 +35,23 @@ export class KeptCheck {
   async verify({ depth, isOrdered }: CopyCheck): Promise<CopyVerdict> {
     const { files, inTurn, open } = this.#parts
     const token = this.token
-    const { fault, watch, isJournalLost } = await inTurn(async () => {
-      const current = open()?.watch ?? new FileWatch(await files())
+    const { directory, fault, watch, isJournalLost } = await inTurn(async () => {
+      const place = await files()
+      const current = open()?.watch ?? new FileWatch(place)
       const found = await current.look()
       // The disks have all that the journal had, so it is enough to sync them.
       const isLost = found === undefined && (await open()?.isJournalLost()) === true
       if (isLost) await open()?.settle()
-      return { fault: found?.fault, watch: current, isJournalLost: isLost }
+      return { directory: place.directory, fault: found?.fault, watch: current, isJournalLost: isLost }
     })
     const { writtenMs } = watch
     if (isJournalLost) return { writtenMs, fault: 'its journal or its record was gone or cut', isRepaired: true }
-    const tables = fault === undefined && depth === 'bytes' && isOrdered && open() === undefined ? await watch.checkTables(true) : undefined
-    return { writtenMs, fault: token === this.token ? (fault ?? tables) : undefined }
+    const isRead = fault === undefined && depth === 'bytes' && isOrdered && open() === undefined
+    const tables = isRead ? watch.checkTables(true) : Promise.resolve(undefined)
+    await Promise.allSettled([tables])
+    // A catch-up may have renamed the directory meanwhile, as just after a move. Its owner then has the copy checked.
+    const isSameCopy = await inTurn(async () => token === this.token && (await files()).directory === directory)
+    return { writtenMs, fault: isSameCopy ? (fault ?? (await tables)) : undefined }
   }
 
   async answer(token: string, question: Exclude<CheckQuestion, { readonly step: 'exists' }>): Promise<CheckAnswer> {

@@ -1,5 +1,6 @@
 // QEMU copies each write of the guest to a small NBD server in the node, and completes it only when that has answered.
 
+import { setMaxListeners } from 'node:events'
 import type { Socket } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
 import { type LinkedAbort, onAbort } from '@dwcp/base'
@@ -47,6 +48,8 @@ export async function tapWrites(
 ): Promise<() => Promise<void>> {
   const { qmp } = qemu
   const { signal } = ending
+  // Each disk listens to it several times.
+  setMaxListeners(0, signal)
   const jobs = disks.map((_, index) => tapNode(index))
   const fail = (error: unknown): void => ending.abort(error)
   const trims = disks.map(({ size }, index) => hold && new Trims(qemu, { index, sizeBytes: size }, hold, signal))

@@ -101,8 +101,14 @@ test('a target whose disk is full says so, also for a machine that needs no room
   if (!limitRoom(b, 1)) skip('this process may not mount')
   await writeFile(join(dirname(b.directory), 'filler'), Buffer.alloc(1 << 20))
   await start(a)
-  await expect(a.node.migrate('vm', 'b')).rejects.toMatchObject({
-    message: expect.stringMatching(/there is no room for vm: the disk of .* is full/),
-    details: { peerCode: 'ERR_MACHINE_NO_ROOM' },
-  })
+  await expect(a.node.migrate('vm', 'b')).rejects.toThrow('the disk of b is full: make room')
+})
+
+test('a source whose disk is full says so, and its guest runs on', PATIENT, async ({ skip }) => {
+  const [a, b] = await twoSites({ definition: { disks: [] } })
+  if (!limitRoom(a, 1)) skip('this process may not mount')
+  await start(a)
+  await expect(writeFile(join(dirname(a.directory), 'filler'), Buffer.alloc(1 << 20))).rejects.toThrow('ENOSPC')
+  await expect(a.node.migrate('vm', b.node.id, { downtimeMs: 10_000 })).rejects.toThrow(/vm cannot move, since the disk of .* is full/)
+  expect(await a.status()).toBe('running')
 })

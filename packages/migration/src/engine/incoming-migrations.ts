@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
+import { Deferred, isSystemError, LinkedAbort, onAbort, unlessLate } from '@dwcp/base'
 import {
   DwcpError,
   type Grant,
@@ -223,6 +223,10 @@ export class IncomingMigrations {
       ])
       abort.signal.throwIfAborted()
       return await prepare(driver, abort.signal)
+    } catch (cause) {
+      // Any of several small records may meet this, whatever room the workload itself needs.
+      if (!isSystemError(cause, 'ENOSPC', 'EDQUOT')) throw cause
+      throw new DwcpError('ERR_MIGRATION_REFUSED', `the disk of ${self} is full: make room in its data directory`, { cause })
     } finally {
       this.#preparing.delete(workload)
       preview.resolve(undefined)

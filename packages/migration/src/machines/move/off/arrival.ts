@@ -1,13 +1,4 @@
-import { isSystemError } from '@dwcp/base'
-import {
-  type Digest,
-  type Grant,
-  type HostedWorkload,
-  type HostingTarget,
-  type PageSink,
-  type StateChunk,
-  type WorkloadManifest,
-} from '@dwcp/interface'
+import type { Digest, Grant, HostedWorkload, HostingTarget, PageSink, StateChunk, WorkloadManifest } from '@dwcp/interface'
 import { arrivingLineage, readLineage } from '../../disks/lineage.js'
 import { machineError } from '../../errors.js'
 import type { ReplicaDisks } from '../../primary/linked-disks.js'
@@ -42,16 +33,29 @@ export class Arrival implements HostingTarget {
     return this.#target.replies
   }
 
-  prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
-    // Disks that need no room pass its check, but their records are written all the same.
-    return this.#prepare(manifest, onLikely).catch((error: unknown) => {
-      if (!isSystemError(error, 'ENOSPC', 'EDQUOT')) throw error
+  async prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
+    const lineage = arrivingLineage(manifest)
+    const files = this.#site.filesOf(manifest.workload)
+    const [mark, own] = await Promise.all([files.readMark(), readLineage(files)])
+    if (mark !== undefined && own !== undefined && lineage.replaces.includes(own.identity) && files.hasDisks) {
+      const message = `the target has a copy of the disks that ${lineage.id} had before it got blank or forced ones, which may be the last`
       throw machineError(
-        'ERR_MACHINE_NO_ROOM',
-        `there is no room for ${manifest.workload}: the disk of ${this.#site.directory} is full`,
-        error,
+        'ERR_MACHINE_DISKS',
+        `${message}. If it is no longer needed, delete it: dwcp delete-disks ${lineage.id} --on <target>`,
       )
-    })
+    }
+    // A crash can leave the outcome of a move unmarked. If the same disks now come from another node, they went on there.
+    const isOutdated = mark !== undefined && own?.identity === lineage.identity && own.generation <= lineage.generation
+    const run = isOutdated ? mark.run : manifest.requires['run']
+    if (manifest.version === OFF_FORMAT_VERSION) {
+      this.#target = new OffTarget(this.#site, lineage, run)
+      return this.#target.prepare(manifest)
+    }
+    if (isOutdated && mark.disks !== 'copy') {
+      using _claim = this.#site.claim(manifest.workload)
+      await files.writeMark({ ...mark, run: manifest.requires['run'] })
+    }
+    await this.#running.prepare(manifest, onLikely)
   }
 
   import(chunks: AsyncIterable<StateChunk>): Promise<Digest> {
@@ -80,30 +84,5 @@ export class Arrival implements HostingTarget {
 
   detach(): Promise<void> {
     return this.#target.detach()
-  }
-
-  async #prepare(manifest: WorkloadManifest, onLikely?: () => void): Promise<void> {
-    const lineage = arrivingLineage(manifest)
-    const files = this.#site.filesOf(manifest.workload)
-    const [mark, own] = await Promise.all([files.readMark(), readLineage(files)])
-    if (mark !== undefined && own !== undefined && lineage.replaces.includes(own.identity) && files.hasDisks) {
-      const message = `the target has a copy of the disks that ${lineage.id} had before it got blank or forced ones, which may be the last`
-      throw machineError(
-        'ERR_MACHINE_DISKS',
-        `${message}. If it is no longer needed, delete it: dwcp delete-disks ${lineage.id} --on <target>`,
-      )
-    }
-    // A crash can leave the outcome of a move unmarked. If the same disks now come from another node, they went on there.
-    const isOutdated = mark !== undefined && own?.identity === lineage.identity && own.generation <= lineage.generation
-    const run = isOutdated ? mark.run : manifest.requires['run']
-    if (manifest.version === OFF_FORMAT_VERSION) {
-      this.#target = new OffTarget(this.#site, lineage, run)
-      return this.#target.prepare(manifest)
-    }
-    if (isOutdated && mark.disks !== 'copy') {
-      using _claim = this.#site.claim(manifest.workload)
-      await files.writeMark({ ...mark, run: manifest.requires['run'] })
-    }
-    await this.#running.prepare(manifest, onLikely)
   }
 }

@@ -1,4 +1,4 @@
-import { Deferred, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
+import { Deferred, isSystemError, LinkedAbort, messageOf, unlessAborted } from '@dwcp/base'
 import {
   type Digest,
   type ExportControl,
@@ -227,6 +227,12 @@ export class MachineSource {
       return machineError('ERR_MACHINE_QEMU', `${id} has ended while it was moving: ${why}`, error)
     }
     if (isDwcpError(error)) return error
+    if (isSystemError(error, 'ENOSPC', 'EDQUOT'))
+      return machineError(
+        'ERR_MACHINE_QEMU',
+        `${id} cannot move, since the disk of ${this.#parts.files.directory} is full: make room`,
+        error,
+      )
     const why = typeof reason === 'string' ? reason : messageOf(error)
     return machineError('ERR_MACHINE_QEMU', `${id} could not be read, and runs on here: ${why}`, error)
   }

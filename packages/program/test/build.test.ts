@@ -4,7 +4,7 @@ import { buildProgram, Feed, isProgramSource } from '../src/index.ts'
 import { buildText, Host } from './host.ts'
 
 const CLASS = 'export default class {}'
-const sourceOf = (module: Uint8Array): string | undefined => /"source":"(\w{64})"/.exec(Buffer.from(module.subarray(-100)).toString())?.[1]
+const sourceOf = (module: Uint8Array): string | undefined => /"source":"(\w{64})"/.exec(Buffer.from(module.subarray(-300)).toString())?.[1]
 
 test('the same files give the same bytes wherever they lie, and an imported file counts as source', async () => {
   const main = `import page from './page.html'\nexport default class { page() { return [page, \`a;\n    return b\`, ['Readable', 'Stream'].join('') in globalThis] } }`

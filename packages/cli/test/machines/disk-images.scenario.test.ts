@@ -94,7 +94,7 @@ test.runIf(hasQemu)('a definition and its pending change outlast a move, a failo
 
   await on('a', 'stop', 'db', '--timeout', '0s')
   await on('a', 'start', '--machine', 'db', '--no-durable')
-  expect(argumentsOf(node)).toMatch(/-smp 2 -m 49160K.*serial=root.*serial=data/)
+  expect(argumentsOf(node)).toMatch(/-smp 2 -m 49152K.*serial=root.*serial=data/)
   expect(argumentsOf(node)).not.toContain('logs')
   expect(readdirSync(`${folderOf(node)}.saved`)).toEqual([expect.stringContaining('disk-logs.qcow2')])
   expect(await on(node, 'ps')).not.toContain('pending')
@@ -111,7 +111,7 @@ test.runIf(hasQemu)('a definition and its pending change outlast a move, a failo
   await expect(on('a', 'delete-disks', 'db', '--yes')).rejects.toThrow('kept an old copy of db on c')
   await on(node, 'backup', 'restore', '--from', join(home, 'backups'), '--workload', 'db', '--yes')
   await on(node, 'start', 'db')
-  expect(argumentsOf(node)).toMatch(/49160K.*serial=data/)
+  expect(argumentsOf(node)).toMatch(/49152K.*serial=data/)
   expect(read(node, 'disk-data')).toMatch(/^d{4096}/)
   expect(leaks()).toEqual([])
   expect(await on('a', 'audit', 'list', '--json')).not.toContain(PASSWORD)
@@ -139,7 +139,7 @@ test.runIf(hasQemu)('a spec makes a machine, keeps its cloud-init as a secret, a
   await expect.poll(() => on('a', 'explain', 'db'), WAIT).toContain('at its next start')
   await on('a', 'stop', 'db', '--timeout', '0s')
   await on('a', 'start', 'db')
-  expect(argumentsOf(node)).toMatch(/49160K.*serial=data/)
+  expect(argumentsOf(node)).toMatch(/49152K.*serial=data/)
   expect(read(node, 'cloud-init') === seed).toBe(true)
 
   await apply('two', { memory: '48MiB', disks: ['data:2MiB'] })

@@ -326,7 +326,7 @@ describe.skipIf(host.problem !== undefined)('a durable machine', { timeout: 90_0
     await whole(replica)
     expect(await qemuImg('compare', '-U', replica.disk, join(a.definitions, 'expected.raw'))).toContain('identical')
     // A trim is not seen while the new owner still puts its filters in place.
-    await answer(replica)
+    await expect.poll(async () => JSON.stringify(await replica.monitor('query-named-block-nodes')), SOON).toContain('dwcp-trims-')
     await replica.onDisk('discard 0 4M')
     await expect.poll(() => roomOf(replica.disk), SOON).toBeLessThan(2 * MIB)
   })

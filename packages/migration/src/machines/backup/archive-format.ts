@@ -232,8 +232,8 @@ export class ArchiveReader implements AsyncDisposable {
       yield { disk: index, piece }
   }
 
-  /** Yields where the pieces of a stored snapshot are, and reads as few of their bytes as it can. Call it before any other method. */
-  async *placedPieces(isVerified: boolean): AsyncGenerator<{ readonly disk: number; readonly piece: PlacedPiece }, void, undefined> {
+  /** Yields where the pieces of a stored snapshot are. Call it before any other method. */
+  async *placedPieces(): AsyncGenerator<{ readonly disk: number; readonly piece: PlacedPiece }, void, undefined> {
     let hashedBytes = 0
     // It ends with the archive at the latest.
     for (let atBytes = this.#headBytes + RECORD_BYTES; ; atBytes += RECORD_BYTES) {
@@ -247,7 +247,7 @@ export class ArchiveReader implements AsyncDisposable {
       await this.#skip(range.lengthBytes)
       atBytes += range.lengthBytes
       // Hashing all at the end could not be interrupted.
-      if (!isVerified || !(this.#input instanceof FileInput) || atBytes - hashedBytes < HASH_STEP_BYTES) continue
+      if (!(this.#input instanceof FileInput) || atBytes - hashedBytes < HASH_STEP_BYTES) continue
       await this.#input.catchUp()
       hashedBytes = atBytes
     }

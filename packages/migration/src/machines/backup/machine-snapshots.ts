@@ -7,7 +7,6 @@ import { ignoring, isSystemError, KeyedSerialQueue, messageOf, syncDirectory, wr
 import { type ArchiveSink, isDwcpError, type Snapshot, type SnapshotOrder, type SnapshotStore, type WorkloadId } from '@dwcp/interface'
 import { DiskRoom, mib } from '../disks/disk-room.js'
 import { machineError } from '../errors.js'
-import { stampOf } from '../file-content.js'
 import { machineDirectory } from '../machine-files.js'
 import { type ArchivedDisk, type ArchiveHead, ArchiveReader, type Batch, writeArchive } from './archive-format.js'
 import { invalid } from './archive-input.js'
@@ -33,15 +32,12 @@ const FILE = /^([0-9a-f-]{36})\.(?:(.+)\.snapshot|deleted)$/
 const STEP_BYTES = 8 << 20
 /** A snapshot leaves so much free, since a file system that runs full pauses each guest that writes. */
 const SPARE_BYTES = 64 << 20
-const MAX_REMEMBERED = 4096
 
 /** Keeps snapshots in `.snapshots` of the folder of machines. They are apart from the disks, so no move, replica or backup sees them. */
 export class MachineSnapshots implements SnapshotStore {
   readonly #directory: string
   readonly #folder: string
   readonly #turns = new KeyedSerialQueue<WorkloadId>()
-  /** The stamps of the files that were written or verified. A new snapshot builds on those without reading them again. */
-  readonly #sound = new Set<string>()
   /** What was wrong with a file when it was last read, by its state. */
   readonly #damage = new Map<string, string>()
 
@@ -64,7 +60,7 @@ export class MachineSnapshots implements SnapshotStore {
       const notes: string[] = []
       const candidate = links.find((link) => wanted !== undefined && link.name === wanted)
       await using content = new SnapshotContent()
-      const parent = await this.#load(content, candidate, links, { isTrusting: true, signal }).then(
+      const parent = await this.#load(content, candidate, links, signal).then(
         () => candidate,
         (error: unknown) => {
           if (!isDwcpError(error, 'ERR_MACHINE_SNAPSHOT')) throw error
@@ -92,7 +88,7 @@ export class MachineSnapshots implements SnapshotStore {
     return this.#inTurn(id, signal, async (links) => {
       const link = named(links, id, name)
       await using content = new SnapshotContent()
-      await this.#load(content, link, links, { isTrusting: false, signal })
+      await this.#load(content, link, links, signal)
       if (link.head === undefined) throw invalid('its head cannot be read')
       const { disks } = link.head
       const isNeeded = ({ file, isUnwritten }: Extent, { base }: ArchivedDisk): boolean =>
@@ -102,7 +98,7 @@ export class MachineSnapshots implements SnapshotStore {
         for (const { lengthBytes } of extents) contentBytes += lengthBytes
       const head = { ...link.head, state: undefined, since: undefined, snapshot: undefined, contentBytes }
       await sink(streamOf(head, content.batches(disks, isNeeded, signal)), signal)
-      if (isRestore) await this.#setUsed(link.path, Date.now())
+      if (isRestore) await setUsed(link.path, Date.now())
     })
   }
 
@@ -138,38 +134,33 @@ export class MachineSnapshots implements SnapshotStore {
 
   async #merge(id: WorkloadId, parent: Link, child: Link, signal: AbortSignal): Promise<void> {
     await using content = new SnapshotContent()
-    for (const { path } of [parent, child]) await content.add(path, { verifies: true, signal })
+    for (const { path } of [parent, child]) await content.add(path, signal)
     if (parent.head === undefined || child.head === undefined) throw invalid('its head cannot be read')
     const head = { ...child.head, since: parent.head.since }
     const batches = content.batches(head.disks, ({ isUnwritten }) => !isUnwritten || head.since !== undefined, signal)
     await this.#write(id, child.path, { head, batches, signal })
-    await this.#setUsed(child.path, child.usedMs)
+    await setUsed(child.path, child.usedMs)
   }
 
-  /** Adds a snapshot and those on which it builds to `content`. @throws `ERR_MACHINE_SNAPSHOT` if one is damaged */
-  async #load(
-    content: SnapshotContent,
-    link: Link | undefined,
-    links: readonly Link[],
-    { isTrusting, signal }: { readonly isTrusting: boolean; readonly signal: AbortSignal },
-  ): Promise<void> {
+  /**
+   * Verifies a snapshot and those on which it builds, and adds them to `content`. No earlier verdict counts, since a medium rots without
+   * a trace in a file's times.
+   * @throws `ERR_MACHINE_SNAPSHOT` if one is damaged
+   */
+  async #load(content: SnapshotContent, link: Link | undefined, links: readonly Link[], signal: AbortSignal): Promise<void> {
     if (link === undefined) return
     const damaged = (why: string): Error => machineError('ERR_MACHINE_SNAPSHOT', `the snapshot ${link.name} is damaged: ${why}`)
     const chain = chainOf(link, links)
     const problem = problemOf(chain)
     if (problem !== undefined) throw damaged(problem)
     for (const { path, state } of chain) {
-      const stamp = await keyOf(path)
-      const verifies = !(isTrusting && this.#sound.has(stamp))
-      await content.add(path, { verifies, signal }).catch((error: unknown) => {
+      await content.add(path, signal).catch((error: unknown) => {
         if (!isDwcpError(error, 'ERR_MIGRATION_STATE_INVALID') && !isSystemError(error, 'EIO')) throw error
-        this.#sound.delete(stamp)
         const why = `${path}: ${messageOf(error)}`
         this.#damage.set(state, why)
         throw damaged(why)
       })
       this.#damage.delete(state)
-      this.#remember(stamp)
     }
   }
 
@@ -203,18 +194,6 @@ export class MachineSnapshots implements SnapshotStore {
     await mkdir(dirname(path), { recursive: true, mode: 0o700 })
     await rename(part, path)
     for (const directory of [dirname(path), this.#folder, this.#directory]) await syncDirectory(directory)
-    this.#remember(await keyOf(path))
-  }
-
-  /** Call it only for a file that has just been verified or written. */
-  async #setUsed(path: string, usedMs: number): Promise<void> {
-    await utimes(path, new Date(usedMs), new Date(usedMs))
-    this.#remember(await keyOf(path))
-  }
-
-  #remember(stamp: string): void {
-    if (this.#sound.size >= MAX_REMEMBERED) this.#sound.clear()
-    this.#sound.add(stamp)
   }
 
   #folderOf(id: WorkloadId): string {
@@ -230,7 +209,7 @@ export class MachineSnapshots implements SnapshotStore {
 }
 
 const namesIn = async (folder: string): Promise<readonly string[]> => (await readdir(folder).catch(ignoring('ENOENT'))) ?? []
-const keyOf = async (path: string): Promise<string> => JSON.stringify(await stampOf(path))
+const setUsed = (path: string, usedMs: number): Promise<void> => utimes(path, new Date(usedMs), new Date(usedMs))
 
 /** A snapshot has no files, and its pieces pass through JavaScript, so no pipe is offered. */
 function streamOf(head: ArchiveHead, batches: AsyncIterable<Batch>): AsyncIterable<Uint8Array> {

@@ -28,16 +28,16 @@ export class SnapshotContent implements AsyncDisposable {
   /** For each disk by its name, and each MiB of that, the extents in their order. So a change costs the same on a disk of any size. */
   readonly #disks = new Map<string, Map<number, readonly Extent[]>>()
 
-  /** Lays the next archive of the chain over those before it. @throws `ERR_MIGRATION_STATE_INVALID` */
-  async add(path: string, { signal, verifies }: { readonly verifies: boolean; readonly signal: AbortSignal }): Promise<void> {
+  /** Verifies the next archive of the chain, and lays it over those before it. @throws `ERR_MIGRATION_STATE_INVALID` */
+  async add(path: string, signal: AbortSignal): Promise<void> {
     const file = await open(path, 'r')
     this.#files.push(file)
     await using archive = await ArchiveReader.open(bytesOfFile(path))
-    for await (const { disk, piece } of archive.placedPieces(verifies)) {
+    for await (const { disk, piece } of archive.placedPieces()) {
       signal.throwIfAborted()
       this.put(archive.head.disks[disk]?.name ?? '', piece.atBytes === undefined ? piece : { ...piece, file })
     }
-    if (verifies) await archive.finish()
+    await archive.finish()
   }
 
   put(disk: string, extent: Extent): void {

@@ -58,7 +58,6 @@ test.skipIf(problem !== undefined)(
       await expect(rawOf('b', 'db', 'disk-logs')).rejects.toThrow('No such file')
       expect(await rawOf('b', 'db', 'cloud-init')).toBe(seeds[0])
 
-      // A node that drains gets no further snapshot.
       expect(await on('b', 'snapshot take db two')).toMatch(/ on b\n/)
       expect(await on('b', 'snapshot delete db one')).toBe('deleted the snapshot one of db on a\n')
     } finally {

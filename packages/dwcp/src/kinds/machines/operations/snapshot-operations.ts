@@ -31,7 +31,7 @@ const Listed = v.object({
 export const SNAPSHOT_OPERATIONS: Operations = {
   'snapshot.take': operation({
     summary:
-      'Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It stores what has changed since the last one, on the node that has that. `name` defaults to the time. Events `{ readBytes }` show the progress.',
+      'Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It is stored on the node of the machine, with only what has changed since the last one there. `name` defaults to the time. Events `{ readBytes }` show the progress.',
     ...DEPLOY,
     tenants: 'confined',
     args: v.object({ workload: Text, name: v.optional(SnapshotName), description: v.optional(v.pipe(v.string(), v.maxLength(256))) }),
@@ -150,12 +150,12 @@ async function take(
   const most = context.role && context.tenant ? MAX_SNAPSHOTS_OF_TENANT : MAX_SNAPSHOTS
   if (snapshots.length >= most)
     throw snapshotError(workload, `${workload} has ${snapshots.length} snapshots, and ${most} are allowed: delete one first`)
-  const { rules } = context.context
+  const { domains, rules } = context.context
   await rules.refresh(workload, context.signal)
-  const nodes = context.fleet.view.nodes()
-  // A node that is being emptied may be gone tomorrow.
+  // A node outside the trusted domain is not asked for snapshots, so those of its machine are added where the others are.
   const takesMore = (node: NodeId): boolean =>
-    node === from || (rules.whyNotOn(workload, node) === undefined && !nodes.some(({ id, isDraining }) => id === node && isDraining))
+    node === from ||
+    (domains.isUntrusted(from) && rules.whyNotOn(workload, node) === undefined && !context.fleet.view.metadata(node)?.isDraining)
   const [parent] = snapshots
     .filter(({ isOfFormerDisks, node, problem }) => !isOfFormerDisks && problem === undefined && takesMore(node))
     .sort((one, other) => other.usedMs - one.usedMs)

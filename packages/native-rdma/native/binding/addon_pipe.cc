@@ -116,11 +116,12 @@ void ExportRuns(Exports& exports) {
     return StartRun(env, pipe, [=, sink = std::move(*sink)] { return pipe->Receive(*sink, uses_baseline, image.get()); });
   });
   exports.Call("pipeCopy", [](Napi::Env env, const HeldPipe& pipe, HeldSource* source, Napi::Value given, size_t threads, int duration_ms,
-                              bool gives_way) {
+                              bool gives_way, bool runs_behind) {
     HeldSink sink = given.IsExternal() ? std::move(*From<HeldSink*>(given)) : nullptr;
     return StartRun(env, pipe, [=, source = std::move(*source), sink = std::move(sink)] {
       // The further threads inherit this.
-      if (gives_way) GiveWay();
+      if (runs_behind) RunBehindOthers();
+      else if (gives_way) GiveWay();
       return pipe->Copy(*source, sink.get(), threads, duration_ms);
     });
   });

@@ -26,6 +26,7 @@ export interface PipeAddon {
     threads: number,
     durationMs: number,
     givesWay: boolean,
+    runsBehind: boolean,
   ): Promise<Uint8Array>
   memorySource(lent: number, pages: Uint32Array): SourceHandle
   memorySink(lent: number, endPage: number): SinkHandle

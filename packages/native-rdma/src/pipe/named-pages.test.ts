@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto'
+import { readdirSync } from 'node:fs'
 import { mkdtemp, open, rm, writeFile } from 'node:fs/promises'
-import { tmpdir } from 'node:os'
+import { getPriority, tmpdir } from 'node:os'
 import { join } from 'node:path'
+import { setImmediate } from 'node:timers/promises'
 import { describe, expect, onTestFinished, test } from 'vitest'
 import { loadBlake3 } from '../hash.ts'
 import { copyRuns, namingSource, openPlacedPages, pipeBackend } from '../pipe.ts'
@@ -33,6 +35,23 @@ describe.skipIf(pipeBackend().kind !== 'native')('the names of pages', () => {
     const indexes = [...Array.from({ length: 131 }, (_, index) => (index % 7 === 0 ? 199 - index : index)), 199, 200, 5000]
     const expected = indexes.map((index) => nameOf(index < 200 ? pageAt(index) : Buffer.alloc(PAGE)))
     expect((await namesOf(indexes)).toString('hex')).toBe(Buffer.concat(expected).toString('hex'))
+  })
+
+  test.skipIf(process.platform !== 'linux' || getPriority() > 14)('are made behind other threads if that is asked for', async () => {
+    await using zeros = await open('/dev/zero')
+    const pages = new Uint32Array(1 << 15).map((_, index) => index)
+    const before = readdirSync('/proc/self/task')
+    const seen = new Set<number>()
+    const runs = copyRuns(namingSource(zeros.fd, new Float64Array(pages.length), key), undefined, { pages, runsBehind: true })
+    const run = runs.next()
+    while (!(await Promise.race([run, setImmediate()])))
+      // The thread may have ended since.
+      for (const thread of readdirSync('/proc/self/task').filter((each) => !before.includes(each)))
+        await Promise.resolve(Number(thread))
+          .then((id) => seen.add(getPriority(id)))
+          .catch(() => undefined)
+    await runs.return()
+    expect(seen).toContain(getPriority() + 5)
   })
 
   test('are taken once, and only for pages that the source expects', () => {

@@ -47,6 +47,8 @@ export interface CopyOptions {
   readonly threads?: number
   /** Whether somebody waits for the copy, so that its threads do not give way to others. @defaultValue false */
   readonly isUrgent?: boolean
+  /** Whether each thread takes only a third of a busy thread's share, even if the copy is urgent. @defaultValue false */
+  readonly runsBehind?: boolean
   readonly signal?: AbortSignal | undefined
 }
 
@@ -99,13 +101,13 @@ export function openPipe({ each, isLocal }: Lanes): Pipe {
 export async function* copyRuns(
   source: PageSource,
   sink: PageSink | undefined,
-  { isUrgent = false, pages, signal, threads = Math.min(availableParallelism(), DEFAULT_THREADS) }: CopyOptions,
+  { isUrgent = false, pages, runsBehind = false, signal, threads = Math.min(availableParallelism(), DEFAULT_THREADS) }: CopyOptions,
 ): AsyncGenerator<RunResult, void, undefined> {
   checkInteger('threads', threads, 1, MAX_THREADS)
   using pipe = new NativePipe()
   using _abort = onAbort(signal, () => pipe[Symbol.dispose]())
   for (let left = firstRunOf(pages, pages?.length); left.length > 0; ) {
-    const result = await pipe.copy(source, sink, { pages: left, threads, isUrgent }).finally(() => signal?.throwIfAborted())
+    const result = await pipe.copy(source, sink, { pages: left, threads, isUrgent, runsBehind }).finally(() => signal?.throwIfAborted())
     left = left.subarray(result.pages.length)
     yield result
   }
@@ -146,13 +148,13 @@ class NativePipe implements Pipe {
   async copy(
     source: PageSource,
     sink: PageSink | undefined,
-    { isUrgent, pages, threads }: Required<Omit<CopyOptions, 'signal'>>,
+    { isUrgent, pages, runsBehind, threads }: Required<Omit<CopyOptions, 'signal'>>,
   ): Promise<RunResult> {
     const from = ownSource(source)
     const to = sink && ownSink(sink)
     const addon = this.#addon
     const start = (held: NativeHandle<'pipe'>): Promise<Uint8Array> =>
-      addon.pipeCopy(held, from.open(addon, firstRunOf(pages)), to?.open(addon), threads, RUN_MS, !isUrgent)
+      addon.pipeCopy(held, from.open(addon, firstRunOf(pages)), to?.open(addon), threads, RUN_MS, !isUrgent, runsBehind)
     const result = await this.#run(to === undefined || to.refusal === plainError ? from.refusal : to.refusal, start)
     from.onRead?.(result.pages)
     to?.onWritten?.(result.pages)

@@ -1,7 +1,7 @@
 import { availableParallelism } from 'node:os'
 import { PAGE_BYTES } from '../../stream/stream-format.js'
 
-/** How many threads look at the same time. */
+/** How many threads look at the same time. They run behind others, since they would leave a guest and its replica hardly a processor. */
 export const LOOKING_THREADS: number = Math.min(availableParallelism(), 8)
 /** So many pages are looked at in any case, since fewer say little about a rate. */
 const FIRST_PAGES = 1 << 15

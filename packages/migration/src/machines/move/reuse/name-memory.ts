@@ -187,7 +187,7 @@ export class NamedMemory implements Disposable {
       for (let first = 0; first < blockPages && budget.isLeft; first += STEP_PAGES) {
         const { bytesRead } = await map.read(entries, 0, 8 * Math.min(STEP_PAGES, blockPages - first), 8 * (address / PAGE_BYTES + first))
         const pages = presentPages(entries.subarray(0, bytesRead), firstPage + first, sharing)
-        for await (const run of copyRuns(this.#memory, undefined, { pages, isUrgent: true, signal })) {
+        for await (const run of copyRuns(this.#memory, undefined, { pages, runsBehind: true, signal })) {
           budget.spend(run.pages.length, (run.stageMs.end + run.stageMs.hash) / LOOKING_THREADS)
           budget.risk(run.pages.length)
           yield filtered(run, (one, other) => one !== firstOfZeros || other !== secondOfZeros)

@@ -91,7 +91,7 @@ async function* readWhole(file: FileHandle, signal: AbortSignal): AsyncGenerator
 }
 
 async function* readRows(file: FileHandle, pages: Uint32Array, signal: AbortSignal): AsyncGenerator<Row> {
-  for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, isUrgent: true, signal }))
+  for await (const run of copyRuns(fileSource(file.fd, 0), undefined, { pages, runsBehind: true, signal }))
     yield { hints: hintsOf(run.hashes), offsetOf: (index) => (run.pages[index] ?? 0) * PAGE_BYTES, wasRead: true }
 }
 

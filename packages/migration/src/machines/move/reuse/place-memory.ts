@@ -56,7 +56,7 @@ export async function* placeMemory(parts: PlacingParts): AsyncGenerator<Uint8Arr
     const end = Math.min(first + WINDOW_PAGES, pages.length)
     for (const [index, { file, kind }] of sourceFiles.entries()) {
       const found = foundOn(index + 1, finds, pages, { first, end })
-      for await (const run of copyRuns(namingSource(file.fd, found.offsets, key), sink, { pages: found.pages, isUrgent: true, signal })) {
+      for await (const run of copyRuns(namingSource(file.fd, found.offsets, key), sink, { pages: found.pages, runsBehind: true, signal })) {
         budget.spend(run.pages.length, (run.stageMs.hash + (run.waitedMs ?? 0)) / LOOKING_THREADS)
         budget.save(run.pages.length)
         yield Buffer.concat([Uint8Array.of(REPLY[kind]), bytesOf(run.pages), run.hashes])

@@ -190,10 +190,10 @@ export class MachineSource {
         yield chunk
         control.signal.throwIfAborted()
       }
-      const left = await readDisks(qemu.qmp, definition)
+      // The mark only says what the replicas have, so it may travel while the machine is checked.
+      const [, left] = await Promise.all([replica?.handOver(digest.value()), readDisks(qemu.qmp, definition)])
       requireSentSizes(left, definition)
       await requireStillMovable(qemu.qmp, record, this.#drives, left)
-      await replica?.handOver(digest.value())
       this.readyToLeave = replica && passGate(replica, control.signal, link)
       // The engine waits for it, unless the move has failed otherwise.
       this.readyToLeave?.catch(() => undefined)

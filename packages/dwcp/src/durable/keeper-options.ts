@@ -36,6 +36,7 @@ export function keeperOptions(
     hasFailedDisk: (node) => peers.hasFailedDisk(node),
     probeDisks,
     isStuck: (workload) => loaded.get(workload)?.isStuck === true,
+    isHostGoingDown: () => room.isHostGoingDown,
     isMisplaced(workload, node) {
       const wanted = rules.declaredOf(workload)?.nodeLabels ?? {}
       const labels = peers.labelsOf(node)

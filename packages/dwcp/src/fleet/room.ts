@@ -30,6 +30,7 @@ export class Room {
   readonly capacity: NodeResources
   readonly labels: Labels
   isDraining = false
+  isHostGoingDown = false
   readonly #parts: RoomParts
   readonly #reserved = new Map<WorkloadId, { readonly needs: Needs; readonly untilMs: number }>()
   readonly #expected = new Map<string, Needs>()

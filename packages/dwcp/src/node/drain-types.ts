@@ -14,7 +14,8 @@ export interface DrainOptions {
   readonly timeoutMs?: number
   /**
    * Says that the host is going down, and how long each guest gets to shut down before it is powered off, up to a day. The virtual
-   * machines that do not move are shut down, and start again with the node. Close the node afterwards. @defaultValue they keep running
+   * machines that do not move are shut down, and start again on a replica or with the node. Close the node afterwards.
+   * @defaultValue they keep running
    */
   readonly shutdownTimeoutMs?: number
   /** Cancels the drain. What has moved stays where it is, and the node accepts workloads again if it did before. */

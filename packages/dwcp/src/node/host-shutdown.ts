@@ -16,11 +16,12 @@ const WARN_AT_ATTEMPT = 8
 const SKEW_MS = 3000
 /** How long the end of a guest may take after its time-out: the kill of an image's command, and the machine's last writes. */
 const POWER_OFF_MS = 15_000
-/** How long the group gets to record an end. It may have lost its majority, and then hears of it after the boot. */
+/** How long the group gets to record an end or a failover. It may have lost its majority, and then hears of it after the boot. */
 const RECORD_MS = 3000
 
 /**
- * Empties a draining node whose host is going down. The machines that the drain does not move are shut down in parallel, and stay wanted.
+ * Empties a draining node whose host is going down. The machines that the drain does not move are shut down in parallel, and stay wanted:
+ * a replica boots them, or else this node does when it is back.
  * Nothing here waits for the group or for another node without a limit, since those may be going down too.
  */
 export class HostShutdown {
@@ -39,11 +40,12 @@ export class HostShutdown {
   }
 
   async run(drain: () => Promise<DrainReport>): Promise<DrainReport> {
-    const { clock, closing, group, logger, migrator, table, view } = this.#parts
+    const { clock, closing, group, logger, migrator, room, table, view } = this.#parts
     const { only, signal, timeoutMs = 0 } = this.#options
     using over = new LinkedAbort(signal, closing)
     setMaxListeners(0, over.signal)
     logger.info({}, 'the host is shutting down, so its machines move away or shut down')
+    room.isHostGoingDown = true
     migrator.cancelArrivals(this.#reason)
     const mayMove = (id: WorkloadId): boolean => only === undefined || (only === 'durable' && table.isDurable(id))
     for (const machine of this.#machines()) if (!mayMove(machine.id)) this.#begin(machine, over.signal)
@@ -103,7 +105,7 @@ export class HostShutdown {
 
   /** @returns undefined if it has moved after all, or has failed */
   async #shutDown(machine: HostedWorkload, signal: AbortSignal): Promise<Ending | undefined> {
-    const { clock, ownership } = this.#parts
+    const { clock, options, ownership } = this.#parts
     const { id } = machine
     using ordering = new LinkedAbort(signal)
     void this.#order(id, ordering.signal)
@@ -111,8 +113,8 @@ export class HostShutdown {
     ordering.abort()
     if (end === undefined) return { workload: id, outcome: 'left' }
     if (end.kind === 'moved' || end.kind === 'failed') return undefined
-    for (let waitedMs = 0; waitedMs < RECORD_MS && ownership.known(id)?.ended === undefined; waitedMs += POLL_MS)
-      await sleepUntilAborted(clock, POLL_MS, signal)
+    const isOwn = (grant = ownership.known(id)): boolean => grant?.ended === undefined && grant?.owner === options.id
+    for (let waitedMs = 0; waitedMs < RECORD_MS && isOwn(); waitedMs += POLL_MS) await sleepUntilAborted(clock, POLL_MS, signal)
     return { workload: id, outcome: end.kind === 'exited' ? 'shut down' : 'plug pulled' }
   }
 

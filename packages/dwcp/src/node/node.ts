@@ -237,6 +237,7 @@ export function createNode(context: NodeContext, parts: NodeParts): DwcpNode {
         return await (options.shutdownTimeoutMs === undefined ? drain() : new HostShutdown(all, options).run(drain))
       } catch (error) {
         setDraining(wasDraining)
+        if (options.shutdownTimeoutMs !== undefined) room.isHostGoingDown = false
         throw error
       }
     },

@@ -28,7 +28,7 @@ export interface DurableSide {
   owned(id: WorkloadId): Grant | undefined
   review(id: WorkloadId): void
   end(id: WorkloadId, reason: string): Promise<void>
-  readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined } | undefined
+  readonly keepers: { status(id: WorkloadId): Pick<Grant, 'keepers'> | undefined; resign(id: WorkloadId): void } | undefined
   readonly loaded: {
     refusalOf(id: WorkloadId): unknown
     hosted(id: WorkloadId): HostedWorkload | undefined
@@ -194,12 +194,14 @@ export class WorkloadTable {
   }
 
   /** Ends a workload. It is stopped first, since another one may take its name as soon as its end is known. */
-  async end(id: WorkloadId, reason: string): Promise<void> {
+  async end(id: WorkloadId, reason: string, mayFailOver = false): Promise<void> {
     const entry = this.#local.get(id)
     if (entry === undefined) return this.isDurable(id) ? this.#durable?.end(id, reason) : undefined
     using _stopping = this.mark(id, 'stopping')
     await this.#free(entry)
-    await this.#recordEnd(id, reason)
+    // Without an end on record, its replicas go on as after a power cut.
+    if (mayFailOver && (this.#durable?.owned(id)?.keepers?.length ?? 0) > 1) this.#durable?.keepers?.resign(id)
+    else await this.#recordEnd(id, reason)
   }
 
   /** Keeps a workload listed when it ends, so that the caller can `end` it with a reason of its own. Disposing of the result undoes that. */

@@ -99,12 +99,28 @@ describe.skipIf(host.problem !== undefined)('when a host goes down', { timeout: 
     if (role === 'target') expect(await a.status()).toBe('running')
   })
 
-  test('a durable machine whose move takes too long shuts down', async () => {
-    const { sites } = await running({ replicas: 1 })
+  test('a durable machine whose move takes too long shuts down, and its replica boots it with its last writes', async () => {
+    const { named, sites } = await running({ replicas: 1 })
     const [a, b, c] = sites
+    const replica = named((await whole(a))[0])
     void holdMoves(b, c)
+    await a.onDisk('write -P 7 0 1M')
     expect(await goDown(a, { timeoutMs: 1000 })).toMatchObject({ moved: [], shutDown: SHUT_DOWN })
+    await expect.poll(() => lifeOn(replica), SOON).toBe('B')
+    await expectSameDisks(replica, a.directory).catch(() => expectSameDisks(replica, `${a.directory}.kept`))
+    await a.restart()
+    await whole(replica)
     expect(await lifeOn(a)).toBe('BS')
+  })
+
+  test('with the whole cluster, a replica boots the machine if its owner does not come back', async () => {
+    const { named, sites } = await running({ replicas: 1 })
+    const [a, b, c] = sites
+    const replica = named((await whole(a))[0])
+    await Promise.all(sites.map((site) => goDown(site)))
+    expect(await Promise.all(sites.map(lifeOn))).toEqual(['BS', '', ''])
+    await Promise.all([b.restart(), c.restart()])
+    await expect.poll(() => lifeOn(replica), SOON).toBe('B')
   })
 
   test.for(['goes', 'is'])('a machine that is stopped while its host %s down stays off', async (when) => {

@@ -39,6 +39,8 @@ export interface KeepersOptions {
   readonly hasFailedDisk?: (node: NodeId) => boolean
   /** Whether a workload of this node cannot go on here, so that a keeper should take over. @defaultValue none is stuck */
   readonly isStuck?: (workload: WorkloadId) => boolean
+  /** Whether this node's host is going down, so that it leaves what would outlive the node to the other keepers. @defaultValue it is not */
+  readonly isHostGoingDown?: () => boolean
   /** Resolves when a sync on each disk of this node has ended, and so not while one hangs. @defaultValue none hangs */
   readonly probeDisks?: () => Promise<unknown>
   /** @deprecated since 3.3 — it has no effect. Groups of all sizes are patient with sleepers, and `inQueue` paces the copies. */

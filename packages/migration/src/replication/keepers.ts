@@ -115,6 +115,13 @@ export class Keepers implements AsyncDisposable {
     await this.#standbys.get(workload)?.retry()
   }
 
+  /** Asks the other keepers to take over a workload that has ended here. */
+  resign(workload: WorkloadId): void {
+    this.#stopLeading(workload)
+    this.#standbys.get(workload)?.resign()
+    this.#tickSoon()
+  }
+
   /** Undefined unless this node runs the workload. */
   status(workload: WorkloadId): KeepersStatus | undefined {
     return this.#led.get(workload)?.replication.status

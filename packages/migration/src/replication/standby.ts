@@ -189,6 +189,10 @@ export class Standby {
     this.#role = 'none'
   }
 
+  resign(): void {
+    this.#role = 'failed'
+  }
+
   /** Leaves the workload to the other keepers, unless its copy is outdated. If none of them takes it, this node tries again later. */
   failed(epoch: number, error: unknown): void {
     this.#options.logger.error({ workload: this.#grant.workload, error }, 'the workload cannot resume from the disk of this node')
@@ -326,7 +330,7 @@ export class Standby {
   /** Asked only on a node that the group lists as a keeper. */
   #isTakeOverDue(stored: StoredWorkload | undefined): boolean {
     const { owner } = this.#grant
-    if (this.#nowMs < this.#retryAtMs) return false
+    if (this.#nowMs < this.#retryAtMs || (stored?.outlivesNode && this.#options.isHostGoingDown?.())) return false
     if (this.#isOwner) return true
     if (this.#isForbidden || this.#options.hasFailedDisk?.(this.#options.transport.self)) return false
     const rank = this.#keepers.filter((node) => node !== owner).indexOf(this.#options.transport.self)

@@ -313,7 +313,7 @@ export class Machine implements HostedWorkload {
       try {
         await work()
       } finally {
-        await this.replica?.close(end.kind === 'moved' ? this.#source.leftAs : undefined)
+        await this.replica?.close(end.kind === 'moved' ? this.#source.leftAs : undefined, end.kind === 'exited')
         this.#end.resolve(this.#told ?? end)
       }
     }

@@ -280,7 +280,7 @@ export class WantedMachine {
       // No final cause, so that it boots if this process ends before the restore.
       restore: encodeEnding('node-closed', `it goes back to a snapshot, and ${how}`),
     }
-    await table.end(this.#id, endings[by])
+    await table.end(this.#id, endings[by], by === 'host')
     this.#show(undefined)
     this.#answer(undefined, isClean)
   }

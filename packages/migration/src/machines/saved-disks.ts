@@ -22,8 +22,8 @@ export async function hasSoleAdditions(path: string): Promise<boolean> {
   }
 }
 
-/** Moves a disk into `<the machine's directory>.saved`, where nothing deletes it, and says so in a warning of the process. */
-export async function saveDisk(path: string, id: string, why?: string): Promise<void> {
+/** Moves a disk into `<the machine's directory>.saved`, where nothing deletes it, and says so in a warning, which it returns. */
+export async function saveDisk(path: string, id: string, why?: string): Promise<string> {
   const folder = join(dirname(dirname(path)), `${basename(dirname(path)).split('.')[0]}.saved`)
   const saved = join(folder, `${new Date().toISOString().replaceAll(':', '')}-${basename(path)}`)
   await mkdir(folder, { recursive: true, mode: 0o700 })
@@ -31,5 +31,7 @@ export async function saveDisk(path: string, id: string, why?: string): Promise<
   await rename(path, saved)
   await syncDirectory(folder)
   const message = why ?? `a copy of ${id} is no longer needed, but has snapshots or bitmaps that its replicas never got`
-  process.emitWarning(`${message}. It was saved as ${saved}: delete that file if you do not need ${why ? 'it' : 'them'}`, 'DwcpWarning')
+  const warning = `${message}. It was saved as ${saved}: delete that file if you do not need ${why ? 'it' : 'them'}`
+  process.emitWarning(warning, 'DwcpWarning')
+  return warning
 }

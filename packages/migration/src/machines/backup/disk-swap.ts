@@ -1,9 +1,11 @@
 // Restored disks are written beside a machine's directory, and take the place of its disks only when they are whole. A mark is the one
 // durable step: before it the former disks count, and from then on nothing boots until all restored files are in place.
+import { existsSync } from 'node:fs'
 import { readdir, rename, rm } from 'node:fs/promises'
-import { join } from 'node:path'
+import { basename, join } from 'node:path'
 import { syncDirectory } from '@dwcp/base'
 import { MachineFiles } from '../machine-files.js'
+import { hasSoleAdditions, saveDisk } from '../saved-disks.js'
 
 /** What the name of the directory ends with in which a machine is restored in place. */
 export const RESTORING = '.restoring'
@@ -13,23 +15,31 @@ const OUTDATED = ['bases.json', 'kept.json', 'kept.journal']
 /** Where the disks are written that are to replace those of `files`. */
 export const stageOf = (files: MachineFiles): MachineFiles => new MachineFiles(files.directory + RESTORING)
 
-/** Gives a machine the files of its stage, which must be whole and synced. */
-export async function swapDisks(files: MachineFiles): Promise<void> {
+/** Gives a machine the files of its stage, which must be whole and synced. @returns what its user has to know */
+export async function swapDisks(files: MachineFiles): Promise<readonly string[]> {
   await files.create()
   await files.writeMark({ disks: 'copy', isRestored: true })
-  await settleSwap(files)
+  return settleSwap(files)
 }
 
 /** Finishes a swap that has begun, and deletes the stage. After a crash it goes on where it was. */
-export async function settleSwap(files: MachineFiles): Promise<void> {
+export async function settleSwap(files: MachineFiles): Promise<readonly string[]> {
+  const notes: string[] = []
   const stage = stageOf(files)
   if ((await files.readMark())?.isRestored) {
     const names = await readdir(stage.directory)
-    // A disk that the machine has got since the backup would be of another moment. The former record says which those are.
+    // A disk that the archive lacks would be of another moment, but its data may be older than the archive. So may those of snapshots that
+    // QEMU has taken. The former record says which disks the machine has.
     if (names.includes('machine.json')) {
-      const restored = files.disksOf((await stage.readRecord()).definition)
-      for (const path of await files.definedDisks()) if (!restored.includes(path)) await rm(path, { force: true })
+      const { definition, id } = await stage.readRecord()
+      const restored = files.disksOf(definition)
+      for (const path of await files.definedDisks())
+        if (!restored.includes(path) && existsSync(path))
+          notes.push(await saveDisk(path, id, `${id} was restored from a time without ${basename(path)}`))
     }
+    for (const path of files.presentDisks())
+      if (names.includes(basename(path)) && (await hasSoleAdditions(path)))
+        notes.push(await saveDisk(path, '', `a restore has replaced ${basename(path)}, which has snapshots or bitmaps of QEMU`))
     for (const name of OUTDATED) await rm(join(files.directory, name), { force: true })
     await syncDirectory(files.directory)
     for (const name of names) await rename(join(stage.directory, name), join(files.directory, name))
@@ -37,4 +47,5 @@ export async function settleSwap(files: MachineFiles): Promise<void> {
     await files.removeMark()
   }
   await rm(stage.directory, { recursive: true, force: true })
+  return notes
 }

@@ -117,7 +117,7 @@ export async function restoreMachine(
     await files.remove()
     throw options.signal.reason ?? error
   }
-  if (inPlace) await swapDisks(own)
+  if (inPlace) notes.push(...(await swapDisks(own)))
   return notes
 }
 

@@ -7,17 +7,30 @@ import { isDwcpError, type WorkloadImage } from '@dwcp/interface'
 import { machineError } from '../errors.js'
 import { badImage } from './archive.js'
 
-const MAGIC = { gzip: '1f8b', zstd: '28b52ffd', xz: 'fd377a585a00' } as const
+/** The programs by the first bytes of their files. pzstd begins with a frame that is to be skipped. */
+const MAGIC: Readonly<Record<string, RegExp>> = {
+  gzip: /^1f8b/,
+  zstd: /^(28b52ffd|5.2a4d18)/,
+  xz: /^(fd377a585a00|5d0000....(ff){5})/,
+  bzip2: /^425a683.314159265359/,
+  lz4: /^(04224d18|02214c18)/,
+  lzop: /^894c5a4f000d0a/,
+  lzip: /^4c5a495001/,
+}
+const MAGIC_BYTES = 10
 
 /** The first bytes say how a file is compressed. Tools often get its media type wrong. */
 export async function compressionOf(file: WorkloadImage): Promise<string | undefined> {
   let start = ''
   for await (const piece of file.stream()) {
-    start += Buffer.from(piece.subarray(0, 6)).toString('hex')
-    if (start.length >= 12) break
+    start += Buffer.from(piece.subarray(0, MAGIC_BYTES)).toString('hex')
+    if (start.length >= 2 * MAGIC_BYTES) break
   }
-  return Object.entries(MAGIC).find(([, magic]) => start.startsWith(magic))?.[0]
+  return compressionIn(start)
 }
+
+/** As {@link compressionOf}, for the first bytes in hexadecimal. */
+export const compressionIn = (start: string): string | undefined => Object.entries(MAGIC).find(([, magic]) => magic.test(start))?.[0]
 
 /** Gives the bytes of a file as they were before it was compressed. Node 20 has only gzip, so the host's programs do the others. */
 export async function* decompressed(file: WorkloadImage, what: string): AsyncGenerator<Uint8Array> {
@@ -36,13 +49,17 @@ export async function* decompressed(file: WorkloadImage, what: string): AsyncGen
     const input = Readable.from(copies(), { objectMode: false })
     yield* compression === 'gzip' ? pipeline(input, createGunzip({ chunkSize: 1 << 20 }), () => undefined) : filtered(input, compression)
   } catch (error) {
-    failure ??= isDwcpError(error) ? error : badImage(`${what} is damaged: ${messageOf(error)}`, error)
+    // A signature behind the data cannot be told from a later part whose header is damaged.
+    const why = /incorrect header check/.test(messageOf(error))
+      ? 'has other bytes behind its gzip data. If those are a signature, as with OpenWrt, unpack it with gunzip first'
+      : `is damaged: ${messageOf(error)}`
+    failure ??= isDwcpError(error) ? error : badImage(`${what} ${why}`, error)
   }
   if (failure !== undefined) throw failure
 }
 
 async function* filtered(input: Readable, program: string): AsyncGenerator<Uint8Array> {
-  const child = spawn(program, ['-dc'], { stdio: ['pipe', 'pipe', 'ignore'] })
+  const child = spawn(program, program === 'zstd' ? ['-dc', '--long=31'] : ['-dc'], { stdio: ['pipe', 'pipe', 'ignore'] })
   await once(child, 'spawn').catch((error: unknown) => {
     throw machineError('ERR_MACHINE_HOST', `the image is compressed with ${program}, and this node lacks that program: install it`, error)
   })

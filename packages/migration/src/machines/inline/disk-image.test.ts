@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process'
+import { execFileSync, spawnSync } from 'node:child_process'
 import { randomBytes } from 'node:crypto'
 import { mkdtempSync, readFileSync, rmSync, statSync, truncateSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os'
@@ -42,7 +42,35 @@ describe.runIf((await inspectHost()).problem === undefined)('a disk image', () =
     }
   })
 
+  test.for(['pzstd -p 2', 'zstd --long=28', 'xz -T 2', 'xz --format=lzma', 'bzip2', 'lz4', 'lz4 -l', 'lzop', 'lzip'])(
+    'from %s has its bytes',
+    async (command, { skip }) => {
+      const [program = '', ...words] = command.split(' ')
+      const input = randomBytes(8192)
+      const { error, stdout } = spawnSync(program, [...words, '-c'], { input })
+      if (error) skip()
+      const { filename } = await receive(edit(create('packed', 'raw'), () => stdout))
+      expect(readFileSync(filename).equals(input)).toBe(true)
+    },
+  )
+
+  test('with lazy_refcounts is taken after a crash, unless its end is missing', async () => {
+    const path = create('lazy', 'qcow2', '-o', 'lazy_refcounts=on')
+    spawnSync('qemu-io', ['-c', 'write -P 7 0 1M', '-c', 'flush', '-c', 'sigraise 9', path])
+    expect(spawnSync('qemu-img', ['check', path]).status).toBe(2)
+    await receive(path)
+    // The second cut takes the table of the data away too.
+    for (const size of [1 << 20, 4 << 16]) {
+      truncateSync(path, size)
+      await expect(receive(path)).rejects.toThrow('damaged')
+    }
+  })
+
   test.each<[string, () => string]>([
+    ['a zip file', () => edit(create('zip', 'raw'), (bytes) => bytes.fill('PK\x03\x04', 0, 4))],
+    ['a web page', () => edit(create('page', 'raw'), () => Buffer.from('<!DOCTYPE html>'.padEnd(900)))],
+    ['compressed twice', () => edit(create('twice', 'raw'), (bytes) => gzipSync(gzipSync(bytes)))],
+    ['with gunzip first', () => edit(create('signed', 'raw'), (bytes) => Buffer.concat([gzipSync(bytes), Buffer.from('# signature')]))],
     ['as a backing file', () => create('backed', 'qcow2', ...over('raw'))],
     ['as a backing file', () => edit(create('packed', 'qcow2', ...over('raw')), (bytes) => gzipSync(bytes))],
     ['as a data file', () => create('split', 'qcow2', '-o', 'data_file=data')],

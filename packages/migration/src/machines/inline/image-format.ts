@@ -2,6 +2,7 @@
 // QEMU is told the format and never guesses it.
 import { open } from 'node:fs/promises'
 import { badImage } from '../containers/archive.js'
+import { compressionIn } from '../containers/compression.js'
 
 /** Holds the first cluster of any qcow2 image, in which its header ends. */
 const HEAD_BYTES = 2 << 20
@@ -12,6 +13,17 @@ const QCOW = { version: 4, backingOffset: 8, encryption: 32, incompatible: 72, h
 const VMDK = { capacity: 12, descriptorSector: 28, descriptorBytes: 20 * SECTOR_BYTES } as const
 const VHD = { type: 60, dynamic: 3 } as const
 const VDI = { signature: 64, type: 76, lastPlainType: 2 } as const
+/** The files that hold a disk, and would be garbage as a raw one. */
+const CONTAINERS: Readonly<Record<string, string>> = {
+  'PK\x03\x04': 'a zip file',
+  '7z\xbc\xaf\x27\x1c': 'a 7z file',
+  'Rar!\x1a\x07': 'a rar file',
+  '\x1f\x9d': 'a file of compress',
+  'VMA\0': 'a backup of Proxmox',
+  'MSWIM\0': 'a WIM file',
+  '\x3a\xff\x26\xed': 'a sparse image of Android',
+  'partclone-image': 'an image of Partclone',
+}
 const CONVERT = 'Make one file of it with: qemu-img convert -O qcow2 IMAGE NEW.qcow2'
 
 /** The name that QEMU has for the format of an image which needs no other file. @throws `ERR_MACHINE_IMAGE` */
@@ -29,7 +41,11 @@ export async function formatOfImage(path: string): Promise<string> {
   if (/^\s*(# Disk DescriptorFile|createType\s*=)/m.test(text)) return namesAnother('an extent')
   if (['QED\0', 'COWD', 'WithoutFreeSpace', 'WithouFreSpacExt', 'Bochs Virtual HD'].some((magic) => has(magic))) throw unknownFormat()
   if (has('ustar', 257)) throw badImage('it is a tar file: unpack the disk in it, or give a container image with --image')
+  const container = Object.entries(CONTAINERS).find(([magic]) => has(magic))?.[1]
+  if (container !== undefined) throw badImage(`it is ${container}: unpack the disk in it`)
+  if (compressionIn(head.toString('hex', 0, SECTOR_BYTES)) !== undefined) throw badImage('it is compressed twice: unpack it once')
   if (bytesRead < SECTOR_BYTES) throw badImage(`it has only ${bytesRead} bytes`)
+  if (/^\s*<(!doctype|html|\?xml)/i.test(text)) throw badImage('it is a web page or an XML file: see whether its download has failed')
   return 'raw'
 }
 

@@ -3,7 +3,7 @@ import { spawn } from 'node:child_process'
 import { createHash } from 'node:crypto'
 import { once } from 'node:events'
 import { closeSync, fstatSync, openSync, read } from 'node:fs'
-import { mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
+import { access, mkdtemp, readdir, rename, rm, stat, writeFile } from 'node:fs/promises'
 import { tmpdir } from 'node:os'
 import { basename, join } from 'node:path'
 import { setTimeout as sleep } from 'node:timers/promises'
@@ -34,7 +34,7 @@ const MAX_REPORT_LENGTH = 4096
 const MAX_MANIFEST_BYTES = 4 << 20
 /** What to do about the usual failures, by the words of skopeo. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/unauthorized|denied|authentication required/i, 'If the name is right, log in first with "skopeo login" or "docker login"'],
+  [/unauthorized|denied|authentication required/i, 'If the name is right, log in first with "docker login", or with "skopeo login --authfile ~/.config/containers/auth.json"'],
   [/manifest unknown|name unknown/i, 'The registry has no image with that name and tag'],
   [/HTTP response to HTTPS client/, 'A registry without TLS must be listed as insecure in registries.conf'],
   [/no space left/i, 'Name a folder with more room in TMPDIR'],
@@ -80,7 +80,7 @@ async function copy(source: string, folder: string, { onProgress, signal }: Pull
   // Docker ignores a tag beside a digest, and skopeo refuses it.
   const name = source.replace(/:[\w.-]+(?=@sha256:)/, '')
   const words = ['--override-os', 'linux', '--override-arch', 'amd64', 'copy', '--quiet', name, `dir:${folder}`]
-  const child = spawn('skopeo', words, { stdio: ['ignore', 'ignore', 'pipe'] })
+  const child = spawn('skopeo', words, { stdio: ['ignore', 'ignore', 'pipe'], env: await environmentFor(folder) })
   let report = ''
   child.stderr.setEncoding('utf8').on('data', (text: string) => (report = (report + text).slice(-MAX_REPORT_LENGTH)))
   await once(child, 'spawn').catch((error: unknown) => {
@@ -107,10 +107,22 @@ async function copy(source: string, folder: string, { onProgress, signal }: Pull
     await exited
   }
   if (child.exitCode === 0) return
-  const said = /level=fatal msg="(.*)"/.exec(report)?.[1]?.replaceAll(/\\(["\\])/g, '$1') ?? report.trim()
+  const said = /level=fatal msg="(.*)"/.exec(report)?.[1]?.replaceAll(/\\(["\\])|(?:\\[nt])+/g, (_, sign = ' ') => sign).trim() ?? report.trim()
   const why = said || `skopeo has ended with ${child.signalCode ?? child.exitCode}`
   const advice = ADVICE.find(([pattern]) => pattern.test(why))?.[1]
   throw machineError('ERR_MACHINE_IMAGE', `${source} cannot be pulled: ${why}${advice === undefined ? '' : `. ${advice}`}`)
+}
+
+/**
+ * Without XDG_RUNTIME_DIR, as after `su -`, skopeo looks for logins in /run/containers, and gives up if root has closed that folder. In one
+ * without logins it goes on to those in the user's home.
+ */
+async function environmentFor(folder: string): Promise<NodeJS.ProcessEnv> {
+  const isClosed = await access(`/run/containers/${process.getuid?.()}/auth.json`).then(
+    () => false,
+    (error: unknown) => codeOf(error) === 'EACCES',
+  )
+  return isClosed && !process.env['XDG_RUNTIME_DIR'] ? { ...process.env, XDG_RUNTIME_DIR: folder } : process.env
 }
 
 /** A file may get its final name while it is counted. */

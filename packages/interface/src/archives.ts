@@ -50,6 +50,8 @@ export interface ArchiveRestoreOptions {
      * whole, and must turn that off.
      */
     readonly takeOver?: () => Promise<void>
+    /** Is asked before the disks are written and before `takeOver`, if the workload runs. It throws if the node would not boot it again. */
+    readonly requireRoom?: (memoryBytes: number) => void
   }
   /** Makes it a clone, with an identity of its own for its guest. It gets these `ports`, or else some that none of the `others` has. */
   readonly clone?: { readonly ports?: readonly string[] | undefined; readonly others: readonly Pick<WorkloadDisks, 'fields'>[] } | undefined

@@ -2,7 +2,7 @@ import { messageOf, withoutUndefined } from '@dwcp/base'
 import { DwcpError, type Grant, type HostedWorkload, isDwcpError, type NodeId, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
 import type { KeepersStatus } from '@dwcp/migration/durable'
 import { WAITS_FOR_DISK } from '../fleet/node-filter.js'
-import { withKind } from '../fleet/room.js'
+import { withKind, withMemory } from '../fleet/room.js'
 import { membersOf } from '../membership/group-members.js'
 import type { DurableStatus } from '../workloads/durable-types.js'
 import { reasonFor } from '../workloads/end-reason.js'
@@ -117,6 +117,7 @@ export class LoadedWorkloads {
     this.failures.delete(id)
     this.#entries.set(id, { workload, grant, kind })
     room.restore(id, withKind(needsIn(replica.settings), kind))
+    if (outlivesNode(workload)) void this.#followMemory(workload)
     if (!outlivesNode(workload)) table.addDurable(workload)
     else if (table.find(id) !== workload) table.add(workload, grant)
     else onChange(id)
@@ -254,6 +255,17 @@ export class LoadedWorkloads {
         .catch((error: unknown) => this.#parts.logger.warn({ workload: workload.id, error }, 'the last checkpoint could not be written'))
     })
     await Promise.all(closing)
+  }
+
+  /** The settings have the needs of a machine's start, and a replica boots it with the memory that its own definition gives it. */
+  async #followMemory(workload: Primary): Promise<void> {
+    const { onChange, room } = this.#parts
+    const { id } = workload
+    const { memoryBytes = 0 } = (await workload.stats().catch(() => undefined)) ?? {}
+    const needs = withMemory(room.needsOf(id), memoryBytes)
+    if (this.get(id) !== workload || needs.demand.memoryBytes === room.needsOf(id).demand.memoryBytes) return
+    room.restore(id, needs)
+    onChange(id)
   }
 
   #overdue(): readonly ReportedProblem[] {

@@ -33,6 +33,8 @@ export interface Needs {
   readonly domain?: 'trusted' | 'any'
   /** Set if its start has named no number of replicas, which then follows the size of the group. */
   readonly hasDefaultReplicas?: boolean
+  /** The memory that its start has asked for, if `demand` has the larger one of its guest. That may be another at its next boot. */
+  readonly askedBytes?: number
 }
 
 /** What a node says of itself in its membership record. */
@@ -203,6 +205,7 @@ export const NeedsSchema: v.GenericSchema<Needs> = v.object({
   kind: v.exactOptional(Name),
   domain: v.exactOptional(v.picklist(['trusted', 'any'])),
   hasDefaultReplicas: v.exactOptional(v.boolean()),
+  askedBytes: v.exactOptional(Amount),
 })
 
 export const Epoch: v.GenericSchema<number> = v.pipe(Amount, v.integer())

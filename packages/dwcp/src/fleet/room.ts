@@ -66,13 +66,13 @@ export class Room {
 
   /** @throws `ERR_CORE_NO_ROOM` */
   reserve(workload: WorkloadId, needs: Needs, untilMs = 0): void {
-    this.#check(workload, needs)
+    this.require(workload, needs)
     this.#reserved.set(workload, { needs, untilMs })
   }
 
   /** Notes the needs of a workload that `from` is about to send. @throws `ERR_CORE_NO_ROOM` */
   expect(workload: WorkloadId, from: NodeId, needs: Needs): void {
-    this.#check(workload, needs)
+    this.require(workload, needs)
     setBounded(this.#expected, `${from} ${workload}`, needs)
   }
 
@@ -108,7 +108,8 @@ export class Room {
     return reserved
   }
 
-  #check(workload: WorkloadId, needs: Needs): void {
+  /** Reserves nothing. @throws `ERR_CORE_NO_ROOM` */
+  require(workload: WorkloadId, needs: Needs): void {
     const { labels, isDraining } = this
     const nodeLabels = this.#parts.declaredLabels?.(workload) ?? needs.nodeLabels
     const disk = this.#parts.hasFailedDisk?.() ? 'failed' : undefined
@@ -119,6 +120,19 @@ export class Room {
 
 export function withKind({ kind: _former, ...needs }: Needs, kind: string): Needs {
   return kindOnWire(kind) === undefined ? needs : { ...needs, kind }
+}
+
+/** The needs as a start has named them, for the next one. */
+export function asAsked({ askedBytes, kind: _kind, ...needs }: Needs): Omit<Needs, 'askedBytes' | 'kind'> {
+  return { ...needs, demand: { ...needs.demand, memoryBytes: askedBytes ?? needs.demand.memoryBytes } }
+}
+
+/** The needs of a workload whose guest has this memory. With 0, that is not known. */
+export function withMemory(needs: Needs, memoryBytes: number): Needs {
+  if (memoryBytes === 0) return needs
+  const { askedBytes = needs.demand.memoryBytes, ...rest } = needs
+  const demand = { ...needs.demand, memoryBytes: Math.max(memoryBytes, askedBytes) }
+  return { ...rest, demand, ...(memoryBytes > askedBytes && { askedBytes }) }
 }
 
 /** Says why a member gets no workload at all. */

@@ -8,7 +8,7 @@ import type { FleetView } from '../fleet/fleet-view.js'
 import { type Launch, type Launches } from '../fleet/launches.js'
 import { whyUnable } from '../fleet/node-filter.js'
 import type { Publisher } from '../fleet/publisher.js'
-import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind } from '../fleet/room.js'
+import { checkLabels, checkResources, NO_NEEDS, noRoom, whyUnfit, withKind, withMemory } from '../fleet/room.js'
 import type { FleetDisks } from '../kinds/machines/fleet-disks.js'
 import { parseSpec, type Runnable } from '../kinds/run-spec.js'
 import { setBounded } from '../links/bounded-map.js'
@@ -131,7 +131,7 @@ export class Starter {
     return {
       ...launch,
       ...(driver.disks && { hasDisks }),
-      needs: { ...needs, demand: { ...needs.demand, memoryBytes: Math.max(memoryBytes, needs.demand.memoryBytes) } },
+      needs: withMemory(needs, memoryBytes),
     }
   }
 

@@ -1,12 +1,14 @@
+import { once } from 'node:events'
+import { createServer } from 'node:net'
 import { setTimeout as sleep } from 'node:timers/promises'
-import { disposable } from '@dwcp/base'
+import { disposable, messageOf } from '@dwcp/base'
 import type { GuestNetwork, GuestNetworkSite, GuestPorts, WorkloadId } from '@dwcp/interface'
 import type { MachineDefinition } from './definition.js'
 import { machineError } from './errors.js'
 import { imageName, isImageName } from './image-definition.js'
 import { isInlineName } from './inline-definition.js'
 import type { MachineRecord } from './machine-files.js'
-import { CABLE_SOCKET } from './network/addresses.js'
+import { CABLE_SOCKET, parsePort } from './network/addresses.js'
 import { Cable } from './network/cable.js'
 import { refusedCalls } from './network/call-limits.js'
 import { FleetSwitch } from './network/fleet-switch.js'
@@ -43,6 +45,21 @@ export class MachineSwitch {
   requireCalls(id: WorkloadId, definition: MachineDefinition): void {
     const refused = refusedCalls(definition, this.#limit)
     if (refused.length > 0) throw machineError('ERR_MACHINE_HOST', refusalOf(id, refused))
+  }
+
+  /** Tries the ports that a running machine would get at its next boot, and keeps none. @throws `ERR_MACHINE_HOST` */
+  async requirePorts(id: WorkloadId, { ports = [] }: Pick<MachineDefinition, 'ports'>): Promise<void> {
+    const own = this.#guests.get(id)?.ports.ports.map((text) => parsePort(text)?.port) ?? []
+    for (const { host, port } of ports.flatMap((text) => parsePort(text) ?? [])) {
+      if (own.includes(port)) continue
+      const server = createServer((socket) => socket.destroy())
+      await once(server.listen({ host, port }), 'listening').catch((error: unknown) => {
+        const holder = this.#fleet?.doors().find((door) => door.ports.some((one) => one.port === port))?.workload
+        const why = holder === undefined ? `cannot be used: ${messageOf(error)}` : `is in use by ${holder}`
+        throw machineError('ERR_MACHINE_HOST', `the port ${port} ${why}`, error)
+      })
+      await once(server.close(), 'close')
+    }
   }
 
   /** Says whether a guest accepts connections on a port. */

@@ -2,8 +2,8 @@ import { withoutUndefined } from '@dwcp/base'
 import { DwcpError, type NodeId } from '@dwcp/interface'
 import type { MachineBackups } from '../../extensions/backup-types.js'
 import type { Checkpoints } from '../../fleet/checkpoints.js'
-import type { Needs } from '../../fleet/fleet-messages.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
+import { asAsked } from '../../fleet/room.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { Kinds } from '../kinds.js'
 import { inspectArchive, rehearseArchives } from './archives.js'
@@ -58,9 +58,8 @@ export function machineBackups({ checkpoints, disks, kinds, self, view }: Backup
     },
     async startOf(workload) {
       const here = await disks.local.stored(workload)
-      const { kind: _, ...needs }: Partial<Needs> = here?.note.needs ?? {}
       const fields = (here?.disks ?? disks.newest().find(({ id }) => id === workload))?.fields
-      return { ...needs, machine: fields?.['machine'] ?? workload }
+      return { ...(here && asAsked(here.note.needs)), machine: fields?.['machine'] ?? workload }
     },
   }
 }

@@ -12,7 +12,7 @@ import { type MachineDefinition } from '../definition.js'
 import { digestOfBase } from '../disks/disk-images.js'
 import { DiskRoom } from '../disks/disk-room.js'
 import { type Lineage, nextGeneration, readLineage, writeLineage } from '../disks/lineage.js'
-import { asFlat } from '../durable-definition.js'
+import { asDurable, asFlat } from '../durable-definition.js'
 import { machineError } from '../errors.js'
 import { digestOfFile } from '../file-content.js'
 import { runTool } from '../host.js'
@@ -69,6 +69,19 @@ export async function restoreMachine(
   // A trial needs no definition that suits this host.
   const definition = options.isTrial ? undefined : await definitionFor(archive.head, site, clone)
   if (clone && definition?.ports?.length) notes.push(`the ports of ${id} are ${definition.ports.join(', ')}`)
+  const requireBoot = async (): Promise<void> => {
+    if (!takeOver || definition === undefined || !site.isInUse(id)) return
+    try {
+      const { durable } = (await own.readRecord()).definition
+      if (durable) asDurable(definition, durable)
+      inPlace?.requireRoom?.(definition.memory)
+      await site.network.requirePorts(id, definition)
+    } catch (error) {
+      const advice = 'Nothing has changed. Remove the cause, or stop the machine and restore it while it is off'
+      throw machineError('ERR_MACHINE_HOST', `${id} would not boot after the restore: ${messageOf(error)}. ${advice}`, error)
+    }
+  }
+  await requireBoot()
   const partOf = ({ name }: ArchivedDisk): string => join(files.directory, `${name}.part`)
   using room = new DiskRoom(id, files.directory)
   let taken: Disposable | undefined
@@ -105,6 +118,7 @@ export async function restoreMachine(
       await renewSeed(join(files.directory, 'cloud-init.qcow2'), id, options.signal)
     let present: Present | undefined
     if (takeOver) {
+      await requireBoot()
       await takeOver()
       taken = await claim(site, id, BUSY_MS)
       present = await presentOf(own, id)

@@ -13,6 +13,7 @@ import {
 import * as v from 'valibot'
 import { giveUpState } from '../../../durable/give-up-state.js'
 import type { ArchiveRequest } from '../../../fleet/fleet-messages.js'
+import { asAsked, withMemory } from '../../../fleet/room.js'
 import { Name } from '../../../links/message-parser.js'
 import { type OperationContext, type Operations, operation } from '../../../operations/entry/operation.js'
 import { Count } from '../../../operations/entry/schemas.js'
@@ -153,6 +154,11 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
   const notes: string[] = []
   const gone = (): Error => snapshotError(workload, `${workload} has left ${node.id} meanwhile: run the command again`)
   let former: { readonly isOff: boolean; readonly isStopped: boolean } | undefined
+  const requireRoom = (memoryBytes: number): void => {
+    const why = context.rules.whyNotOn(workload, node.id)
+    if (why !== undefined) throw snapshotError(workload, `it may not be on ${node.id}: ${why}`)
+    context.room.require(workload, withMemory(context.room.needsOf(workload), memoryBytes))
+  }
   const takeOver = async (): Promise<void> => {
     const record = await local.read(workload)
     if (record?.standing !== 'own') throw gone()
@@ -177,7 +183,7 @@ async function restore(order: Extract<Step, { step: 'restore' }>, work: Work): P
   const noteFor = (present: string | undefined): string => noteText({ ...parseNote(MACHINE_KIND, present), ...asBefore() })
   try {
     const write = (archive: StoredBytes): Promise<readonly string[]> =>
-      storeOf(work).restore(workload, [archive], { replaces: [], signal, inPlace: { noteFor, takeOver } })
+      storeOf(work).restore(workload, [archive], { replaces: [], signal, inPlace: { noteFor, requireRoom, takeOver } })
     notes.push(...(await withArchive(order, { snapshot: order.name }, work, write)))
   } catch (error) {
     if (former === undefined || context.closing.aborted) throw error
@@ -214,9 +220,9 @@ async function clone(order: Extract<Step, { step: 'clone' }>, work: Work): Promi
 /** Starts a machine of this node with what it last needed. @returns why it is off, if it is */
 async function boot(workload: WorkloadId, work: Work): Promise<string | undefined> {
   const { fleet, runtime } = work
-  const { kind: _, ...needs } = fleet.disks.local.needsOf(workload) ?? {}
+  const needs = fleet.disks.local.needsOf(workload)
   try {
-    await callAsNode('run-machine', { machine: workload, ...needs }, work)
+    await callAsNode('run-machine', { machine: workload, ...(needs && asAsked(needs)) }, work)
   } catch (error) {
     // The control loop may be quicker, and starts it from the same disks.
     const isTaken = isDwcpError(error, 'ERR_OWNERSHIP_EPOCH') && (runtime.table.has(workload) || work.context.rules.declaredOf(workload))

@@ -1,5 +1,6 @@
 import { Deferred, LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
 import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { asAsked } from '../../../fleet/room.js'
 import type { ShownState, StoredMachine } from '../local-disks.js'
 import { type Order, orderIn } from '../wanted-note.js'
 import { GuestSteps } from './guest-steps.js'
@@ -249,8 +250,7 @@ export class WantedMachine {
     const { closing: signal, logger, self, starter } = this.#parts
     const id = this.#id
     if (action === 'give-up') return this.#store({ to: 'stop', by: 'spec', timeoutMs: 0 })
-    const { kind: _, ...needs } = note.needs
-    await starter.run({ ...disks.fields, kind }, { ...needs, id, on: self, signal })
+    await starter.run({ ...disks.fields, kind }, { ...asAsked(note.needs), id, on: self, signal })
     return logger.info({ workload: id }, `${id} was started again, since nobody had stopped it`)
   }
 

@@ -132,6 +132,7 @@ export function addStartCommands(program: Command): void {
           `${status.id} runs on ${on === undefined && source !== undefined && !status.placement ? `the node ${isApi(directory) ? 'at' : 'in'} ${directory}` : status.owner}`,
         )
       if (status.pending) output.line(`  ${status.pending}`)
+      if (status.ignored) printWarning(status.ignored)
       if (status.status === 'degraded' && status.reason) printWarning(`${status.id} is short of copies: ${status.reason}`)
       if (status.whyEmulated) printWarning(`${status.id} ${emulationText(status.whyEmulated)}`)
       if (status.shards) output.line(`  it has ${status.shards} shards, up to ${status.id}~${status.shards - 1}`)

@@ -90,10 +90,11 @@ test.runIf(hasQemu)('a definition and its pending change outlast a move, a failo
   await expect.poll(seen, WAIT).toMatchObject({ node: expect.stringMatching(/a|b/), pending: expect.stringContaining('48MiB, cpus 2') })
   const { node } = await seen()
   expect(argumentsOf(node)).toContain('serial=logs')
-  expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-two`)
+  expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-one`)
 
   await on('a', 'stop', 'db', '--timeout', '0s')
   await on('a', 'start', '--machine', 'db', '--no-durable')
+  expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-two`)
   expect(argumentsOf(node)).toMatch(/-smp 2 -m 49152K.*serial=root.*serial=data/)
   expect(argumentsOf(node)).not.toContain('logs')
   expect(readdirSync(`${folderOf(node)}.saved`)).toEqual([expect.stringContaining('disk-logs.qcow2')])
@@ -144,6 +145,9 @@ test.runIf(hasQemu)('a spec makes a machine, keeps its cloud-init as a secret, a
 
   await apply('two', { memory: '48MiB', disks: ['data:2MiB'] })
   await expect.poll(seen, WAIT).toMatchObject({ pending: expect.stringContaining('gets new data for cloud-init') })
+  expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-one`)
+  await on('a', 'stop', 'db', '--timeout', '0s')
+  await on('a', 'start', 'db')
   expect(read(node, 'cloud-init')).toContain(`${PASSWORD}-two`)
 
   await on('a', 'snapshot', 'take', 'db', 'now')

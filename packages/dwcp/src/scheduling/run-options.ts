@@ -44,4 +44,6 @@ export interface StartedWorkload extends WorkloadStatus {
   readonly placement?: PlacementChoice
   /** Present for a durable workload: false if it existed before the call. */
   readonly isNew?: boolean
+  /** Present if a machine was on already: a sentence that names the options which have had no effect. */
+  readonly ignored?: string
 }

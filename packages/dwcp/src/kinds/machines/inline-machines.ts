@@ -1,11 +1,13 @@
 // Machines that are made from a disk image and have no file. Their driver gets the options as the field `inline`.
 import { types } from 'node:util'
 import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
-import { DwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, isDwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import type { FleetWorkload } from '../../fleet/fleet-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import type { Rulebook } from '../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
+import { nameTaken } from '../../workloads/free-name.js'
 import { digestOf, imageOf, withDigest } from '../image.js'
 import { MACHINE_KIND } from '../kind-names.js'
 import type { MachineSpec, Runnable } from '../run-spec.js'
@@ -36,20 +38,45 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   const declared = parts.rules.declaredOf(id)
   const isChange = Object.keys(given).length > 0
   if (declared !== undefined && (isChange || (diskImage !== undefined && declared.inline === undefined))) throw declaredError(id)
-  if (!isChange && diskImage === undefined && declared?.inline === undefined) return parts.run(plain, options)
+  const findRunning = (): FleetWorkload | undefined =>
+    parts.view.workloads().find(({ condition, id: name, node }) => name === id && condition?.name !== 'off' && (node === parts.self || parts.view.isAlive(node)))
+  const run = async (what: Runnable): Promise<StartedWorkload> => {
+    const started = await parts.run(what, options).catch((error: unknown) => Promise.reject(withAdvice(error, findRunning())))
+    const found = started.isNew === false && declared === undefined ? findRunning() : undefined
+    return { ...started, ...withoutUndefined({ ignored: found && ignoredOf(found, options) }) }
+  }
+  if (!isChange && diskImage === undefined && declared?.inline === undefined) return run(plain)
   const bytes = types.isUint8Array(diskImage) ? imageOf(diskImage) : diskImage
   if (bytes !== undefined) checkObject('diskImage', bytes, 'stream')
   const digest = bytes && (await digestOf(bytes, signal ?? new AbortController().signal))
   const inline = { ...(declared?.inline ?? given), ...withoutUndefined({ digest }) }
-  const running = parts.view.workloads().find((one) => one.id === id && one.condition?.name !== 'off')
-  const isOn = running !== undefined && (running.node === parts.self || parts.view.isAlive(running.node))
-  if (!isOn || declared !== undefined || spec.useDisks !== undefined) {
+  const running = findRunning()
+  if (running === undefined || declared !== undefined || spec.useDisks !== undefined) {
     const image = bytes && digest && { image: withDigest(bytes, digest) }
-    return parts.run({ kind: MACHINE_KIND, id, ...plain, inline, ...image }, options)
+    return run({ kind: MACHINE_KIND, id, ...plain, inline, ...image })
   }
   const { pending } = v.parse(Changed, await parts.call('change-machine', { workload: id, inline }, { principal, signal }))
   const { epoch, node: owner, status = 'running' } = running
-  return { id, kind: MACHINE_KIND, status, state: 'running', epoch, owner, isNew: false, ...withoutUndefined({ pending }) }
+  return { id, kind: MACHINE_KIND, status, state: 'running', epoch, owner, isNew: false, ...withoutUndefined({ pending, ignored: ignoredOf(running, options) }) }
+}
+
+/** Names the options that only a start applies. A start script must also work after a failover, so they are not refused. */
+function ignoredOf(running: FleetWorkload, { demand, domain, durable, nodeLabels, on }: RunOptions): string | undefined {
+  const { replicas, ...others } = typeof durable === 'object' ? withoutUndefined(durable) : {}
+  const wanted = running.durable?.wanted
+  const isAsAsked = durable ? wanted !== undefined && (replicas ?? wanted - 1) === wanted - 1 : wanted === undefined
+  const names = Object.keys({ ...(durable !== undefined && !isAsAsked && { durable }), ...others, ...withoutUndefined({ demand, nodeLabels, domain }) })
+  const parts = [
+    ...(names.length > 0 ? [`it keeps its present "${names.join('", "')}": to change that, stop it and start it with these options`] : []),
+    ...(on === undefined || on === 'auto' || on === running.node ? [] : [`it stays on ${running.node}: migrate it to ${on}`]),
+  ]
+  return parts.length > 0 ? `${running.id} is on, so ${parts.join('; and ')}` : undefined
+}
+
+/** The advice for any workload is to end it, which pulls the plug of a machine. */
+function withAdvice(error: unknown, running: FleetWorkload | undefined): unknown {
+  if (running?.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return error
+  return nameTaken(running.id, `it is on ${running.node}${running.durable ? '' : ' and is not durable'}; stop it first`, error)
 }
 
 const declaredError = (workload: WorkloadId): DwcpError =>

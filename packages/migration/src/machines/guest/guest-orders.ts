@@ -87,7 +87,7 @@ export class GuestOrders {
       }),
       ...(next && {
         'change-machine': (args: Parameters<Order>[0], signal: AbortSignal) =>
-          this.#change('being changed', () => next.change(args['inline'], signal)),
+          this.#change('being changed', () => next.change(args['inline'], signal, v.parse(v.optional(v.number()), args['freeBytes']))),
       }),
       pause: () => this.#change('being paused', () => qmp.call('stop').then(() => ({}))),
       resume: () => this.#change('being resumed', () => resumeGuest(qmp).then(() => ({}))),

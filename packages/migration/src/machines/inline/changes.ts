@@ -99,6 +99,13 @@ export function withChange(former: InlineOptions | undefined, change: Change, pr
   return readInlineName(inlineName({ memory, cpus, cpu, disks, ports, allow, firmware, seeds: former?.seeds ?? 0, from }))
 }
 
+/** A size that a disk has reached by growing is no change. @param sizes - Those of the disks of `present`, in bytes. */
+export function withoutShrinking(wanted: InlineOptions, present: InlineOptions, sizes: readonly number[]): InlineOptions {
+  const reached = ({ name, size }: InlineOptions['disks'][number]): InlineOptions['disks'][number] | undefined =>
+    present.disks.find((one, index) => one.name === name && bytesOf(size) <= (sizes[index] ?? 0))
+  return { ...wanted, disks: wanted.disks.map((disk) => reached(disk) ?? disk) }
+}
+
 /** @throws `ERR_MACHINE_DISKS` if a machine that has disks is given another image, which would be ignored or would cost it its data */
 export function requireSameImage(id: string, { from }: InlineOptions, { digest }: Change): void {
   if (digest === undefined || digest.slice(0, FROM_DIGITS) === from) return

@@ -14,7 +14,7 @@ import type { QemuProcess } from '../qemu-process.js'
 import { saveDisk } from '../saved-disks.js'
 import { type Change, parseChange, requireSameImage, withChange } from './changes.js'
 import { receiveDiskImage } from './disk-image.js'
-import { hasSeed, holdsSeed, readSeedData, type SeedData, writeSeed } from './seed.js'
+import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, type SeedData, writeSeed } from './seed.js'
 
 const FromCopy = v.object({ isFromCopy: v.literal(true) })
 
@@ -99,6 +99,9 @@ export class InlineStart implements AsyncDisposable {
     if (cloudInit !== undefined || (seeds > 0 && !hasSeed(files))) {
       const data = await readSeedData(this.#site, id, cloudInit)
       if (!(await holdsSeed(files, data))) [this.#seed, seeds] = [data, seeds + 1]
+    } else if (hasSeed(files) && seeds !== this.#present?.seeds) {
+      const waiting = await readWaitingSeed(files)
+      if (waiting !== undefined && !(await holdsSeed(files, waiting))) this.#seed = waiting
     }
     this.name = inlineName({ ...this.#options, disks, seeds })
   }
@@ -112,7 +115,7 @@ export class InlineStart implements AsyncDisposable {
 
   /** Gives a guest that has not started yet its data for cloud-init. */
   async configure(qemu: QemuProcess): Promise<void> {
-    if (this.#seed !== undefined) await writeSeed(this.#files, qemu, this.#spec.id, this.#seed)
+    if (this.#seed !== undefined) await writeSeed(this.#files, qemu, this.#spec.id, this.#seed, this.#change.cloudInit === undefined)
   }
 
   /** Moves the files of the disks that were removed out of the way, where they would block each move. */

@@ -1,4 +1,5 @@
 // A change to a machine that runs is kept beside its disks, and travels with them. It is no part of what a move compares, so it blocks none.
+import { isDeepStrictEqual } from 'node:util'
 import { unlessAborted } from '@dwcp/base'
 import { amendLineage, readLineage } from '../disks/lineage.js'
 import { machineError } from '../errors.js'
@@ -6,14 +7,16 @@ import { inlineName, readInlineName } from '../inline-definition.js'
 import type { MachineFiles, MachineRecord } from '../machine-files.js'
 import type { MachineSite } from '../machine-site.js'
 import type { QemuProcess } from '../qemu-process.js'
-import { describeChange, parseChange, requireSameImage, withChange } from './changes.js'
-import { hasSeed, holdsSeed, readSeedData, writeSeed } from './seed.js'
+import { sizeOfDisk } from '../recorded-settings.js'
+import { type Change, describeChange, parseChange, requireSameImage, withChange, withoutShrinking } from './changes.js'
+import { requireBoot } from './next-boot.js'
+import { hasSeed, holdsSeed, readSeedData, readWaitingSeed, writeSeed, writeWaitingSeed } from './seed.js'
 
 interface NextParts {
   readonly record: MachineRecord
   readonly files: MachineFiles
   readonly qemu: QemuProcess
-  readonly site: Pick<MachineSite, 'network' | 'secretsOf'>
+  readonly site: MachineSite
   /** Present if the machine is durable. */
   readonly replica: { gate(): Promise<void> | undefined; tell(question: object, signal: AbortSignal): Promise<void> } | undefined
 }
@@ -40,30 +43,24 @@ export class NextDefinition {
     this.#onChange = listener
   }
 
-  /** Adds a change to those that wait. One that names what the machine has takes such a change back. */
-  async change(given: unknown, signal: AbortSignal): Promise<{ readonly pending?: string }> {
-    const { files, qemu, record, replica, site } = this.#parts
+  /**
+   * Adds a change to those that wait. One that names what the machine has takes such a change back.
+   *
+   * @param freeBytes - The most memory that the node could give it.
+   */
+  async change(given: unknown, signal: AbortSignal, freeBytes: number = Number.POSITIVE_INFINITY): Promise<{ readonly pending?: string }> {
+    const { files, record, replica, site } = this.#parts
     const { definition, id } = record
     await this.#read
     const change = parseChange(given)
     const now = readInlineName(definition.name)
     const waiting = readInlineName((await readLineage(files))?.next ?? definition.name)
     requireSameImage(id, now, change)
-    const wanted = withChange(waiting, change, now)
+    const sizes = await Promise.all(files.disksOf(definition).map(sizeOfDisk))
+    const wanted = withoutShrinking(withChange(waiting, change, now), now, sizes)
     if (change.allow !== undefined) site.network.requireCalls(id, { ...definition, allow: wanted.allow })
-    const data = change.cloudInit && (await readSeedData(site, id, change.cloudInit))
-    let { seeds } = waiting
-    if (data !== undefined && !hasSeed(files)) {
-      if (!Object.values(change.cloudInit ?? {}).every((part) => part === true))
-        throw machineError('ERR_MACHINE_STATE', `${id} runs without a drive for cloud-init: stop it, and start it with that data`)
-      seeds = 1
-    } else if (data !== undefined && !(await holdsSeed(files, data))) {
-      // The QEMU of a guest that has arrived paused may not write to its disks yet.
-      if ((await qemu.qmp.status()) !== 'running')
-        throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its data for cloud-init cannot be changed: let it run first`)
-      await writeSeed(files, qemu, id, data)
-      seeds++
-    }
+    await requireBoot(site, id, { now, waiting, wanted }, freeBytes)
+    const seeds = change.cloudInit === undefined ? waiting.seeds : await this.#storeSeed(change.cloudInit, now.seeds, waiting.seeds)
     const name = inlineName({ ...wanted, seeds })
     const next = name === definition.name ? undefined : name
     if (name !== inlineName(waiting) || this.#isUnconfirmed) {
@@ -76,6 +73,27 @@ export class NextDefinition {
       this.#isUnconfirmed = false
     }
     return this.pending === undefined ? {} : { pending: this.pending }
+  }
+
+  /** @returns the `seeds` of the next start */
+  async #storeSeed(given: NonNullable<Change['cloudInit']>, now: number, waiting: number): Promise<number> {
+    const { files, qemu, record, site } = this.#parts
+    const { id } = record
+    const data = await readSeedData(site, id, given)
+    if (!hasSeed(files)) {
+      if (Object.values(given).every((part) => part === true)) return 1
+      throw machineError('ERR_MACHINE_STATE', `${id} runs without a drive for cloud-init: stop it, and start it with that data`)
+    }
+    const isPresent = await holdsSeed(files, data)
+    const stored = waiting === now ? undefined : await readWaitingSeed(files)
+    if (isPresent ? stored === undefined : isDeepStrictEqual(stored, data)) return waiting
+    // The QEMU of a guest that has arrived paused may not write to its disks yet.
+    if ((await qemu.qmp.status()) !== 'running')
+      throw machineError('ERR_MACHINE_STATE', `${id} stands still, so its data for cloud-init cannot be changed: let it run first`)
+    // A node of 3.3.0 or earlier, which does not name its QEMU, would start the machine without the data that waits.
+    const hasOlder = (await site.hostsOf?.(id))?.some((host) => (host['problem'] ?? host['qemu']) === undefined)
+    await (hasOlder && !isPresent ? writeSeed(files, qemu, id, data) : writeWaitingSeed(files, qemu, isPresent ? undefined : data))
+    return isPresent ? now : waiting + 1
   }
 
   #show(next: string | undefined): void {

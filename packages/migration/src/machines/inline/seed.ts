@@ -2,6 +2,9 @@
 // with the disks, and no name, record or status has it.
 import { createHash } from 'node:crypto'
 import { existsSync } from 'node:fs'
+import { promisify } from 'node:util'
+import { gunzip, gzip } from 'node:zlib'
+import * as v from 'valibot'
 import { readDisk, writeDisk } from '../containers/disk-access.js'
 import { BUILT_IN_BYTES } from '../definition.js'
 import { makeSeed } from '../disks/built-in-drives.js'
@@ -18,6 +21,13 @@ export interface SeedData {
 }
 
 const SECRETS = { userData: 'CLOUD_INIT_USER_DATA', networkConfig: 'CLOUD_INIT_NETWORK_CONFIG' } as const
+/**
+ * Data that waits for the next start lies in the last part of the drive, which its file system leaves empty. So it travels with the
+ * machine, and the guest does not find it. The checksum of gzip tells a write that was cut.
+ */
+const WAITING_BYTES = 512 << 10
+const WAITING_AT = BUILT_IN_BYTES['cloud-init'] - WAITING_BYTES
+const Waiting = v.pipe(v.string(), v.parseJson(), v.object({ userData: v.string(), networkConfig: v.optional(v.string()) }))
 
 export const hasSeed = (files: MachineFiles): boolean => existsSync(files.disk(0, { role: 'cloud-init' }))
 
@@ -46,8 +56,23 @@ export async function holdsSeed(files: MachineFiles, data: SeedData): Promise<bo
   return [digestOf(data), data.userData, data.networkConfig ?? ''].every((text) => seed.includes(text))
 }
 
-export async function writeSeed(files: MachineFiles, qemu: QemuProcess, id: string, data: SeedData): Promise<void> {
-  await writeDisk({ files, qemu, index: 'cloud-init' }, 0, await makeSeed({ ...data, hostname: hostnameOf(id), digest: digestOf(data) }))
+/** @param keepsWaiting - Leaves the data that waits in place, so that a start which is cut finds it again. */
+export async function writeSeed(files: MachineFiles, qemu: QemuProcess, id: string, data: SeedData, keepsWaiting = false): Promise<void> {
+  const drive = await makeSeed({ ...data, hostname: hostnameOf(id), digest: digestOf(data) })
+  await writeDisk({ files, qemu, index: 'cloud-init' }, 0, keepsWaiting ? drive.subarray(0, WAITING_AT) : drive)
+}
+
+export async function readWaitingSeed(files: MachineFiles): Promise<SeedData | undefined> {
+  const packed = await readDisk(files, WAITING_AT, WAITING_BYTES, 'cloud-init')
+  const text = await promisify(gunzip)(packed, { maxOutputLength: 2 * WAITING_BYTES }).then(String, () => '')
+  const { output, success } = v.safeParse(Waiting, text)
+  return success ? { userData: output.userData, networkConfig: output.networkConfig } : undefined
+}
+
+/** Without `data`, it erases what waits. */
+export async function writeWaitingSeed(files: MachineFiles, qemu: QemuProcess, data?: SeedData): Promise<void> {
+  const packed = data === undefined ? [] : [await promisify(gzip)(JSON.stringify(data))]
+  await writeDisk({ files, qemu, index: 'cloud-init' }, WAITING_AT, Buffer.concat(packed, WAITING_BYTES))
 }
 
 function digestOf({ networkConfig, userData }: SeedData): string {

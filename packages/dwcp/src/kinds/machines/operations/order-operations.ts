@@ -65,7 +65,8 @@ export const ORDER_OPERATIONS: Operations = {
         throw new DwcpError('ERR_CORE_UNSUPPORTED', message, { details: { workload } })
       }
       requireAtRest(workload, context)
-      return change(args, context.signal).finally(() => context.fleet.publisher.publish())
+      const freeBytes = context.context.room.free(workload).memoryBytes
+      return change({ ...args, freeBytes }, context.signal).finally(() => context.fleet.publisher.publish())
     },
   }),
   ...order('console.read', {

@@ -1,0 +1,64 @@
+// The options that a machine without a file is given while it is on.
+import { once } from 'node:events'
+import { readFile } from 'node:fs/promises'
+import { createServer } from 'node:net'
+import { join } from 'node:path'
+import { reservePort } from '@dwcp/sim'
+import { expect, test } from 'vitest'
+import type { MachineOptions, RunOptions, StartedWorkload } from '../../src/index.ts'
+import { stop } from './off-sites.ts'
+import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
+
+const OPTIONS = { timeout: 120_000, skip: host.problem !== undefined }
+const seed = (word: string): MachineOptions => ({ cloudInit: { userData: `marker-${word}` } })
+const change = ({ node }: Site, changes: MachineOptions, options?: RunOptions): Promise<StartedWorkload> =>
+  node.run({ machine: 'vm', ...changes }, options)
+
+async function running(): Promise<Site> {
+  const a = await openSite('a', { node: { capacity: { memoryBytes: 64 << 20 }, group: { members: ['a'] } } })
+  const diskImage = Buffer.alloc(4096)
+  // A boot sector that halts.
+  diskImage.write('faf4', 'hex')
+  diskImage.write('55aa', 510, 'hex')
+  await a.node.run({ machine: 'vm', diskImage, memory: '16MiB', disk: '4MiB', ...seed('one') })
+  return a
+}
+
+async function seedOn({ definitions, directory }: Site): Promise<readonly string[]> {
+  await qemuImg('convert', '-U', join(directory, 'cloud-init.qcow2'), join(definitions, 'raw'))
+  return (await readFile(join(definitions, 'raw'), 'latin1')).match(/"instance-id":"[^"]*"|marker-[a-z]+/g)?.sort() ?? []
+}
+
+test('data for cloud-init changes nothing before the next start', OPTIONS, async () => {
+  const a = await running()
+  const first = await seedOn(a)
+  expect((await change(a, seed('two'))).pending).toContain('new data for cloud-init')
+  await a.node.operations.call('snapshot.take', { workload: 'vm', name: 'then' })
+  expect((await change(a, seed('one'))).pending).toBeUndefined()
+  expect(await seedOn(a)).toEqual(first)
+  await a.node.operations.call('snapshot.restore', { workload: 'vm', name: 'then' })
+  expect(await seedOn(a)).toEqual(first)
+
+  await change(a, seed('three'))
+  await stop(a)
+  await change(a, {})
+  const [identity, marker] = await seedOn(a)
+  expect([identity === first[0], marker]).toEqual([false, 'marker-three'])
+})
+
+test('an option is stored only if the machine could boot with it, and one that is not stored is named', OPTIONS, async () => {
+  const a = await running()
+  const port = await reservePort()
+  await using rival = createServer()
+  await once(rival.listen(port, '127.0.0.1'), 'listening')
+  await expect(change(a, { ports: [`${port}:22`] })).rejects.toThrow(`the port ${port}`)
+  await expect(change(a, { memory: '1GiB' })).rejects.toThrow('room for 64 MiB')
+  await expect(change(a, { cpu: 'none-such' })).rejects.toThrow('none-such')
+  await expect(change(a, {}, { durable: true })).rejects.toThrow('is not durable; stop it first')
+  await a.node.operations.call('grow-disk', { workload: 'vm', sizeBytes: 16 << 20 })
+  expect(await change(a, { disk: '8MiB' }, { on: 'a', durable: false })).toEqual(expect.not.objectContaining({ ignored: expect.anything() }))
+  expect(await change(a, { cpus: 2 }, { durable: true, on: 'b' })).toMatchObject({
+    pending: 'at its next start it gets cpus 2',
+    ignored: expect.stringMatching(/keeps its present "durable".*stays on a/),
+  })
+})

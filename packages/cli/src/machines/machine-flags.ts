@@ -43,7 +43,8 @@ export function addMachineFlags(command: Command): Command {
 /** Undefined if the flags name no machine. @throws `ERR_CLI_USAGE` */
 export async function readMachineFlags(flags: MachineFlags): Promise<FlaggedMachine | undefined> {
   const { cpu, cpus, dataDisk: disks, disk, diskImage: path, firmware, memory } = flags
-  const machine = flags.machine ?? (path === undefined ? undefined : basename(path).replace(/(\.\w+)?(\.(gz|xz|zst|bz2|lz4|lzo|lzma|lz))?$/, ''))
+  const machine =
+    flags.machine ?? (path === undefined ? undefined : basename(path).replace(/(\.\w+)?(\.(gz|xz|zst|bz2|lz4|lzo|lzma|lz))?$/, ''))
   const hasSeed = (flags.cloudInit ?? flags.networkConfig) !== undefined
   if (machine === undefined && (hasSeed || (disks ?? firmware) !== undefined))
     throw usageError('--data-disk, --firmware, --cloud-init and --network-config are for --machine and --disk-image')

@@ -56,7 +56,9 @@ test('an option is stored only if the machine could boot with it, and one that i
   await expect(change(a, { cpu: 'none-such' })).rejects.toThrow('none-such')
   await expect(change(a, {}, { durable: true })).rejects.toThrow('is not durable; stop it first')
   await a.node.operations.call('grow-disk', { workload: 'vm', sizeBytes: 16 << 20 })
-  expect(await change(a, { disk: '8MiB' }, { on: 'a', durable: false })).toEqual(expect.not.objectContaining({ ignored: expect.anything() }))
+  expect(await change(a, { disk: '8MiB' }, { on: 'a', durable: false })).toEqual(
+    expect.not.objectContaining({ ignored: expect.anything() }),
+  )
   expect(await change(a, { cpus: 2 }, { durable: true, on: 'b' })).toMatchObject({
     pending: 'at its next start it gets cpus 2',
     ignored: expect.stringMatching(/keeps its present "durable".*stays on a/),

@@ -11,7 +11,8 @@ import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
 const OPTIONS = { timeout: 120_000, skip: host.problem !== undefined }
 const memoryOn = ({ node }: Site): number | undefined => node.fleet.workloads()[0]?.demand.memoryBytes
-const snapshot = (site: Site, verb: string): Promise<unknown> => site.node.operations.call(`snapshot.${verb}`, { workload: 'vm', name: 'one' })
+const snapshot = (site: Site, verb: string): Promise<unknown> =>
+  site.node.operations.call(`snapshot.${verb}`, { workload: 'vm', name: 'one' })
 
 test('a disk that the snapshot lacks is saved and named, and so is one with a snapshot of QEMU', OPTIONS, async () => {
   const both = [DISK, { ...DISK, name: 'archive' }]
@@ -29,8 +30,8 @@ test('a disk that the snapshot lacks is saved and named, and so is one with a sn
   await runAndWrite(a, 2)
   const notes = ['disk-archive', 'disk-0'].map((name) => expect.stringMatching(`saved as .*${name}.qcow2`))
   expect(await snapshot(a, 'restore')).toMatchObject({ isRunning: true, notes })
-  const saved = (await readdir(`${a.directory}.saved`)).sort().map((name) => ({ disk: join(`${a.directory}.saved`, name) }))
-  expect([saved.map(byteOf).sort(), byteOf(a)]).toEqual([[2, 7], 1])
+  const saved = (await readdir(`${a.directory}.saved`)).map((name) => ({ disk: join(`${a.directory}.saved`, name) }))
+  expect([new Set(saved.map(byteOf)), byteOf(a)]).toEqual([new Set([2, 7]), 1])
 })
 
 test('a restore after which the machine could not boot is refused while it runs', OPTIONS, async () => {

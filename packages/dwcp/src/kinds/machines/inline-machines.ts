@@ -39,7 +39,11 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   const isChange = Object.keys(given).length > 0
   if (declared !== undefined && (isChange || (diskImage !== undefined && declared.inline === undefined))) throw declaredError(id)
   const findRunning = (): FleetWorkload | undefined =>
-    parts.view.workloads().find(({ condition, id: name, node }) => name === id && condition?.name !== 'off' && (node === parts.self || parts.view.isAlive(node)))
+    parts.view
+      .workloads()
+      .find(
+        ({ condition, id: name, node }) => name === id && condition?.name !== 'off' && (node === parts.self || parts.view.isAlive(node)),
+      )
   const run = async (what: Runnable): Promise<StartedWorkload> => {
     const started = await parts.run(what, options).catch((error: unknown) => Promise.reject(withAdvice(error, findRunning())))
     const found = started.isNew === false && declared === undefined ? findRunning() : undefined
@@ -57,7 +61,16 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   }
   const { pending } = v.parse(Changed, await parts.call('change-machine', { workload: id, inline }, { principal, signal }))
   const { epoch, node: owner, status = 'running' } = running
-  return { id, kind: MACHINE_KIND, status, state: 'running', epoch, owner, isNew: false, ...withoutUndefined({ pending, ignored: ignoredOf(running, options) }) }
+  return {
+    id,
+    kind: MACHINE_KIND,
+    status,
+    state: 'running',
+    epoch,
+    owner,
+    isNew: false,
+    ...withoutUndefined({ pending, ignored: ignoredOf(running, options) }),
+  }
 }
 
 /** Names the options that only a start applies. A start script must also work after a failover, so they are not refused. */
@@ -65,7 +78,11 @@ function ignoredOf(running: FleetWorkload, { demand, domain, durable, nodeLabels
   const { replicas, ...others } = typeof durable === 'object' ? withoutUndefined(durable) : {}
   const wanted = running.durable?.wanted
   const isAsAsked = durable ? wanted !== undefined && (replicas ?? wanted - 1) === wanted - 1 : wanted === undefined
-  const names = Object.keys({ ...(durable !== undefined && !isAsAsked && { durable }), ...others, ...withoutUndefined({ demand, nodeLabels, domain }) })
+  const names = Object.keys({
+    ...(durable !== undefined && !isAsAsked && { durable }),
+    ...others,
+    ...withoutUndefined({ demand, nodeLabels, domain }),
+  })
   const parts = [
     ...(names.length > 0 ? [`it keeps its present "${names.join('", "')}": to change that, stop it and start it with these options`] : []),
     ...(on === undefined || on === 'auto' || on === running.node ? [] : [`it stays on ${running.node}: migrate it to ${on}`]),

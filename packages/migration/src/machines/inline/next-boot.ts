@@ -19,14 +19,15 @@ export async function requireBoot(
   { now, waiting, wanted }: Readonly<Record<'now' | 'waiting' | 'wanted', InlineOptions>>,
   freeBytes: number,
 ): Promise<void> {
-  const isNew = (key: keyof InlineOptions): boolean => [now, waiting].every((one) => String(one[key]) !== String(wanted[key]))
+  const isNew = (key: Exclude<keyof InlineOptions, 'disks'>): boolean => [now, waiting].every((one) => String(one[key]) !== String(wanted[key]))
   try {
     if (isNew('memory') && bytesOf(wanted.memory) > Math.max(freeBytes, bytesOf(now.memory)))
       throw new Error(`its node has room for ${Math.floor(freeBytes / 2 ** 20)} MiB of memory`)
     if (isNew('ports')) await site.network.requirePorts(id, wanted)
     if (isNew('firmware') && wanted.firmware === 'uefi') {
       const folder = await mkdtemp(join(tmpdir(), 'dwcp-drive-'))
-      await prepareFirmware(folder, { file: id }).finally(() => rm(folder, { recursive: true }))
+      await using _removal = { [Symbol.asyncDispose]: () => rm(folder, { recursive: true }) }
+      await prepareFirmware(folder, { file: id })
     }
     if (!isNew('cpu') && !isNew('cpus')) return
     const { accelerator, definition, type } = await site.plan(inlineName(wanted))

@@ -34,7 +34,10 @@ const MAX_REPORT_LENGTH = 4096
 const MAX_MANIFEST_BYTES = 4 << 20
 /** What to do about the usual failures, by the words of skopeo. */
 const ADVICE: readonly (readonly [RegExp, string])[] = [
-  [/unauthorized|denied|authentication required/i, 'If the name is right, log in first with "docker login", or with "skopeo login --authfile ~/.config/containers/auth.json"'],
+  [
+    /unauthorized|denied|authentication required/i,
+    'If the name is right, log in first with "docker login", or with "skopeo login --authfile ~/.config/containers/auth.json"',
+  ],
   [/manifest unknown|name unknown/i, 'The registry has no image with that name and tag'],
   [/HTTP response to HTTPS client/, 'A registry without TLS must be listed as insecure in registries.conf'],
   [/no space left/i, 'Name a folder with more room in TMPDIR'],
@@ -107,7 +110,11 @@ async function copy(source: string, folder: string, { onProgress, signal }: Pull
     await exited
   }
   if (child.exitCode === 0) return
-  const said = /level=fatal msg="(.*)"/.exec(report)?.[1]?.replaceAll(/\\(["\\])|(?:\\[nt])+/g, (_, sign = ' ') => sign).trim() ?? report.trim()
+  const said =
+    /level=fatal msg="(.*)"/
+      .exec(report)?.[1]
+      ?.replaceAll(/\\(["\\])|(?:\\[nt])+/g, (_, sign = ' ') => sign)
+      .trim() ?? report.trim()
   const why = said || `skopeo has ended with ${child.signalCode ?? child.exitCode}`
   const advice = ADVICE.find(([pattern]) => pattern.test(why))?.[1]
   throw machineError('ERR_MACHINE_IMAGE', `${source} cannot be pulled: ${why}${advice === undefined ? '' : `. ${advice}`}`)

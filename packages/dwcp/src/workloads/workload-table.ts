@@ -194,13 +194,13 @@ export class WorkloadTable {
   }
 
   /** Ends a workload. It is stopped first, since another one may take its name as soon as its end is known. */
-  async end(id: WorkloadId, reason: string, mayFailOver = false): Promise<void> {
+  async end(id: WorkloadId, reason: string, failsOver = false): Promise<void> {
     const entry = this.#local.get(id)
     if (entry === undefined) return this.isDurable(id) ? this.#durable?.end(id, reason) : undefined
     using _stopping = this.mark(id, 'stopping')
     await this.#free(entry)
     // Without an end on record, its replicas go on as after a power cut.
-    if (mayFailOver && (this.#durable?.owned(id)?.keepers?.length ?? 0) > 1) this.#durable?.keepers?.resign(id)
+    if (failsOver) this.#durable?.keepers?.resign(id)
     else await this.#recordEnd(id, reason)
   }
 

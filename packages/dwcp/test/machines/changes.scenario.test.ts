@@ -10,7 +10,7 @@ import { stop } from './off-sites.ts'
 import { host, openSite, qemuImg, type Site } from './tiny-machines.ts'
 
 const OPTIONS = { timeout: 120_000, skip: host.problem !== undefined }
-const seed = (word: string): MachineOptions => ({ cloudInit: { userData: `marker-${word}` } })
+const seed = (word: string): MachineOptions => ({ cloudInit: { userData: `marker-${word}\n` } })
 const change = ({ node }: Site, changes: MachineOptions, options?: RunOptions): Promise<StartedWorkload> =>
   node.run({ machine: 'vm', ...changes }, options)
 

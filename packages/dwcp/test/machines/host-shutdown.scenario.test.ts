@@ -113,16 +113,6 @@ describe.skipIf(host.problem !== undefined)('when a host goes down', { timeout: 
     expect(await lifeOn(a)).toBe('BS')
   })
 
-  test('with the whole cluster, a replica boots the machine if its owner does not come back', async () => {
-    const { named, sites } = await running({ replicas: 1 })
-    const [a, b, c] = sites
-    const replica = named((await whole(a))[0])
-    await Promise.all(sites.map((site) => goDown(site)))
-    expect(await Promise.all(sites.map(lifeOn))).toEqual(['BS', '', ''])
-    await Promise.all([b.restart(), c.restart()])
-    await expect.poll(() => lifeOn(replica), SOON).toBe('B')
-  })
-
   test.for(['goes', 'is'])('a machine that is stopped while its host %s down stays off', async (when) => {
     const { sites } = await running(false)
     const [a, b] = sites

@@ -282,15 +282,14 @@ export class ReplicatedDisks implements PrimaryReplica {
   }
 
   /** @param leftAs - The digest of the move after which the guest has stayed stopped. */
-  async close(leftAs?: string, hasShutDown = false): Promise<void> {
+  async close(leftAs?: string): Promise<void> {
     this.shut()
     if (!this.#isHandingOver && !this.#parts.qemu.isAlive) for (const { seal } of this.#feeds.values()) seal()
     await this.#flush([...this.#feeds.values()].map(({ feed }) => feed))
     this.#closing.abort(this.#error('it no longer runs on this node'))
     this.#gate.close(this.#closing.signal.reason)
     // Best effort: without the mark, this copy catches up by a comparison.
-    // The disks of a guest that has shut down must count as the newest, since a keeper may lack its last writes.
-    await (leftAs !== undefined || (hasShutDown && this.#lead) ? this.#store(leftAs).catch(() => undefined) : this.#stores.idle())
+    await (leftAs === undefined ? this.#stores.idle() : this.#store(leftAs).catch(() => undefined))
   }
 
   /** A keeper whose link fails is dropped. So the end of the machine must be known first, or it would cost the copies that boot it again. */

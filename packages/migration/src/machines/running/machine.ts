@@ -313,7 +313,7 @@ export class Machine implements HostedWorkload {
       try {
         await work()
       } finally {
-        await this.replica?.close(end.kind === 'moved' ? this.#source.leftAs : undefined, end.kind === 'exited')
+        await this.replica?.close(end.kind === 'moved' ? this.#source.leftAs : undefined)
         this.#end.resolve(this.#told ?? end)
       }
     }

@@ -1,5 +1,5 @@
 import { Deferred, LinkedAbort, messageOf, SerialQueue, sleepUntilAborted, unlessAborted } from '@dwcp/base'
-import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type WorkloadId } from '@dwcp/interface'
+import { DwcpError, decodeEnding, encodeEnding, type HostedWorkload, isDwcpError, type NodeId, type WorkloadId } from '@dwcp/interface'
 import { asAsked } from '../../../fleet/room.js'
 import type { ShownState, StoredMachine } from '../local-disks.js'
 import { type Order, orderIn } from '../wanted-note.js'
@@ -269,7 +269,7 @@ export class WantedMachine {
   }
 
   async #end({ isClean }: GuestSteps): Promise<void> {
-    const { rules, table } = this.#parts
+    const { ownership, rules, self, table, view } = this.#parts
     const by = this.#order?.to === 'stop' ? this.#order.by : 'order'
     const how = isClean ? 'it has shut down' : 'its plug was pulled'
     const why = rules.declaredOf(this.#id)?.stopped ? 'its spec says "stopped"' : 'its spec has changed'
@@ -280,7 +280,9 @@ export class WantedMachine {
       // No final cause, so that it boots if this process ends before the restore.
       restore: encodeEnding('node-closed', `it goes back to a snapshot, and ${how}`),
     }
-    await table.end(this.#id, endings[by], by === 'host')
+    // If its replicas go down too, an end on record is better: the machine then boots without waiting for all of them.
+    const stays = (node: NodeId): boolean => node !== self && view.isAlive(node) && !view.metadata(node)?.isDraining
+    await table.end(this.#id, endings[by], by === 'host' && ownership.known(this.#id)?.keepers?.some(stays))
     this.#show(undefined)
     this.#answer(undefined, isClean)
   }

@@ -64,13 +64,15 @@ export function addGuestCommands(program: Command): void {
       'Makes a disk larger while its guest runs. The guest sees that at once, and has to grow its partition and its file system itself. The machine keeps the size through moves and boots, so its definition need not change.',
     )
     .argument('<size>', 'the new size, such as 40GiB')
-    .parsed('--disk <number>', 'which of the definition’s disks, counted from 0', wholeNumber(0), 0)
+    .parsed('--disk <name>', 'which of the definition’s disks: its name, or its number from 0', nameOrNumber, 0)
     .json()
-    .action(async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number }, { output }: Command) => {
+    .action(async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number | string }, { output }: Command) => {
       const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, dir)
       output.tell(`disk ${disk} of ${workload} has ${formatBytes(outcome.sizeBytes ?? 0)} now`, { ...outcome, disk })
     })
 }
+
+const nameOrNumber = (text: string, flag: string): number | string => (/^[a-z]/.test(text) ? text : wholeNumber(0)(text, flag))
 
 async function give(
   operation: string,

@@ -93,9 +93,10 @@ async function stepsOf(order: ServiceOrder, signal: AbortSignal): Promise<readon
   }
   steps.push(...identitySteps(order, account && existsSync(home) ? await enrolled(signal) : undefined, signal))
 
+  const options = optionsText(await read(OPTIONS_FILE), order.words)
   const files = [
-    { file: OPTIONS_FILE, text: optionsText(await read(OPTIONS_FILE), order.words), shown: optionsLine(order.words), mode: 0o600 },
-    { file: UNIT_FILE, text: unitText(ownCommand()), shown: 'the unit', mode: 0o644 },
+    { file: OPTIONS_FILE, text: options, shown: optionsLine(order.words), mode: 0o600 },
+    { file: UNIT_FILE, text: unitText(ownCommand(), home, options), shown: 'the unit', mode: 0o644 },
   ]
   const writes: Step[] = []
   for (const { file, mode, shown, text } of files) {

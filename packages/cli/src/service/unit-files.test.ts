@@ -10,11 +10,17 @@ const hasSystemd = spawnSync('systemd-analyze', ['--version']).status === 0
 test.skipIf(!hasSystemd)('systemd finds no fault with the unit, whatever the path of the command has', () => {
   const folder = mkdtempSync(join(tmpdir(), 'dwcp-unit-'))
   onTestFinished(() => rmSync(folder, { recursive: true }))
-  const text = unitText([process.execPath, '/opt/a "b" 100%z $HOME\\q/main.js'])
+  const text = unitText([process.execPath, '/opt/a "b" 100%z $HOME\\q/main.js'], '/var/lib/a b', '')
   expect(text).toContain(String.raw` "/opt/a \"b\" 100%%z $$HOME\\q/main.js" node --identity identity --api 127.0.0.1:7480 $OPTIONS`)
   writeFileSync(join(folder, 'dwcp.service'), text)
   const { status, stderr } = spawnSync('systemd-analyze', ['verify', join(folder, 'dwcp.service')], { encoding: 'utf8' })
   expect({ status, faults: stderr.split('\n').filter((line) => line.includes('dwcp.service')) }).toEqual({ status: 0, faults: [] })
+})
+
+test('systemd waits a minute longer than the node may take, and keeps its home mounted', () => {
+  const textFor = (...words: string[]): string => unitText(['dwcp'], '/srv/dwcp', optionsText('', words))
+  expect(textFor()).toMatch(/^RequiresMountsFor=\/srv\/dwcp$.*^TimeoutStopSec=210$/ms)
+  expect(textFor('--shutdown-timeout', '5min', '--dir', 'a b', '--drain-timeout=0s')).toContain('TimeoutStopSec=360\n')
 })
 
 test('an option stays one word, and cannot add a line', () => {

@@ -1,6 +1,7 @@
 // The texts that systemd reads. Each has rules of its own for quotes: see systemd.service(5) and systemd.exec(5).
 
 import { usageError } from '../errors.js'
+import { parseDuration } from '../units.js'
 
 export const USER = 'dwcp'
 export const UNIT = 'dwcp'
@@ -17,14 +18,21 @@ const OPTIONS_LINE = /^[ \t]*OPTIONS[ \t]*=[ \t]*(?:"(?:\\[\s\S]|[^"\\])*"|'[^']
  * The unit. An `--api` in the options comes later, and so takes the place of the one here.
  *
  * @param command - The words that start `dwcp`.
+ * @param options - The text of the file with the node's options.
  */
-export function unitText(command: readonly string[]): string {
+export function unitText(command: readonly string[], home: string, options: string): string {
+  const line = options.match(OPTIONS_LINE)?.at(-1) ?? ''
+  const secondsOf = (flag: string, usual: number): number => {
+    const given = [...line.matchAll(new RegExp(`${flag}[= ]+([\\w.]+)`, 'g'))].at(-1)?.[1]
+    return given === undefined ? usual : Math.ceil(parseDuration(given, flag) / 1000)
+  }
   const words = command.map((word) => quoted(word).replaceAll(/[%$]/g, '$&$&'))
   return `# "dwcp service" writes this file. The node's options are in ${OPTIONS_FILE}, and "systemctl edit ${UNIT}" changes the rest.
 [Unit]
 Description=DWCP node
 Wants=network-online.target
 After=network-online.target remote-fs.target
+RequiresMountsFor=${quoted(home).replaceAll('%', '%%')}
 StartLimitIntervalSec=0
 
 [Service]
@@ -39,7 +47,7 @@ KillMode=process
 # They do not outlive the host. This tells the node that it has to move them, or shut them down.
 ExecStop=+/bin/sh -c '[ -z "$$MAINPID" ] || [ "$$(systemctl is-system-running)" != stopping ] || kill -s PWR "$$MAINPID"'
 # Longer than --drain-timeout and --shutdown-timeout together.
-TimeoutStopSec=210
+TimeoutStopSec=${secondsOf('--drain-timeout', 60) + secondsOf('--shutdown-timeout', 90) + 60}
 # Each QEMU is a process of this unit. One that runs out of memory must not stop the node, nor their threads use up one limit.
 OOMPolicy=continue
 TasksMax=infinity

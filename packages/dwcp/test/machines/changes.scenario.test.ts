@@ -55,7 +55,9 @@ test('an option is stored only if the machine could boot with it, and one that i
   await expect(change(a, { memory: '1GiB' })).rejects.toThrow('room for 64 MiB')
   await expect(change(a, { cpu: 'none-such' })).rejects.toThrow('none-such')
   await expect(change(a, {}, { durable: true })).rejects.toThrow('is not durable; stop it first')
-  await a.node.operations.call('grow-disk', { workload: 'vm', sizeBytes: 16 << 20 })
+  const grow = (disk: string): Promise<unknown> => a.node.operations.call('grow-disk', { workload: 'vm', disk, sizeBytes: 16 << 20 })
+  await expect(grow('logs')).rejects.toThrow('none of that name')
+  await grow('root')
   expect(await change(a, { disk: '8MiB' }, { on: 'a', durable: false })).toEqual(
     expect.not.objectContaining({ ignored: expect.anything() }),
   )

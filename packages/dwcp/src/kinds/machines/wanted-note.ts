@@ -13,7 +13,7 @@ export type Order =
   | { readonly to: 'reboot'; readonly timeoutMs: number; readonly isWithdrawn?: boolean | undefined }
   /** It is to run the version that its disk asks for. */
   | { readonly to: 'upgrade'; readonly timeoutMs: number }
-  | { readonly to: 'grow'; readonly disk: number; readonly sizeBytes: number }
+  | { readonly to: 'grow'; readonly disk: number | string; readonly sizeBytes: number }
 
 /** What is stored with the disks. The definition, the version and the settings are on them, so each boot has the wanted ones. */
 export interface Wanted {
@@ -36,7 +36,7 @@ const OrderSchema = v.variant('to', [
   v.object({ to: v.literal('stop'), by: v.picklist(['order', 'spec', 'host', 'restore']), timeoutMs }),
   v.object({ to: v.literal('reboot'), timeoutMs, isWithdrawn: v.optional(v.boolean()) }),
   v.object({ to: v.literal('upgrade'), timeoutMs }),
-  v.object({ to: v.literal('grow'), disk: v.number(), sizeBytes: v.number() }),
+  v.object({ to: v.literal('grow'), disk: v.union([v.number(), v.string()]), sizeBytes: v.number() }),
 ])
 const Given = v.object({ order: OrderSchema, node: v.string(), identity: v.string(), generation: v.number() })
 const NoteSchema = v.pipe(

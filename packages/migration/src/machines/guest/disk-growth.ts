@@ -10,17 +10,19 @@ import { withSizes } from '../recorded-settings.js'
 import { PAGE_BYTES } from '../stream/stream-format.js'
 
 /** Makes a disk larger, which tells the guest at once. The image is the only record of its size. @returns the size in whole pages */
-export async function growDisk(qmp: Qmp, definition: MachineDefinition, index: number, wantedBytes: number): Promise<number> {
+export async function growDisk(qmp: Qmp, definition: MachineDefinition, which: number | string, wantedBytes: number): Promise<number> {
+  const index = typeof which === 'number' ? which : definition.disks.findIndex(({ name }) => name === which)
   const disks = (await readDisks(qmp, definition)).filter((_, at) => definition.disks[at]?.role === undefined)
   const disk = disks[index]
   const size = Math.ceil(wantedBytes / PAGE_BYTES) * PAGE_BYTES
-  const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${index} cannot grow to ${sizeText(size)}: ${why}`)
+  const refuse = (why: string): Error => machineError('ERR_MACHINE_DISKS', `disk ${which} cannot grow to ${sizeText(size)}: ${why}`)
   if (definition.durable && isImageName(definition.name))
     throw refuse('the machine is durable: stop it, and start it with a larger --disk or --volume')
   if (definition.durable && isInlineName(definition.name))
     throw refuse('the machine is durable: stop it, and start it with a larger --disk')
   if (definition.durable)
     throw refuse(`${definition.name} is durable: stop it, raise the "size" in ${definition.file} on all nodes, and start it`)
+  if (index < 0) throw refuse('the machine has none of that name: give its number')
   if (disk === undefined) throw refuse(`${definition.file} had ${disks.length} at the start, and they are counted from 0`)
   if (size < disk.sizeBytes) throw refuse(`it has ${sizeText(disk.sizeBytes)}, and would lose its data if it shrank`)
   if (disks.reduce((sum, { sizeBytes }) => sum + sizeBytes, size - disk.sizeBytes) > MAX_TOTAL_BYTES)

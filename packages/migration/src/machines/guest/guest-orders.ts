@@ -43,7 +43,7 @@ export interface OrderParts {
 type Order = NonNullable<HostedWorkload['orders']>[string]
 
 const Reboot = v.object({ timeoutMs: v.number() })
-const Growth = v.object({ disk: v.number(), sizeBytes: v.number() })
+const Growth = v.object({ disk: v.union([v.number(), v.string()]), sizeBytes: v.number() })
 const Read = v.object({ from: v.optional(v.number()), waitMs: v.number() })
 const Typed = v.object({ data: v.string() })
 

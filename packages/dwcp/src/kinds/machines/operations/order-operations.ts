@@ -42,11 +42,11 @@ export const ORDER_OPERATIONS: Operations = {
     result: v.object({ ...Outcome.entries, isHeard: v.boolean() }),
   }),
   ...order('grow-disk', {
-    summary: 'Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0.',
+    summary: 'Makes a disk of a virtual machine larger while its guest runs. `disk` is its name, or its number from 0.',
     // No quota bounds the disks of a tenant.
     isForTenants: false,
     audited: ['workload', 'disk', 'sizeBytes'],
-    args: v.object({ workload: Text, disk: v.optional(Count, 0), sizeBytes: Count }),
+    args: v.object({ workload: Text, disk: v.optional(v.union([Count, Text]), 0), sizeBytes: Count }),
     result: v.object({ ...Outcome.entries, sizeBytes: Count }),
     wanted: ({ disk, sizeBytes }) => ({ to: 'grow', disk, sizeBytes }),
   }),

@@ -66,10 +66,12 @@ export function addGuestCommands(program: Command): void {
     .argument('<size>', 'the new size, such as 40GiB')
     .parsed('--disk <name>', 'which of the definition’s disks: its name, or its number from 0', nameOrNumber, 0)
     .json()
-    .action(async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number | string }, { output }: Command) => {
-      const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, dir)
-      output.tell(`disk ${disk} of ${workload} has ${formatBytes(outcome.sizeBytes ?? 0)} now`, { ...outcome, disk })
-    })
+    .action(
+      async (workload: string, size: string, { dir, disk }: DirectoryFlags & { readonly disk: number | string }, { output }: Command) => {
+        const outcome = await give('grow-disk', { workload, disk, sizeBytes: parseBytes(size, 'the size') }, dir)
+        output.tell(`disk ${disk} of ${workload} has ${formatBytes(outcome.sizeBytes ?? 0)} now`, { ...outcome, disk })
+      },
+    )
 }
 
 const nameOrNumber = (text: string, flag: string): number | string => (/^[a-z]/.test(text) ? text : wholeNumber(0)(text, flag))

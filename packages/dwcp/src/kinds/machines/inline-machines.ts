@@ -3,7 +3,7 @@ import { types } from 'node:util'
 import { checkObject, isRecord, withoutUndefined } from '@dwcp/base'
 import { DwcpError, isDwcpError, type NodeId, type Principal, type WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
-import type { FleetWorkload } from '../../fleet/fleet-types.js'
+import type { PublishedWorkload } from '../../fleet/fleet-types.js'
 import type { FleetView } from '../../fleet/fleet-view.js'
 import type { Rulebook } from '../../rulebook.js'
 import type { RunOptions, StartedWorkload } from '../../scheduling/run-options.js'
@@ -38,7 +38,7 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
   const declared = parts.rules.declaredOf(id)
   const isChange = Object.keys(given).length > 0
   if (declared !== undefined && (isChange || (diskImage !== undefined && declared.inline === undefined))) throw declaredError(id)
-  const findRunning = (): FleetWorkload | undefined =>
+  const findRunning = (): PublishedWorkload | undefined =>
     parts.view
       .workloads()
       .find(
@@ -74,7 +74,7 @@ export async function runMachine(parts: InlineParts, spec: MachineSpec, options:
 }
 
 /** Names the options that only a start applies. A start script must also work after a failover, so they are not refused. */
-function ignoredOf(running: FleetWorkload, { demand, domain, durable, nodeLabels, on }: RunOptions): string | undefined {
+function ignoredOf(running: PublishedWorkload, { demand, domain, durable, nodeLabels, on }: RunOptions): string | undefined {
   const { replicas, ...others } = typeof durable === 'object' ? withoutUndefined(durable) : {}
   const wanted = running.durable?.wanted
   const isAsAsked = durable ? wanted !== undefined && (replicas ?? wanted - 1) === wanted - 1 : wanted === undefined
@@ -91,7 +91,7 @@ function ignoredOf(running: FleetWorkload, { demand, domain, durable, nodeLabels
 }
 
 /** The advice for any workload is to end it, which pulls the plug of a machine. */
-function withAdvice(error: unknown, running: FleetWorkload | undefined): unknown {
+function withAdvice(error: unknown, running: PublishedWorkload | undefined): unknown {
   if (running?.kind !== MACHINE_KIND || !isDwcpError(error, 'ERR_OWNERSHIP_EPOCH')) return error
   return nameTaken(running.id, `it is on ${running.node}${running.durable ? '' : ' and is not durable'}; stop it first`, error)
 }

@@ -19,7 +19,8 @@ export async function requireBoot(
   { now, waiting, wanted }: Readonly<Record<'now' | 'waiting' | 'wanted', InlineOptions>>,
   freeBytes: number,
 ): Promise<void> {
-  const isNew = (key: Exclude<keyof InlineOptions, 'disks'>): boolean => [now, waiting].every((one) => String(one[key]) !== String(wanted[key]))
+  const isNew = (key: Exclude<keyof InlineOptions, 'disks'>): boolean =>
+    [now, waiting].every((one) => String(one[key]) !== String(wanted[key]))
   try {
     if (isNew('memory') && bytesOf(wanted.memory) > Math.max(freeBytes, bytesOf(now.memory)))
       throw new Error(`its node has room for ${Math.floor(freeBytes / 2 ** 20)} MiB of memory`)

@@ -18,6 +18,7 @@ const READERS: Readonly<Record<string, string>> = {
   'interface/src/older-messages.ts': 'released nodes',
   'migration/src/engine/left-baselines.ts': 'the addon gives only the text of an error number',
   'migration/src/machines/backup/archive-file.ts': 'the addon',
+  'migration/src/machines/containers/compression.ts': 'zlib, and only the wording of a refusal depends on it',
   'migration/src/machines/own-server.ts': 'QEMU, and only the wording of a refusal depends on it',
   'migration/src/machines/stream/nbd-client.ts': 'the C library, through the addon',
   'migration/src/programs/log/piped-pages.ts': 'the addon',

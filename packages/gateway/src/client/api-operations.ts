@@ -60,8 +60,8 @@ export interface ApiOperations {
   'reboot': { args: { workload: string; timeoutMs?: number }; result: { condition: string; isClean: boolean } }
   /** Asks a guest to shut down, and does not wait for it. `isHeard` is false if the guest has crashed. */
   'power-button': { args: { workload: string }; result: { condition: string; isHeard: boolean } }
-  /** Makes a disk of a virtual machine larger while its guest runs. Disks are counted from 0. */
-  'grow-disk': { args: { workload: string; disk?: number; sizeBytes: number }; result: { condition: string; sizeBytes: number } }
+  /** Makes a disk of a virtual machine larger while its guest runs. `disk` is its name, or its number from 0. */
+  'grow-disk': { args: { workload: string; disk?: number | string; sizeBytes: number }; result: { condition: string; sizeBytes: number } }
   /** Keeps options for the next start of a machine that is on and was made from a disk image. `run-machine` calls it, and `inline` has the options of that. */
   'change-machine': { args: { workload: string; inline: Record<string, unknown> }; result: { condition: string; pending?: string } }
   /** Reads the serial console of a virtual machine, and waits up to `waitMs` for output. Ask again `from` the `next` position; without one, the history comes first. */
@@ -86,7 +86,7 @@ export interface ApiOperations {
   'start': { args: { workload: string; isDeclared?: boolean }; result: { node: string; workloads?: ReadonlyArray<string>; outcome: "started" | "was running" } }
   /** Deletes the disks of a virtual machine that is off, with their old copies and its snapshots, or only the disks `on` one node. */
   'delete-disks': { args: { workload: string; on?: string; dryRun?: boolean }; result: { deleted: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number; isGivenUp?: boolean }>; kept: ReadonlyArray<{ node: string; isNewest: boolean; isUnrelated: boolean; isEqual?: boolean; sizeBytes: number; reason: string }>; snapshots?: ReadonlyArray<{ name: string; node: string; reason?: string }> } }
-  /** Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It stores what has changed since the last one, on the node that has that. `name` defaults to the time. Events `{ readBytes }` show the progress. */
+  /** Takes a snapshot of the disks of a virtual machine, whose guest keeps running. It is stored on the node of the machine, with only what has changed since the last one there. `name` defaults to the time. Events `{ readBytes }` show the progress. */
   'snapshot.take': { args: { workload: string; name?: string; description?: string }; result: { workload: string; name: string; node: string; time: string; storedBytes: number; description?: string; isOfFormerDisks: boolean; problem?: string; notes: ReadonlyArray<string> } }
   /** Lists the snapshots of one virtual machine or of all, the oldest first, and with `isLocal` only those on this node. `unanswered` has the nodes that have not said what they have. */
   'snapshot.list': { args: { workload?: string; isLocal?: boolean }; result: { snapshots: ReadonlyArray<{ workload: string; name: string; node: string; time: string; storedBytes: number; description?: string; isOfFormerDisks: boolean; problem?: string }>; unanswered: ReadonlyArray<string> } }

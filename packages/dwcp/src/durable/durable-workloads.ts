@@ -53,13 +53,13 @@ export class DurableWorkloads implements AsyncDisposable {
   readonly stores: ReplicaStores
   readonly loaded: LoadedWorkloads
   readonly checks: CopyChecks
+  readonly marks: WorkloadMarks
   /** Present in a group, once that has answered. */
   keepers: Keepers | undefined
   readonly #parts: DurableParts
   readonly #hooks: LifeCycleHooks
   /** Absent in a group, whose records an older version cannot change. */
   readonly #repair: DowngradeRepair | undefined
-  readonly #marks: WorkloadMarks
   readonly #queue = new KeyedSerialQueue<WorkloadId>()
   readonly #busy = new Map<WorkloadId, Promise<void>>()
   readonly #closing = new SharedAbort()
@@ -69,7 +69,7 @@ export class DurableWorkloads implements AsyncDisposable {
     this.#parts = parts
     this.#hooks = hooks
     this.#repair = parts.group ? undefined : new DowngradeRepair(parts)
-    this.#marks = new WorkloadMarks(parts)
+    this.marks = new WorkloadMarks(parts)
     this.stores = new ReplicaStores(parts)
     this.checks = new CopyChecks(parts, this)
     this.loaded = new LoadedWorkloads(parts, {
@@ -102,7 +102,7 @@ export class DurableWorkloads implements AsyncDisposable {
     if (group === undefined) return
     this.#started = this.#startKeepers(group)
     this.#inBackground(undefined, this.#started)
-    void this.#marks.follow(() => this.loaded.all().map(({ replica }) => replica), this.closing)
+    void this.marks.follow(() => this.loaded.all().map(({ replica }) => replica), this.closing)
   }
 
   /** The digest of a workload's code, if it has any and this node has a readable copy. */
@@ -124,21 +124,21 @@ export class DurableWorkloads implements AsyncDisposable {
   /** The mark that goes out with the answers of a workload. */
   markOf(id: WorkloadId): string | undefined {
     const workload = this.loaded.get(id)
-    return workload && this.#marks.markOf(workload.replica)
+    return workload && this.marks.markOf(workload.replica)
   }
 
   /** Takes the mark of a client's last answer. If the workload has gone on from before it, no request reaches it after this call. */
   showMark(id: WorkloadId, mark: string): void {
     const replica = this.loaded.get(id)?.replica
-    if (replica === undefined) return this.#marks.remember(id, this.stores.get(id)?.content?.life, mark)
-    const error = this.#marks.show(replica, mark)
+    if (replica === undefined) return this.marks.remember(id, this.stores.get(id)?.content?.life, mark)
+    const error = this.marks.show(replica, mark)
     if (error === undefined) return
     this.loaded.failures.set(id, error)
     this.#parts.logger.error({ workload: id, error }, 'the workload cannot resume from the disk of this node')
     const released = this.loaded.release(id)
     this.#inBackground(
       id,
-      this.inTurn(id, async () => void (await Promise.all([this.#marks.keepFailed(replica), released]))),
+      this.inTurn(id, async () => void (await Promise.all([this.marks.keepFailed(replica), released]))),
     )
   }
 
@@ -221,7 +221,7 @@ export class DurableWorkloads implements AsyncDisposable {
   async revive(id: WorkloadId): Promise<void> {
     const { failures } = this.loaded
     requireNotStopped(this.loaded.get(id))
-    if (isOldCopy(failures.get(id))) await this.inTurn(id, () => this.#marks.accept(id, this.closing))
+    if (isOldCopy(failures.get(id))) await this.inTurn(id, () => this.marks.accept(id, this.stores.get(id)?.content, this.closing))
     if (this.keepers !== undefined && failures.has(id) && !waitsForKeeper(failures.get(id))) await this.keepers.retry(id)
     else
       await this.inTurn(id, async () => {
@@ -240,7 +240,7 @@ export class DurableWorkloads implements AsyncDisposable {
       const grant = await ownership.current(id)
       if (grant?.ended === undefined || grant.keepers === undefined || !this.keepers?.isLeftOver(id))
         throw new DwcpError('ERR_OWNERSHIP_EPOCH', `${id} has been restored, begun anew or given up meanwhile`)
-      await this.#marks.noteLoss(id, this.closing)
+      await this.marks.noteLoss(id, this.stores.get(id)?.content)
       await ownership.create(id, { durable: true })
     })
     await this.keepers?.retry(id)
@@ -302,7 +302,7 @@ export class DurableWorkloads implements AsyncDisposable {
     // A turn may wait for a workload whose answers are held back, so the workloads are closed first.
     const replicas = this.loaded.all().map(({ replica }) => replica)
     await this.loaded.close()
-    await this.#marks.storeLast(replicas)
+    await this.marks.storeLast(replicas)
     await this.#queue.idle()
     // A turn may have started another one.
     await this.loaded.close()
@@ -354,13 +354,13 @@ export class DurableWorkloads implements AsyncDisposable {
       // Without a copy, the store of the kind that this node expects says what is missing.
       const kind = this.stores.kindOf(id) ?? kinds.require(room.needsOf(id).kind).kind
       if (survivor !== undefined) return await this.#run(survivor, { kind, grant, start: () => survivor.resume() })
-      const lacksAnswers = await this.#marks.check(id, stored?.content, this.closing)
+      const lacksAnswers = await this.marks.check(id, stored?.content, this.closing)
       room.restore(id, withKind(needsIn(stored?.settings), kind))
       // A machine's clients send no requests, which would hurry it.
       if (stored?.outlivesNode) queue.hurry(id)
       const booted = await queue.run(id, () => this.stores.of(kind).boot(id, epoch, { lacksAnswers }), this.closing, 'healing')
       workload = booted
-      if (lacksAnswers) await this.#marks.endLoss(id, this.stores.get(id)?.content, this.closing)
+      if (lacksAnswers) await this.marks.endLoss(id, this.stores.get(id)?.content, this.closing)
       await this.#run(booted, { kind, grant, found: stored?.content, start: () => booted.start(grant) })
     } catch (error) {
       if (!this.closing.aborted) this.loaded.failures.set(id, error)
@@ -382,9 +382,9 @@ export class DurableWorkloads implements AsyncDisposable {
     await activation
     this.closing.throwIfAborted()
     if (!this.#hooks.isHeld(workload)) await start?.()
-    const oldCopy = this.#marks.begin(replica, grant, found)
+    const oldCopy = this.marks.begin(replica, grant, found)
     if (oldCopy !== undefined) {
-      await this.#marks.keepFailed(replica)
+      await this.marks.keepFailed(replica)
       throw oldCopy
     }
     if (!activation) this.keepers?.lead(replica, grant)
@@ -409,7 +409,7 @@ export class DurableWorkloads implements AsyncDisposable {
     if (ended !== undefined) this.loaded.failures.delete(id)
     await this.stores.remove(id)
     this.#parts.onChange(id)
-    if (ended !== undefined && owner === this.#parts.self) await this.#marks.forget(id, this.closing)
+    if (ended !== undefined && owner === this.#parts.self) await this.marks.forget(id, this.closing)
   }
 
   #isOwn(grant: Grant | undefined): grant is Grant {

@@ -9,10 +9,17 @@ export type GroupNames = Pick<GroupOptions, 'cluster' | 'recoverFromCluster' | '
 
 const NO_GROUP = ''
 
-/** Notes which cluster's group has the ownership records of the durable workloads in this directory. */
-export async function storeCluster(dataDirectory: string, group: GroupNames | undefined): Promise<void> {
+/**
+ * Notes which cluster's group has the ownership records of the durable workloads in this directory.
+ *
+ * @param onSuccession - Runs first if that was another cluster so far.
+ */
+export async function storeCluster(dataDirectory: string, group: GroupNames | undefined, onSuccession: () => Promise<void>): Promise<void> {
   const cluster = clusterOf(group)
-  if ((await storedCluster(dataDirectory)) !== cluster) await replaceFile(fileIn(dataDirectory), (file) => file.writeFile(cluster))
+  const stored = await storedCluster(dataDirectory)
+  if (stored === cluster) return
+  if (stored !== undefined) await onSuccession()
+  await replaceFile(fileIn(dataDirectory), (file) => file.writeFile(cluster))
 }
 
 /**

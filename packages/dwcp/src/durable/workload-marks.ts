@@ -1,7 +1,7 @@
 import { hash, randomBytes } from 'node:crypto'
 import type { Kv } from '@dwcp/acp'
 import { LinkedAbort } from '@dwcp/base'
-import { type DiskContent, DwcpError, type Grant, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
+import { type DiskContent, DwcpError, type Grant, isDwcpError, type PrimaryReplica, type WorkloadId } from '@dwcp/interface'
 import { asAdministrator, membersOf } from '../membership/group-members.js'
 import type { DurableParts } from './durable-parts.js'
 import { type WorkloadNotes, workloadNotes } from './workload-notes.js'
@@ -23,9 +23,8 @@ interface Mark {
 }
 
 const KEY_PREFIX = 'dwcp/durable/'
-/** Follows a mark, or is the note, while the workload has not got new seeds for answers that were given up. Nodes of 3.3.0 ignore it. */
-const LOSS = 'lost'
-const NO_MARK = '- 0 0'
+/** Stands for the mark until all keepers have new seeds for the answers that were given up. Nodes of 3.3.0 ignore its last word. */
+const LOSS = '- 0 0 lost'
 const LOOK_MS = 1_000
 /** Each mark is a revision of the group's store, and pushes an older one out of its history. */
 const STORE_MS = 10_000
@@ -39,6 +38,8 @@ const LAST_STORE_MS = 1_000
 export class WorkloadMarks {
   readonly #parts: DurableParts
   readonly #notes: WorkloadNotes
+  /** A copy needs new seeds if its log ends in this epoch or before. So the note of a replica lapses when the owner has sent it those. */
+  readonly #losses: WorkloadNotes
   readonly #runs = new WeakMap<PrimaryReplica, Run>()
   /** The highest marks that clients have shown for workloads that were not loaded. */
   readonly #shown = new Map<WorkloadId, Mark & { readonly life: string }>()
@@ -50,6 +51,7 @@ export class WorkloadMarks {
   constructor(parts: DurableParts) {
     this.#parts = parts
     this.#notes = workloadNotes(parts.dataDirectory, 'old', 1024)
+    this.#losses = workloadNotes(parts.dataDirectory, 'lost', 1024)
   }
 
   /**
@@ -63,13 +65,16 @@ export class WorkloadMarks {
     if (content === undefined || end === undefined) return false
     const isAccepted = this.#accepted.has(id)
     if (!isAccepted && (await this.#notes.says(id, content.life))) throw oldCopy(id, 'a client')
-    const [life, epoch, index, loss] = await wordsOfMark(await groupStore(this.#parts, signal), id, signal)
-    const lacksAnswers = loss === LOSS || (await this.#notes.says(id, LOSS))
-    if (isAccepted) return lacksAnswers
+    const entry = await (await groupStore(this.#parts, signal))?.get(KEY_PREFIX + id, { signal })
+    const mark = Buffer.from(entry?.value ?? []).toString()
+    const [life, epoch, index] = mark.split(' ')
     const isBehind = Number(index) > end.index
     // Epochs also grow from one workload to the next with the same name. Without a life, the index begins anew in each.
     const isOfEarlierEpoch = Number(epoch) > end.term || (life === content.life && Number(epoch) === end.term && isBehind)
-    if (life === content.life && life !== '' ? isBehind : isOfEarlierEpoch) throw oldCopy(id, 'the group')
+    if (!isAccepted && (life === content.life && life !== '' ? isBehind : isOfEarlierEpoch)) throw oldCopy(id, 'the group')
+    const lacksAnswers = mark === LOSS || (await this.hasLoss(id, content))
+    // The load writes under the present epoch before it is complete.
+    if (lacksAnswers) await this.noteLoss(id, content)
     return lacksAnswers
   }
 
@@ -119,22 +124,30 @@ export class WorkloadMarks {
   }
 
   /** Lets an old copy go on. */
-  async accept(id: WorkloadId, signal: AbortSignal): Promise<void> {
-    await (await groupStore(this.#parts, signal))?.put(KEY_PREFIX + id, `${NO_MARK} ${LOSS}`, { signal })
-    await this.#notes.write(id, LOSS)
+  async accept(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
+    await this.noteLoss(id, content)
+    // In a full store the mark stays, and keeps refusing the other old copies.
+    await isStored((await groupStore(this.#parts, signal))?.put(KEY_PREFIX + id, LOSS, { signal }))
+    await this.#notes.remove(id)
     this.#accepted.add(id)
   }
 
-  /** Call this before a workload goes on from a copy that may lack answers. */
-  async noteLoss(id: WorkloadId, signal: AbortSignal): Promise<void> {
-    await noteLossIn(await groupStore(this.#parts, signal), id, signal)
+  /** Call this before a workload goes on from this node's copy, if that may lack answers. */
+  async noteLoss(id: WorkloadId, content: DiskContent | undefined): Promise<void> {
+    await this.#losses.write(id, String(Math.max(this.#parts.ownership.known(id)?.epoch ?? 0, lastEpochOf(content))))
+  }
+
+  /** Whether this node's copy has not got new seeds since a loss was noted. */
+  async hasLoss(id: WorkloadId, content: DiskContent | undefined): Promise<boolean> {
+    const epoch = await this.#losses.read(id)
+    return epoch !== undefined && !(lastEpochOf(content) > Number(epoch))
   }
 
   /** Call this when this node's copy has the new seeds. The group remembers the loss until its next mark, when all keepers have them. */
   async endLoss(id: WorkloadId, content: DiskContent | undefined, signal: AbortSignal): Promise<void> {
     if (this.#hasWitnesses) this.#reseededAt.set(id, content?.ends.at(-1)?.index ?? 0)
     else await (await groupStore(this.#parts, signal))?.delete(KEY_PREFIX + id, { signal })
-    await this.#notes.remove(id)
+    await this.#losses.remove(id)
   }
 
   /** Call this when a workload has ended. A mark that stays in the store says nothing about the next workload of this name. */
@@ -146,6 +159,7 @@ export class WorkloadMarks {
         .then((kv) => kv?.delete(KEY_PREFIX + id, { signal }))
         .catch(() => undefined)
     await this.#notes.remove(id)
+    await this.#losses.remove(id)
   }
 
   /** Stores the marks of the loaded workloads in the group from time to time, until `signal` aborts. */
@@ -189,7 +203,13 @@ export class WorkloadMarks {
     for (const { run } of due) run.stored = { index: run.stored?.index ?? -1, atMs }
     try {
       const kv = await groupStore(this.#parts, signal)
-      await Promise.all(due.map(async ({ id, run, life, index }) => kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })))
+      const store = async ({ id, index, life, run }: (typeof due)[number]): Promise<void> => {
+        const put = kv?.put(KEY_PREFIX + id, `${life} ${run.epoch} ${index}`, { signal })
+        if (run.firstIndex === 0) await put
+        // All keepers have the new seeds by now, so what is stored about the loss must go.
+        else if (!(await isStored(put))) await kv?.delete(KEY_PREFIX + id, { signal })
+      }
+      await Promise.all(due.map(store))
       for (const { run, index } of due) run.stored = { index, atMs }
     } catch (error) {
       if (!signal.aborted) this.#parts.logger.warn({ error }, 'the group could not note how far the durable workloads have come')
@@ -202,18 +222,18 @@ export async function groupStore({ group }: DurableParts, signal: AbortSignal): 
   return group && asAdministrator(group.kv, signal)
 }
 
-/** Lets whichever node loads a workload next give it new seeds and idempotency keys. Its mark stays. */
-export async function noteLossIn(kv: Kv | undefined, id: WorkloadId, signal: AbortSignal): Promise<void> {
-  const mark = (await wordsOfMark(kv, id, signal)).slice(0, 3).join(' ')
-  await kv?.put(KEY_PREFIX + id, `${mark || NO_MARK} ${LOSS}`, { signal })
+/** @returns false if the store is full */
+async function isStored(put: Promise<unknown> | undefined): Promise<boolean> {
+  try {
+    await put
+    return true
+  } catch (error) {
+    if (isDwcpError(error, 'ERR_KV_FULL')) return false
+    throw error
+  }
 }
 
-async function wordsOfMark(kv: Kv | undefined, id: WorkloadId, signal: AbortSignal): Promise<readonly string[]> {
-  const entry = await kv?.get(KEY_PREFIX + id, { signal })
-  return Buffer.from(entry?.value ?? [])
-    .toString()
-    .split(' ')
-}
+const lastEpochOf = (content: DiskContent | undefined): number => content?.ends.at(-1)?.term ?? 0
 
 /** Whether an error says that the copy of a workload is an old one. */
 export const isOldCopy = (error: unknown): boolean => error instanceof DwcpError && error.details['isOldCopy'] === true

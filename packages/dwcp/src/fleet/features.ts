@@ -93,6 +93,8 @@ const FEATURES = [
   'named-modules',
   // Its shards decide for each object whether it passes a release with a corrected migration.
   'steps-of-sleepers',
+  // It takes `doubt-copies`.
+  'doubted-copies',
 ] as const
 
 /** Something that a node understands from some version on. */

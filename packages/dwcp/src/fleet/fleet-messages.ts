@@ -127,6 +127,12 @@ export type FleetRequest =
   | { readonly kind: 'news-since'; readonly position: number; readonly workload?: never }
   | { readonly kind: 'security' | 'holdings'; readonly workload?: never }
   | { readonly kind: 'recover'; readonly lost?: readonly NodeId[]; readonly workload?: never }
+  | {
+      readonly kind: 'doubt-copies'
+      readonly lost: readonly NodeId[]
+      readonly workloads: readonly WorkloadId[]
+      readonly workload?: never
+    }
   | ({ readonly kind: 'reconfigure'; readonly workload?: never } & Readonly<Record<'add' | 'learn' | 'remove', readonly NodeId[]>>)
   | { readonly kind: 'flags'; readonly orders: readonly FlagOrder[]; readonly workload?: never }
 

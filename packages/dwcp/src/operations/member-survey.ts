@@ -2,10 +2,10 @@
 import { withoutUndefined } from '@dwcp/base'
 import type { Grant, NodeId, WorkloadId } from '@dwcp/interface'
 import * as v from 'valibot'
+import { doubtCopies } from '../durable/doubt-copies.js'
 import { clusterOf } from '../durable/stored-cluster.js'
-import { noteLossIn } from '../durable/workload-marks.js'
 import type { OffWorkloadStatus } from '../fleet/disk-records.js'
-import { asAdministrator, membersOf } from '../membership/group-members.js'
+import { membersOf } from '../membership/group-members.js'
 import type { OperationContext } from './entry/operation.js'
 import { Amount, Count, Text } from './entry/schemas.js'
 import { groupHealthOf } from './health.js'
@@ -217,10 +217,21 @@ export function unseenBy(survivors: readonly Holdings[], fates: readonly Fate[],
   return { workloads: atRisk.map(({ id }) => id), ...(Number.isFinite(ageMs) && { sinceMs: context.clock.nowMs() - ageMs }) }
 }
 
+/** Tells a member that its copies may lack the answers of the `lost` nodes. One of a former version gives no new seeds anyway. */
+export async function doubtCopiesOn(
+  member: NodeId,
+  { lost, workloads }: { readonly lost: readonly NodeId[]; readonly workloads: readonly WorkloadId[] },
+  { fleet, node, runtime, signal }: OperationContext,
+): Promise<void> {
+  if (member === node.id) await (runtime.durable.current && doubtCopies(runtime.durable.current, workloads, lost))
+  else if (fleet.view.supports(member, 'doubted-copies')) await fleet.calls.call(member, { kind: 'doubt-copies', lost, workloads }, signal)
+}
+
 /** Makes the node with the newest copy the keeper of each workload, where the group does not list it. */
-export async function keepNewestCopies(fates: readonly Fate[], { node: { kv, ownership }, signal }: OperationContext): Promise<void> {
+export async function keepNewestCopies(fates: readonly Fate[], context: OperationContext): Promise<void> {
+  const { ownership } = context.node
   for (const { id, fate, node } of fates) {
-    if (fate === 'stale') await noteLossIn(await asAdministrator(kv, signal), id, signal)
+    if (fate === 'stale' && node !== undefined) await doubtCopiesOn(node, { lost: [], workloads: [id] }, context)
     const grant = ownership.known(id)
     if (
       (fate === 'resumes' || fate === 'stale') &&

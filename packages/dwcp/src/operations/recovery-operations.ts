@@ -8,6 +8,7 @@ import { ADMINISTER, INSPECT, type OperationContext, type Operations, operation 
 import { NoArguments, Text } from './entry/schemas.js'
 import { changeMembers } from './group-operations.js'
 import {
+  doubtCopiesOn,
   type Fate,
   FateSchema,
   fatesOf,
@@ -105,6 +106,18 @@ export const RECOVERY_PEER_OPERATIONS: Operations = {
     args: NoArguments,
     result: HoldingsSchema,
     handle: (_args, context) => holdingsOf(context),
+  }),
+
+  'doubt-copies': operation({
+    summary:
+      'Gives new seeds and idempotency keys to the copies of some workloads on this member, which may lack the answers of `lost` nodes.',
+    right: 'deploy',
+    args: v.object({ lost: Names, workloads: Names }),
+    result: NoArguments,
+    async handle(args, context) {
+      await doubtCopiesOn(context.node.id, args, context)
+      return {}
+    },
   }),
 
   recover: operation({
@@ -210,10 +223,16 @@ async function recoverHere(
     ...withoutUndefined({ unseen, alreadyLost }),
     workloads: fatesOf(grants, survivors, lost, context),
   })
-  if (confirmed === undefined)
-    return { ...surveyOf(node.ownership.allKnown()), isPartial: node.group.status().appliedIndex < (source.logEnd?.index ?? 0) }
+  const isPartial = node.group.status().appliedIndex < (source.logEnd?.index ?? 0)
+  if (confirmed === undefined) return { ...surveyOf(node.ownership.allKnown()), isPartial }
   if (lost.join() !== confirmed.toSorted().join())
     throw refusal(`the members that do not answer are now ${lost.join(', ') || 'none'}: nothing was changed, so give the command again`)
+  // Once there is a majority, the workloads answer at once. Entries that are not applied may name other keepers for any of them.
+  const doubted = new Set(unseen?.workloads)
+  for (const { copies, id: member } of unseen === undefined || isBegun ? [] : survivors) {
+    const workloads = copies.flatMap(({ id }) => (isPartial || doubted.has(id) ? [id] : []))
+    await doubtCopiesOn(member, { lost, workloads }, context)
+  }
   const { closing, recoveries } = context.context
   let survey: Survey
   {

@@ -4,7 +4,7 @@ import { join } from 'node:path'
 import { eventually } from '@dwcp/compliance'
 import { reservePort } from '@dwcp/sim'
 import { expect, test, vi } from 'vitest'
-import { connectClient, type DwcpNode, formatAddress } from '../../src/index.ts'
+import { connectClient, type DwcpNode, formatAddress, type NodeOptions } from '../../src/index.ts'
 import { acquainted, TestNodes } from '../fleet/nodes.ts'
 import { buildSource } from '../sleepers/builds.ts'
 
@@ -27,14 +27,20 @@ function charge(this: { idempotencyKey: string }): string {
   return this.idempotencyKey
 }
 
+/** An effect that never ends, and notes its keys. */
+const hangInto = (keys: string[]) =>
+  function hang(this: { idempotencyKey: string }): Promise<void> {
+    keys.push(this.idempotencyKey)
+    return new Promise(() => {})
+  }
+
+const WAIT = { timeout: 60_000, interval: 200 }
+const shopOn = (node: DwcpNode) => node.program<Shop>('shop')
+
 test.each([false, true])('a revived copy has new seeds and keys, and a restart changes neither (sleeps: %s)', async (sleeps) => {
   const nodes = new TestNodes()
   const underWay: string[] = []
-  function hang(this: { idempotencyKey: string }): Promise<void> {
-    underWay.push(this.idempotencyKey)
-    return new Promise(() => {})
-  }
-  const options = { listen: { port: await reservePort() }, effects: { charge, hang } }
+  const options = { listen: { port: await reservePort() }, effects: { charge, hang: hangInto(underWay) } }
   let node = await nodes.start('a', options)
   async function restart(between = (): void => {}): Promise<void> {
     await node.close()
@@ -66,30 +72,101 @@ test.each([false, true])('a revived copy has new seeds and keys, and a restart c
   expect(await shop.push()).toBe(position + 1)
 })
 
-test('an older copy that is left of a buried owner has new seeds and keys', async () => {
+type Member = 'a' | 'b' | 'c'
+
+/** Three members, of which a runs the shop. */
+async function inGroup(replicas: number) {
   const nodes = new TestNodes()
   const members = ['a', 'b', 'c']
   const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
-  const group = { members, electionTimeoutMs: 1000, heartbeatMs: 100 }
-  const start = (id: string): Promise<DwcpNode> => nodes.start(id, { peers, listen: peers[id], group, effects: { charge } })
+  const underWay: string[] = []
+  const effects = { charge, hang: hangInto(underWay) }
+  const running = new Map<Member, DwcpNode>()
+  async function start(id: Member, more: NodeOptions['group'] = { members }): Promise<DwcpNode> {
+    const node = await nodes.start(id, { peers, listen: peers[id], group: { electionTimeoutMs: 1000, heartbeatMs: 100, ...more }, effects })
+    running.set(id, node)
+    return node
+  }
+  /** They leave their group first, so that none hands anything over. */
+  async function lose(...ids: readonly Member[]): Promise<void> {
+    await Promise.all(ids.map(async (id) => running.get(id)?.group.close()))
+    await Promise.all(ids.map(async (id) => running.get(id)?.close()))
+  }
   const [a, b, c] = await Promise.all([start('a'), start('b'), start('c')])
   await acquainted(a, b, c)
   const module = await build(false)
-  await eventually(() => a.run(module, { id: 'shop', durable: { replicas: 2 } }))
-  const keepers = (): readonly string[] => a.workloads().find(({ id }) => id === 'shop')?.durable?.keepers ?? []
-  await vi.waitUntil(() => keepers().length === 3, { timeout: 60_000 })
-  await a.program<Shop>('shop').order()
-  await c.close()
-  await vi.waitUntil(() => keepers().length === 2, { timeout: 60_000 })
-  const lost = [...(await a.program<Shop>('shop').order()), ...(await a.program<Shop>('shop').order())]
-  await Promise.all([a, b].map((node) => node.group.close()))
-  await Promise.all([a.close(), b.close()])
-  const survivor = await start('c')
-  await eventually(() => survivor.operations.call('group.recover', { lost: ['a', 'b'] }))
-  const order = (): Promise<string[]> =>
-    survivor
-      .program<Shop>('shop')
-      .order()
-      .catch((error: unknown) => survivor.revive('shop').then(() => Promise.reject(error)))
-  expect((await eventually(order)).filter((one) => lost.includes(one))).toEqual([])
+  await eventually(() => a.run(module, { id: 'shop', durable: { replicas } }))
+  const keepers = (): readonly string[] => a.ownership.known('shop')?.keepers ?? []
+  await vi.waitUntil(() => keepers().length === replicas + 1, WAIT)
+  await shopOn(a).begin()
+  await shopOn(a).order()
+  return { a, b, c, start, lose, keepers, underWay, home: nodes.home }
+}
+
+const fillStore = (node: DwcpNode): Promise<unknown> => node.operations.call('kv.settings', { storeBytesMax: 1 })
+
+/** Revives the shop if the group knows that its copy is an old one. */
+const orderOn = (node: DwcpNode): Promise<string[]> =>
+  vi.waitFor(
+    () =>
+      shopOn(node)
+        .order()
+        .catch((error: unknown) => node.revive('shop').then(() => Promise.reject(error))),
+    WAIT,
+  )
+
+test.each(['that is no longer listed', 'that looks current', 'in a cluster that succeeds its own'])(
+  'a recovery gives new seeds and keys to a copy %s, also with a full store',
+  async (copy) => {
+    const { a, c, keepers, lose, start, underWay } = await inGroup(2)
+    await fillStore(c)
+    await (copy.includes('listed') ? c.close() : lose('c'))
+    await vi.waitUntil(() => keepers().length === 2, WAIT)
+    const lost = [...(await shopOn(a).order()), ...(await shopOn(a).order())]
+    await lose('a', 'b')
+    underWay.length = 1
+    const isByHand = copy.includes('succeeds')
+    const survivor = await start('c', isByHand ? { members: ['c'], cluster: 'next', recoverFromCluster: 'dwcp' } : undefined)
+    if (isByHand) for (const name of ['a', 'b']) await vi.waitFor(() => survivor.ownership.declareNodeDead(name), WAIT)
+    else await vi.waitFor(() => survivor.operations.call('group.recover', { lost: ['a', 'b'] }), WAIT)
+    expect((await orderOn(survivor)).filter((one) => lost.includes(one))).toEqual([])
+    await vi.waitUntil(() => underWay.length > 1, WAIT)
+    expect(new Set(underWay).size).toBe(1)
+  },
+)
+
+test('a recovery gives new seeds to a program that still runs, unless no lost member had a copy', async () => {
+  const { a, lose, start } = await inGroup(2)
+  await a.run(await build(false), { id: 'mine', durable: { replicas: 0 } })
+  const position = await a.program<Shop>('mine').push()
+  await lose('b', 'c')
+  await vi.waitFor(() => a.operations.call('group.recover', { lost: ['b', 'c'] }), WAIT)
+  const later = await orderOn(a)
+  expect(await a.program<Shop>('mine').push()).toBe(position + 1)
+  // The owner could not know whether the others had taken over. This is what they would have given out.
+  await lose('a')
+  const [b] = await Promise.all([start('b'), start('c')])
+  await vi.waitFor(() => b.ownership.declareNodeDead('a'), WAIT)
+  expect((await orderOn(b)).filter((one) => later.includes(one))).toEqual([])
+})
+
+test.each([false, true])('a full store does not keep an old copy from its revival with new seeds (buried: %s)', async (isBuried) => {
+  const { a, b, home, start } = await inGroup(0)
+  const [disk = '', snapshot = ''] = ['a/durable', 'snapshot'].map((name) => join(home, name))
+  await a.close()
+  cpSync(disk, snapshot, { recursive: true })
+  let node = await start('a')
+  const lost = await orderOn(node)
+  await node.close()
+  rmSync(disk, { recursive: true })
+  renameSync(snapshot, disk)
+  await vi.waitFor(() => fillStore(b), WAIT)
+  if (isBuried) await b.ownership.declareNodeDead('a')
+  node = await start('a')
+  await vi.waitFor(() => node.revive('shop'), WAIT)
+  expect((await orderOn(node)).filter((one) => lost.includes(one))).toEqual([])
+  const position = await shopOn(node).push()
+  await node.close()
+  node = await start('a')
+  expect(await vi.waitFor(() => shopOn(node).push(), WAIT)).toBe(position + 1)
 })

@@ -1,4 +1,5 @@
 import { Gate } from '@dwcp/migration/durable'
+import { doubtCopies } from '../../durable/doubt-copies.js'
 import { needsGroup } from '../../durable/durable-start.js'
 import { DurableWorkloads } from '../../durable/durable-workloads.js'
 import { storeCluster } from '../../durable/stored-cluster.js'
@@ -11,7 +12,9 @@ export async function openDurable(parts: ProgramStoreParts): Promise<DurableProg
   const { life } = programs
   life.stores.add(programs.kind, programs)
   try {
-    await storeCluster(dataDirectory, groupNames)
+    // The members that a recovery by hand leaves behind may have gone on without this one.
+    const ids = life.stores.list().map(({ id }) => id)
+    await storeCluster(dataDirectory, groupNames, () => doubtCopies(life, ids, []))
     for (const driver of kinds.drivers.filter((each) => group !== undefined || !needsGroup(each))) {
       const store = await driver.durability?.open({ transport, clock, createGate: () => new Gate() })
       if (store !== undefined) life.stores.add(driver.kind, store)

@@ -133,6 +133,7 @@ export class DurableWorkloads implements AsyncDisposable {
     if (replica === undefined) return this.marks.remember(id, this.stores.get(id)?.content?.life, mark)
     const error = this.marks.show(replica, mark)
     if (error === undefined) return
+    if (error === 'in doubt') return this.#inBackground(id, this.loaded.release(id))
     this.loaded.failures.set(id, error)
     this.#parts.logger.error({ workload: id, error }, 'the workload cannot resume from the disk of this node')
     const released = this.loaded.release(id)
@@ -382,7 +383,7 @@ export class DurableWorkloads implements AsyncDisposable {
     await activation
     this.closing.throwIfAborted()
     if (!this.#hooks.isHeld(workload)) await start?.()
-    const oldCopy = this.marks.begin(replica, grant, found)
+    const oldCopy = await this.marks.begin(replica, grant, found)
     if (oldCopy !== undefined) {
       await this.marks.keepFailed(replica)
       throw oldCopy

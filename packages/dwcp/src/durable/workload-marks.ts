@@ -84,14 +84,17 @@ export class WorkloadMarks {
    * @param found - What the disk had, if the workload was loaded from it.
    * @returns the error if a client has shown meanwhile that it is an old copy
    */
-  begin(workload: PrimaryReplica, { epoch }: Grant, found: DiskContent | undefined): DwcpError | undefined {
+  async begin(workload: PrimaryReplica, { epoch }: Grant, found: DiskContent | undefined): Promise<DwcpError | undefined> {
     const { id } = workload
     const foundIndex = (this.#accepted.has(id) ? undefined : found?.ends.at(-1)?.index) ?? Number.POSITIVE_INFINITY
-    const shown = this.#shown.get(id)
+    const isAhead = this.#hasWitnesses && (this.#shown.get(id)?.epoch ?? 0) > epoch
+    // Such a client comes from a successor, or else the group has gone back together with the copy.
+    const hasSuccessor = isAhead && (await this.#parts.ownership.current(id))?.epoch !== epoch
+    const shown = hasSuccessor ? undefined : this.#shown.get(id)
     this.#shown.delete(id)
     this.#runs.set(workload, { name: randomBytes(6).toString('base64url'), epoch, foundIndex, firstIndex: this.#reseededAt.get(id) ?? 0 })
     this.#reseededAt.delete(id)
-    return shown !== undefined && shown.life === found?.life ? this.#judge(workload, shown) : undefined
+    return shown !== undefined && shown.life === found?.life && this.#lacks(workload, shown) ? oldCopy(id, 'a client') : undefined
   }
 
   /** The mark that goes out with answers. It is signed with the workload's life, which no client knows, so none can make one up. */
@@ -103,11 +106,18 @@ export class WorkloadMarks {
     return `${text} ${signatureOf(position.life, text)}`
   }
 
-  /** Takes the mark of a client for a loaded workload. @returns the error if that is an old copy */
-  show(workload: PrimaryReplica, text: string): DwcpError | undefined {
+  /**
+   * Takes the mark of a client for a loaded workload.
+   *
+   * @returns the error if that is an old copy, or `'in doubt'` if it may have a successor instead. Its next load then asks the group.
+   */
+  show(workload: PrimaryReplica, text: string): DwcpError | 'in doubt' | undefined {
     const run = this.#runs.get(workload)
     const mark = run === undefined || text.startsWith(run.name) ? undefined : readMark(workload.position?.life, text)
-    return mark && this.#judge(workload, mark)
+    if (run === undefined || mark === undefined || !this.#lacks(workload, mark)) return undefined
+    if (mark.epoch <= run.epoch || !this.#hasWitnesses) return oldCopy(workload.id, 'a client')
+    this.remember(workload.id, workload.position?.life, text)
+    return 'in doubt'
   }
 
   /** Keeps the mark of a client until the workload is loaded. */
@@ -183,12 +193,10 @@ export class WorkloadMarks {
     return this.#parts.group !== undefined && membersOf(this.#parts.group.group).length > 1
   }
 
-  #judge(workload: PrimaryReplica, { epoch, index }: Mark): DwcpError | undefined {
+  #lacks(workload: PrimaryReplica, { epoch, index }: Mark): boolean {
     const run = this.#runs.get(workload)
-    if (run === undefined || index <= run.foundIndex) return undefined
-    // The client may come from a successor of which this node has not heard yet.
-    if (epoch > run.epoch && (this.#parts.group !== undefined || workload.durableStats().isStoppedForMove)) return undefined
-    return oldCopy(workload.id, 'a client')
+    // The client may come from the target of a move, of which this node has not heard yet.
+    return run !== undefined && index > run.foundIndex && !(epoch > run.epoch && workload.durableStats().isStoppedForMove)
   }
 
   async #storeMarks(workloads: readonly PrimaryReplica[], pauseMs: number, signal: AbortSignal): Promise<void> {

@@ -170,3 +170,32 @@ test.each([false, true])('a full store does not keep an old copy from its reviva
   node = await start('a')
   expect(await vi.waitFor(() => shopOn(node).push(), WAIT)).toBe(position + 1)
 })
+
+test.each([1, 3])('a client notices that a group of %i has come back from before several restarts', async (size) => {
+  const nodes = new TestNodes()
+  const members = ['a', 'b', 'c'].slice(0, size)
+  const peers = Object.fromEntries(await Promise.all(members.map(async (id) => [id, { host: '127.0.0.1', port: await reservePort() }])))
+  const group = { members, electionTimeoutMs: 1000, heartbeatMs: 100 }
+  let running: DwcpNode[] = []
+  async function restart(between = (_disk: string): void => {}): Promise<DwcpNode> {
+    for (const node of running) await node.close()
+    for (const id of members) between(join(nodes.home, id))
+    running = await Promise.all(members.map((id) => nodes.start(id, { peers, listen: peers[id], group, effects: { charge } })))
+    return running[0] as DwcpNode
+  }
+  let node = await restart()
+  const module = await build(false)
+  await vi.waitFor(() => node.run(module, { id: 'shop', durable: { replicas: 0 } }), WAIT)
+  await orderOn(await restart((disk) => cpSync(disk, `${disk}.old`, { recursive: true })))
+  node = await restart()
+  await orderOn(node)
+  await using client = await connectClient({ nodes: [formatAddress(node.address)], plaintext: true })
+  const shop = client.program<Shop>('shop', undefined, { timeoutMs: 60_000 })
+  await shop.order()
+  node = await restart((disk) => {
+    rmSync(disk, { recursive: true })
+    renameSync(`${disk}.old`, disk)
+  })
+  await vi.waitUntil(() => node.workloads()[0]?.state === 'running', WAIT)
+  await expect(shop.order()).rejects.toMatchObject({ code: 'ERR_CORE_STORED_WORKLOAD' })
+})
